@@ -305,7 +305,6 @@ void print_answer(struct cli *cli, const struct vipd_reply *reply);
 void print_rows(struct cli *cli, const struct vipd_value *rows);
 bool is_json(const struct cli *cli); /* or YAML */
 void json_text(FILE *to, const char *text);
-bool yaml_is_ambiguous(const char *text); /* whether a YAML library could take it without quotes for a number, true or nothing */
 void output_open(struct cli *cli);        /* standard output, clean on a terminal */
 bool output_is_read(void);     /* false: it is a pipe whose reader has gone */
 void output_clean(char *text); /* takes out control characters and sequences that are not vipctl's own */

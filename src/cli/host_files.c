@@ -3,6 +3,7 @@
  * The configuration is docs/vipd.yaml.example with this node's values filled in. No existing file is
  * overwritten. The configuration file is written last, so a host that has it also has the key. */
 
+#include "base/yaml_scalar.h"
 #include "cli/host.h"
 
 #include <fcntl.h>

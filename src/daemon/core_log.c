@@ -1,94 +1,121 @@
-/* ACT_LOG: what the core reports to people. A message has the name of a node, unless FIELDS says otherwise. */
+#include "daemon/core_log.h"
 
-#include "daemon/vip/kernel.h"
+#include <string.h>
 
 #include "base/big_endian.h"
 
-enum fields
+/* The fields that follow a message's text. */
+enum log_fields
 {
-    OF_NODE = 0,
-    OF_VIP,
-    OF_MOVE,
-    OF_HOST, /* another host that has or announces the VIP's address */
-    OF_REFUSAL,
-    OF_TERM,
-    OF_CLOCK,
-    OF_CHECK,
-    OF_STEP,
-    OF_FENCE,
+    FIELDS_NODE = 0,
+    FIELDS_VIP,
+    FIELDS_MOVE,
+    FIELDS_CONFLICT, /* a VIP, and the MAC address of the other host that has its address */
+    FIELDS_REFUSAL,  /* a VIP, and the kernel's error */
+    FIELDS_TERM,
+    FIELDS_CLOCK,
+    FIELDS_CHECK,
+    FIELDS_MAINTENANCE_STEP,
+    FIELDS_FENCED_NODE,
 };
 
-static const enum fields FIELDS[LOG_IDS_N] = {
-    [LOG_HOLD] = OF_VIP, [LOG_DROP] = OF_VIP, [LOG_READD] = OF_VIP, [LOG_INTRUDER] = OF_VIP,
-    [LOG_FENCE] = OF_FENCE,
-    [LOG_MOVE] = OF_MOVE,
-    [LOG_LEADER] = OF_TERM, [LOG_FOLLOWER] = OF_TERM,
-    [LOG_FOREIGN] = OF_HOST, [LOG_TAKEN] = OF_HOST, [LOG_DEFENDED] = OF_HOST, [LOG_YIELDED] = OF_HOST, [LOG_CONFLICT_END] = OF_HOST,
-    [LOG_VIP_REFUSED] = OF_REFUSAL,
-    [LOG_CLOCK_STEADY] = OF_CLOCK, [LOG_CLOCK_SLEWED] = OF_CLOCK, [LOG_CLOCK_UNFIT] = OF_CLOCK,
-    [LOG_CHECK_FAILS] = OF_CHECK, [LOG_CHECK_PASSES] = OF_CHECK,
-    [LOG_MAINTENANCE] = OF_STEP,
+/* A message that is not listed has the name of a node. */
+static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
+    [LOG_HOLD] = FIELDS_VIP,
+    [LOG_DROP] = FIELDS_VIP,
+    [LOG_READD] = FIELDS_VIP,
+    [LOG_INTRUDER] = FIELDS_VIP,
+    [LOG_FENCE] = FIELDS_FENCED_NODE,
+    [LOG_MOVE] = FIELDS_MOVE,
+    [LOG_LEADER] = FIELDS_TERM,
+    [LOG_FOLLOWER] = FIELDS_TERM,
+    [LOG_FOREIGN] = FIELDS_CONFLICT,
+    [LOG_TAKEN] = FIELDS_CONFLICT,
+    [LOG_DEFENDED] = FIELDS_CONFLICT,
+    [LOG_YIELDED] = FIELDS_CONFLICT,
+    [LOG_CONFLICT_END] = FIELDS_CONFLICT,
+    [LOG_VIP_REFUSED] = FIELDS_REFUSAL,
+    [LOG_CLOCK_STEADY] = FIELDS_CLOCK,
+    [LOG_CLOCK_SLEWED] = FIELDS_CLOCK,
+    [LOG_CLOCK_UNFIT] = FIELDS_CLOCK,
+    [LOG_CHECK_FAILS] = FIELDS_CHECK,
+    [LOG_CHECK_PASSES] = FIELDS_CHECK,
+    [LOG_MAINTENANCE] = FIELDS_MAINTENANCE_STEP,
 };
 
-static void note_intruder(struct daemon *d, const struct vip *vip)
+#define MORE_FIELDS_SIZE 128
+
+/* `more_fields` is empty or begins with a space. */
+static void write_vip_message(const struct table *table, const struct action *action, const char *more_fields)
 {
-    TEXT_COPY(d->intruder.dev, kernel_dev_of(d, &vip->address.addr));
-    d->intruder.family = vip->address.addr.family;
-    d->intruder.at_ms = daemon_wall_ms();
-    TEXT_PRINT(d->intruder.what, "%s, the address of VIP %s, on %s", ADDR_TEXT(&vip->address.addr), vip->name, d->intruder.dev);
+    const struct vip *vip = &table->vips[action->log.vip];
+
+    log_write(action->log.id, "vip=%s address=%s%s", vip->name, PREFIX_TEXT(&vip->address), more_fields);
 }
 
-static void write_about_vip(const struct vip *vip, enum log_id id, enum fields fields, const char *node, uint64_t value)
+static void write_message(const struct modules *modules, const struct action *action)
 {
-    char more[128] = "";
+    const struct table *table = modules->context->table;
+    enum log_id id = action->log.id;
+    uint64_t value = action->log.value;
+    bool has_node = action->log.node >= 0 && action->log.node < NODES_MAX;
+    const char *node = has_node ? table->nodes[action->log.node].name : "-";
+    char more_fields[MORE_FIELDS_SIZE];
     uint8_t mac[MAC_SIZE];
 
-    big_endian_put(mac, value, MAC_SIZE);
-    if (fields == OF_MOVE) {
-        TEXT_PRINT(more, " to=%s reason=%s", node, reason_text((enum reason)value));
-    } else if (fields == OF_HOST) {
-        TEXT_PRINT(more, " mac=%s", MAC_TEXT(mac));
-    } else if (fields == OF_REFUSAL) {
-        TEXT_PRINT(more, " error=\"%s\"", strerror((int)value));
-    }
-    log_write(id, "vip=%s address=%s%s", vip->name, PREFIX_TEXT(&vip->address), more);
-}
-
-void core_log_write(struct daemon *d, const struct action *action)
-{
-    enum log_id id = action->log.id;
-    enum fields fields = FIELDS[id];
-    const char *node = action->log.node >= 0 && action->log.node < NODES_MAX ? d->table->nodes[action->log.node].name : "-";
-    uint64_t value = action->log.value;
-
-    d->metrics.leases_lost += id == LOG_LEASE_LOST;
-    if (id == LOG_INTRUDER) {
-        note_intruder(d, &d->table->vips[action->log.vip]);
-    }
-    switch (fields) {
-    case OF_VIP:
-    case OF_MOVE:
-    case OF_HOST:
-    case OF_REFUSAL:
-        if (id != LOG_READD || !d->stopping) { /* kernel_release() removes the addresses itself */
-            write_about_vip(&d->table->vips[action->log.vip], id, fields, node, value);
-        }
+    switch (FIELDS_OF_MESSAGE[id]) {
+    case FIELDS_NODE:
+        log_write(id, "node=%s", node);
         break;
-    case OF_TERM:
-    case OF_CLOCK:
-        log_write(id, "%s=%ju", fields == OF_TERM ? "term" : "ppm", value);
+    case FIELDS_VIP:
+        write_vip_message(table, action, "");
         break;
-    case OF_CHECK:
-        api_metrics_check(&d->metrics, d->table, (int)value)->changes++;
-        log_write(id, "check=%s why=\"%s\"", d->table->checks[value].spec.name, LOG_QUOTED(d->checks[value].detail));
+    case FIELDS_MOVE:
+        TEXT_PRINT(more_fields, " to=%s reason=%s", node, reason_text((enum reason)value));
+        write_vip_message(table, action, more_fields);
         break;
-    case OF_STEP:
-        log_write(value == STEP_FAILED ? LOG_MAINTENANCE_FAILED : id, "node=%s step=%s", node, step_state_text((enum step_state)value));
+    case FIELDS_CONFLICT:
+        big_endian_put(mac, value, MAC_SIZE);
+        TEXT_PRINT(more_fields, " mac=%s", MAC_TEXT(mac));
+        write_vip_message(table, action, more_fields);
         break;
-    case OF_FENCE:
+    case FIELDS_REFUSAL:
+        TEXT_PRINT(more_fields, " error=\"%s\"", strerror((int)value));
+        write_vip_message(table, action, more_fields);
+        break;
+    case FIELDS_TERM:
+        log_write(id, "term=%ju", value);
+        break;
+    case FIELDS_CLOCK:
+        log_write(id, "ppm=%ju", value);
+        break;
+    case FIELDS_CHECK:
+        api_metrics_check(modules->context->metrics, table, (int)value)->changes++;
+        log_write(id, "check=%s why=\"%s\"", table->checks[value].spec.name,
+                  LOG_QUOTED(health_results(modules->health)[value].detail));
+        break;
+    case FIELDS_MAINTENANCE_STEP:
+        log_write(value == STEP_FAILED ? LOG_MAINTENANCE_FAILED : id, "node=%s step=%s", node,
+                  step_state_text((enum step_state)value));
+        break;
+    case FIELDS_FENCED_NODE:
         log_write(id, "node=%s moves=%ju", node, value);
         break;
-    case OF_NODE:
-        log_write(id, "node=%s", node);
     }
+}
+
+void core_log_write(const struct modules *modules, const struct action *action)
+{
+    const struct context *context = modules->context;
+
+    if (action->log.id == LOG_READD && context_is_stopping(context)) {
+        return; /* The address has vanished because kernel_release() removed it. */
+    }
+    if (action->log.id == LOG_LEASE_LOST) {
+        context->metrics->leases_lost++;
+    }
+    if (action->log.id == LOG_INTRUDER) {
+        kernel_note_intruder(modules->kernel, &context->table->vips[action->log.vip]);
+    }
+    write_message(modules, action);
 }

@@ -4,16 +4,34 @@
  * removed before the first word goes out (N4); then the other nodes, Raft, and last the control socket. Order of the
  * end: the VIPs first, always. */
 
+#include "daemon/daemon.h"
+
+#include <signal.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 
-#include "daemon/control/call.h"
-#include "daemon/vip/kernel.h"
-#include "io/process/manager.h"
-#include "daemon/services/services.h"
-#include "io/peers/credential.h"
+#include "daemon/context.h"
+#include "daemon/dispatch.h"
+#include "daemon/modules.h"
+#include "daemon/timer.h"
 #include "io/peers/openssl.h"
-#include "io/process/host.h"
+#include "io/process/manager.h"
+#include "io/process/pages.h"
 #include "io/process/priority.h"
+
+struct daemon
+{
+    uv_loop_t loop;
+    struct context context;
+    struct modules modules;
+    struct dispatcher *dispatcher;
+    struct api_metrics metrics;
+    struct drop_counters counters;
+    uv_signal_t term, intr, again, hup;
+    struct timer close_timer;
+    unsigned hand_over_looks;
+    int exit_status;
+};
 
 /* ---------------------------------------------------------------- end */
 
@@ -27,81 +45,94 @@ static void close_left(uv_handle_t *handle, void *arg)
 #define END_MS 7000 /* for what has been closed to be over: hooks may take five seconds (hooks.c) */
 
 /* A program that cannot even be killed, because it waits for a disk, is left behind. */
-static void on_overdue(struct daemon *d)
+static void on_overdue(void *ud)
 {
+    struct daemon *d = ud;
     uv_stop(&d->loop);
 }
 
-static void close_all(struct daemon *d)
+/* The fence goes last, after everything that it guards. */
+static void close_kernel(struct daemon *d)
 {
-    d->closed = true;
-    uv_prepare_stop(&d->turn_end);
-    health_close(d);
-    reach_close(d);
-    backends_close(d);
-    hooks_close(d);
-    notices_close(d);
-    resets_close(d);
-    requests_close(d);
-    peers_close(d->peers, NULL, NULL);
-    datagram_close(d->datagram);
-    storage_close(d);
-    kernel_close(d);
-    explicit_bzero(&d->keys, sizeof d->keys);
-    credential_close(d->credential);
-    d->credential = NULL;
-    uv_update_time(&d->loop); /* the disk may have taken its time */
-    timer_start(d, &d->close_timer, on_overdue, END_MS);
+    const struct modules *modules = &d->modules;
+    bool has_addresses_left = kernel_has_left_addresses(modules->kernel);
+
+    kernel_close(modules->kernel);
+    netlink_close(d->context.netlink);
+    requester_close(d->context.requester);
+    d->context.requester = NULL;
+    attachment_close(modules->attachment);
+    services_close(modules->services, has_addresses_left);
+    fence_map_close(modules->fence_map, has_addresses_left);
 }
 
-void daemon_stop(struct daemon *d, int status)
+static void close_all(void *ud)
+{
+    struct daemon *d = ud;
+    const struct modules *modules = &d->modules;
+
+    d->context.phase = PHASE_CLOSED;
+    dispatcher_close(d->dispatcher);
+    health_close(modules->health);
+    prober_close(modules->prober);
+    backends_close(modules->backends);
+    hooks_close(modules->hooks, kernel_has_left_addresses(modules->kernel));
+    notifications_close(modules->notifications);
+    resets_close(modules->resets);
+    requests_close(modules->requests);
+    members_close(modules->members, NULL, NULL);
+    datagrams_close(modules->datagrams);
+    storage_close(modules->storage);
+    close_kernel(d);
+    keys_close(modules->keys);
+    credentials_close(modules->credentials);
+    uv_update_time(&d->loop); /* the disk may have taken its time */
+    timer_start(&d->close_timer, on_overdue, END_MS);
+}
+
+static void daemon_stop(struct daemon *d, int status)
 {
     d->exit_status = MAX(status, d->exit_status);
-    if (d->stopping) {
+    if (context_is_stopping(&d->context)) {
         return;
     }
-    d->stopping = true;
-    kernel_release(d);
+    d->context.phase = PHASE_STOPPING;
+    kernel_release(d->modules.kernel);
     manager_stopping();
     /* not at once: the actions of this step, with the last heartbeat among them, are carried out first */
-    timer_start(d, &d->close_timer, close_all, 0);
-}
-
-void daemon_fatal(struct daemon *d, const char *what)
-{
-    if (!d->stopping) {
-        log_write(LOG_FATAL, "what=\"%s\"", what);
-    }
-    daemon_stop(d, 1);
+    timer_start(&d->close_timer, close_all, 0);
 }
 
 static void on_signal(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
-    if (d->handing && !d->stopping) { /* it is to end after all, and no run follows */
-        d->handing = false;
-        core_cancel_restart(d->core);
+    if (d->context.phase == PHASE_RESTARTING) { /* it is to end after all, and no run follows */
+        d->context.phase = PHASE_RUNNING;
+        d->context.is_restart = false;
+        core_cancel_restart(dispatcher_core(d->dispatcher));
         timer_stop(&d->close_timer);
     }
-    if (d->shutting || !d->consensus || !core_caught_up(d->core)) {
+    if (d->context.phase != PHASE_RUNNING || !raft_node_consensus(d->modules.raft) || !core_caught_up(d->context.core)) {
         daemon_stop(d, 0);
         return;
     }
-    d->shutting = true;
-    log_write(LOG_SHUTDOWN, "node=%s", d->name);
+    d->context.phase = PHASE_SHUTTING_DOWN;
+    log_write(LOG_SHUTDOWN, "node=%s", d->context.name);
     manager_stopping();
-    TELL_CORE(d, EV_SHUTDOWN);
+    POST_EVENT(&d->context, EV_SHUTDOWN);
 }
 
 #define HAND_OVER_MS 10   /* between two looks whether somebody else leads, and the restart is known */
 #define HAND_OVER_LOOKS 100
 
-static void on_hand_over(struct daemon *d)
+static void on_hand_over(void *ud)
 {
+    struct daemon *d = ud;
     time_ns now = daemon_now();
-    bool is_ready = !core_is_leader(d->core) && core_restart_is_known(d->core, now) && core_restart_is_covered(d->core, now);
+    bool is_ready = !core_is_leader(d->context.core) && core_restart_is_known(d->context.core, now) && core_restart_is_covered(d->context.core, now);
 
-    if (++d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
+    d->hand_over_looks++;
+    if (d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
         daemon_stop(d, 0);
     }
 }
@@ -111,27 +142,31 @@ static void on_hand_over(struct daemon *d)
 static void on_restart(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
-    if (!d->fence) {
+    if (!fence_map_fence(d->modules.fence_map)) {
         on_signal(handle, number);
         return;
     }
-    if (d->handing || d->shutting || d->stopping) {
+    if (d->context.phase != PHASE_RUNNING) {
         return;
     }
-    d->handing = true;
-    log_write(LOG_HANDING, "node=%s", d->name);
+    d->context.phase = PHASE_RESTARTING;
+    d->context.is_restart = true;
+    log_write(LOG_HANDING, "node=%s", d->context.name);
     manager_stopping();
-    core_announce_restart(d->core, daemon_now());
-    pump_continue(d);
-    timer_repeat(d, &d->close_timer, on_hand_over, 0, HAND_OVER_MS);
-    raft_check(d, d->consensus && core_is_leader(d->core) ? consensus_transfer(d->consensus, 0, daemon_now_ms()) : 0, "transfer");
+    core_announce_restart(dispatcher_core(d->dispatcher), daemon_now());
+    POST_EVENT(&d->context, EV_CONTINUE);
+    timer_repeat(&d->close_timer, on_hand_over, 0, HAND_OVER_MS);
+    struct consensus *consensus = raft_node_consensus(d->modules.raft);
+    if (consensus && core_is_leader(d->context.core)) {
+        raft_node_check(d->modules.raft, consensus_transfer(consensus, 0, daemon_now_ms()), "transfer");
+    }
 }
 
 static void on_hangup(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
-    if (d->peers && !d->stopping) {
-        keys_reload(d);
+    if (members_peers(d->modules.members) && !context_is_stopping(&d->context)) {
+        keys_reload(d->modules.keys);
     }
 }
 
@@ -140,9 +175,8 @@ static void on_hangup(uv_signal_t *handle, int number)
 /* A new one: a node that joins has one of nobody's until it knows its id. */
 static void open_core(struct daemon *d)
 {
-    d->core = parts_memory(d, core_size());
-    core_init(d->core, d->self, d->run, d->table, daemon_now());
-    core_lived(d->core, store_alive_ms(d->store));
+    dispatcher_reset_core(d->dispatcher);
+    d->context.core = dispatcher_core(d->dispatcher);
 }
 
 /* Until the very end: without its handler a signal that comes again would kill what is still at work. */
@@ -153,25 +187,63 @@ static void listen_to(struct daemon *d, uv_signal_t *handle, int number, uv_sign
     uv_unref((uv_handle_t *)handle);
 }
 
+#define MANY_HELD 1024
+
+/* Starts Raft from the data directory. If an earlier run held many VIPs, the log brings at least those, in entries of any size. */
+static int start_raft(struct daemon *d)
+{
+    const struct consensus_state *state = storage_loaded_state(d->modules.storage);
+    uint32_t n_adopted = adopt_count(d->modules.adopt);
+
+    if (n_adopted >= MANY_HELD) {
+        pages_take_large(dispatcher_core(d->dispatcher), core_size());
+        if (!state->snapshot) { /* A snapshot replaces the table. */
+            fsm_reserve_vips(d->modules.fsm, n_adopted);
+        }
+    }
+    return log_error(LOG_FATAL, "raft", fsm_start(d->modules.fsm, state));
+}
+
 /* From where this node knows who it is. */
 static int open_member(struct daemon *d)
 {
+    const struct modules *modules = &d->modules;
+    bool is_member = storage_is_member(modules->storage);
+
     open_core(d);
-    resets_open(d);
-    int rv = kernel_open(d);
-    rv = rv ? rv : channels_open(d);
-    if (!rv) {
-        reach_open(d);
-        services_begin(d);
-        reports_begin(d);
+    resets_open(modules->resets);
+    int err = kernel_open_netlink(modules->kernel, &d->context.netlink);
+    if (err != 0) {
+        return err;
     }
-    rv = rv || !d->founded ? rv : log_error(LOG_FATAL, "raft", fsm_start(d, d->loaded));
-    store_unload(d->store);
-    rv = rv ? rv : requests_listen(d, NULL);
-    if (!rv && !d->founded) {
-        founding_begin(d);
+    err = kernel_open(modules->kernel, is_member);
+    if (err != 0) {
+        return err;
     }
-    return rv;
+    err = channels_open(modules->channels);
+    if (err != 0) {
+        return err;
+    }
+    if (prober_open(modules->prober)) {
+        links_expect_prober(modules->links);
+    }
+    services_begin(modules->services);
+    dispatcher_start_self_checks(d->dispatcher);
+    if (is_member) {
+        err = start_raft(d);
+        if (err != 0) {
+            return err;
+        }
+    }
+    store_unload(storage_store(modules->storage));
+    err = requests_listen(modules->requests);
+    if (err != 0) {
+        return err;
+    }
+    if (!is_member) {
+        bootstrap_begin(modules->bootstrap);
+    }
+    return 0;
 }
 
 /* Whether the start has failed, and the node ends. */
@@ -181,11 +253,6 @@ static bool gives_up(struct daemon *d, int error)
         daemon_stop(d, error == -EOPNOTSUPP || error == -ENOPROTOOPT ? DAEMON_UNFIT : 1);
     }
     return error;
-}
-
-void daemon_begin(struct daemon *d)
-{
-    (void)gives_up(d, open_member(d));
 }
 
 #define FILES 4096 /* connections, clients, checks and hooks at work, with room */
@@ -208,24 +275,65 @@ static int allow_files(void)
     return 0;
 }
 
+static void on_requester_freed(void *ud, uint64_t ms)
+{
+    struct daemon *d = ud;
+
+    kernel_requester_freed(d->modules.kernel, ms);
+}
+
 static int open_threads(struct daemon *d)
 {
-    int rv = requester_open(&d->requester, &d->loop, kernel_requester_free, d);
+    int rv = requester_open(&d->context.requester, &d->loop, on_requester_freed, d);
 
     for (int role = 0; role < WORKERS_N && !rv; role++) {
         if (role == WORKER_TABLES) {
             priority_keep(); /* the others have it, and the one that writes to the disk */
         }
-        rv = worker_start(&d->workers[role], &d->loop);
+        rv = worker_start(&d->context.workers[role], &d->loop);
     }
     return log_error(LOG_FATAL, "threads", rv);
 }
 
+static int open_data_directory(struct daemon *d)
+{
+    const struct modules *modules = &d->modules;
+
+    int err = storage_open(modules->storage);
+    if (err == -EPERM) {
+        d->exit_status = 2; /* its file names another node or cluster than the directory */
+    }
+    if (err != 0) {
+        return err;
+    }
+    err = credentials_open(modules->credentials);
+    if (err != 0) {
+        return err;
+    }
+    links_set_credential(modules->links, credential_public(credentials_own(modules->credentials)));
+    d->context.identity = store_identity(storage_store(modules->storage));
+    return storage_start(modules->storage, &d->context.self);
+}
+
+/* The start stays here until a member has told this node its id. */
+static int begin_to_join(struct daemon *d)
+{
+    open_core(d);
+    int err = join_begin(d->modules.join);
+    if (err != 0) {
+        return err;
+    }
+    return requests_listen(d->modules.requests);
+}
+
 static int open_parts(struct daemon *d)
 {
-    int rv = launcher_open(&d->launcher, &d->loop);
+    int rv = launcher_open(&d->context.launcher, &d->loop);
 
-    if ((rv = log_error(LOG_FATAL, "starting a process and a thread", rv ? rv : log_start()))) {
+    if (rv == 0) {
+        rv = log_start();
+    }
+    if (log_error(LOG_FATAL, "starting a process and a thread", rv) != 0) {
         return rv;
     }
     const char *lacking = openssl_lacks();
@@ -235,46 +343,114 @@ static int open_parts(struct daemon *d)
         return -ENOPROTOOPT;
     }
     rv = allow_files();
-    rv = rv ? rv : storage_open(d);
-    if ((rv = rv ? rv : open_threads(d))) {
+    if (rv != 0) {
         return rv;
     }
-    if (!d->self && d->loaded->term > 0) {
+    rv = open_data_directory(d);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = open_threads(d);
+    if (rv != 0) {
+        return rv;
+    }
+    if (!d->context.self && storage_loaded_state(d->modules.storage)->term > 0) {
         log_write(LOG_FATAL, "what=\"the data directory has a log, but not the id of its node\"");
         return -EBADMSG;
     }
-    if (!d->self && d->config->n_join) {
-        open_core(d);
-        return join_begin(d);
+    if (!d->context.self && d->context.config->n_join) {
+        return begin_to_join(d);
     }
-    for (int i = 0; !d->self && i < d->config->n_peers; i++) { /* a founder's id is its place among them */
-        d->self = streq(d->config->peers[i].name, d->name) ? (uint64_t)i + 1 : 0;
+    for (int i = 0; !d->context.self && i < d->context.config->n_peers; i++) { /* a founder's id is its place among them */
+        d->context.self = streq(d->context.config->peers[i].name, d->context.name) ? (uint64_t)i + 1 : 0;
     }
     return open_member(d);
 }
 
+/* ---------------------------------------------------------------- callbacks of the context and the modules */
+
+static void on_event(void *ud, const struct event *event)
+{
+    struct daemon *d = ud;
+
+    dispatcher_post_event(d->dispatcher, event);
+}
+
+static void on_result(void *ud, const struct event *event)
+{
+    struct daemon *d = ud;
+
+    dispatcher_post_result(d->dispatcher, event);
+}
+
+static void on_stop(void *ud, int exit_status)
+{
+    daemon_stop(ud, exit_status);
+}
+
+static void on_table_replaced(void *ud, const struct table *table)
+{
+    struct daemon *d = ud;
+
+    d->context.table = table;
+    core_replace_table(dispatcher_core(d->dispatcher), table);
+}
+
+static void on_caught_up(void *ud)
+{
+    struct daemon *d = ud;
+
+    d->context.caught_up = true;
+}
+
+static void on_renamed(void *ud, const char *name)
+{
+    struct daemon *d = ud;
+
+    TEXT_COPY(d->context.name, name);
+}
+
+static void on_joined(void *ud, uint64_t id)
+{
+    struct daemon *d = ud;
+
+    d->context.self = id;
+}
+
+static void on_join_finished(void *ud)
+{
+    (void)gives_up(ud, open_member(ud));
+}
+
+/* ---------------------------------------------------------------- the whole life */
+
+static void create_modules(struct daemon *d, const struct config *config)
+{
+    static const struct context_ops CONTEXT_OPS = {.post_event = on_event, .post_result = on_result, .stop = on_stop};
+    static const struct modules_ops MODULES_OPS = {.table_replaced = on_table_replaced, .caught_up = on_caught_up, .renamed = on_renamed,
+                                                   .joined = on_joined, .join_finished = on_join_finished};
+
+    d->context = (struct context){.loop = &d->loop,
+                                  .config = config,
+                                  .incarnation = daemon_random(),
+                                  .started_ms = daemon_wall_ms(),
+                                  .metrics = &d->metrics,
+                                  .counters = &d->counters,
+                                  .ops = &CONTEXT_OPS,
+                                  .ud = d};
+    TEXT_COPY(d->context.name, config->node);
+    modules_create(&d->modules, &d->context, &MODULES_OPS);
+    d->context.table = fsm_table(d->modules.fsm);
+    d->dispatcher = dispatcher_new(&d->context, &d->modules);
+    d->context.core = dispatcher_core(d->dispatcher);
+    timer_init(&d->close_timer, &d->context, d);
+    d->close_timer.runs_after_close = true;
+}
+
 int daemon_run(const struct config *config)
 {
-    AUTO_FREE struct daemon *d = HEAP_NEW(struct daemon, 1);
+    AUTO_FREE struct daemon *d = daemon_alloc(sizeof *d);
 
-    if (!d || !(d->table = HEAP_NEW(struct table, 1))) {
-        log_write(LOG_FATAL, "what=\"no memory\"");
-        return 1;
-    }
-    d->core = parts_memory(d, core_size());
-    d->scratch = parts_memory(d, COMMAND_SCRATCH_BYTES);
-    d->command_bytes = parts_memory(d, COMMAND_BYTES_MAX);
-    d->keys = config->keys;
-    d->config = config;
-    TEXT_COPY(d->name, config->node);
-    d->run = daemon_random();
-    d->host = host_id();
-    d->founders = config_founding_digest(config);
-    d->replica.target = UINT64_MAX;
-    d->started_ms = daemon_wall_ms();
-    d->joined_ms = (int64_t)daemon_now_ms();
-    d->close_timer.outlasts = true;
-    d->checks_changed = UINT64_MAX;
     log_write(LOG_START, "node=%s cluster=%s version=%s", config->node, config->cluster, VIPD_VERSION);
     uv_loop_init(&d->loop);
     d->loop.data = d;
@@ -282,28 +458,21 @@ int daemon_run(const struct config *config)
     listen_to(d, &d->intr, SIGINT, on_signal);
     listen_to(d, &d->again, SIGUSR2, on_restart);
     listen_to(d, &d->hup, SIGHUP, on_hangup);
-    pump_open(d);
-    requests_open(d);
-    hooks_open(d);
-    notices_open(d);
-    services_open(d);
-    attachment_open(d);
+    create_modules(d, config);
     if (!gives_up(d, open_parts(d))) {
         log_write(LOG_READY, "node=%s", config->node);
         manager_ready();
     }
     uv_run(&d->loop, UV_RUN_DEFAULT);
-    d->loop.data = NULL;
-    FOR_ALL(worker, d->workers) {
+    FOR_ALL(worker, d->context.workers) {
         worker_stop(*worker);
     }
-    launcher_close(d->launcher);
+    launcher_close(d->context.launcher);
     uv_walk(&d->loop, close_left, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);
     uv_loop_close(&d->loop);
-    consensus_free(d->consensus);
-    free(d->table);
-    parts_free(d);
+    dispatcher_free(d->dispatcher);
+    modules_free(&d->modules);
     log_write(LOG_STOP, "status=%d", d->exit_status);
     log_stop();
     return d->exit_status;

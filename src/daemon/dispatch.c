@@ -1,320 +1,435 @@
-/* The pump: gives one event at a time to the core, and carries out the core's actions in their order.
- *
- * Happy path: an adapter's callback calls daemon_event(). The core is stepped, and each action is carried out by the part of the daemon that it
- * is for. Before the loop waits, the other parts look at what has changed, and the timer is set for the core's next deadline.
- * Failure modes: events that arise while actions are carried out (a result, progress of Raft) wait in the queue, results first. A queue that
- * overflows is a bug and ends the process, because a lost event could leave a VIP held. */
+#include "daemon/dispatch.h"
 
-#include "daemon/vip/kernel.h"
-#include "daemon/own_report.h"
-#include "daemon/services/services.h"
+#include <stdlib.h>
+
+#include "daemon/core_log.h"
+#include "daemon/timer.h"
 #include "io/process/priority.h"
 
-#define EARLY_MS 2 /* as much as two timers of the same interval differ */
+#define QUEUED_EVENTS_MAX 2048 /* The actions of one step cannot cause more. */
+#define CORE_TIMER_MAX_MS 1000
+#define SELF_CHECK_INTERVAL_MS 1000
 
-static daemon_fn pump_run;
-
-static void take_in(struct daemon *d, struct event_queue *queue, const struct event *event)
+struct event_queue
 {
-    if (d->closed) {
+    unsigned head;
+    unsigned n;
+    struct event ring[QUEUED_EVENTS_MAX];
+};
+
+struct dispatcher
+{
+    const struct context *context;
+    const struct modules *modules;
+    struct core *core;
+    struct clock clock;
+    uv_prepare_t before_wait;
+    struct timer core_timer;
+    struct timer self_check_timer;
+    time_ns core_timer_due;
+    time_ns cpu_time_at_wait; /* of this thread, when the loop last waited */
+    bool is_dispatching;
+    bool has_queued_applied; /* One EV_APPLIED stands for any number of entries. */
+
+    /* These are about the current iteration of the loop. */
+    bool has_stepped;
+    bool has_sent_heartbeat;
+
+    struct actions actions;
+    struct event_queue results; /* The results of actions come before all other events (rule N3). */
+    struct event_queue events;
+    struct report report_to_self;
+};
+
+/* ---------------------------------------------------------------- Actions */
+
+/* A token other than 0 belongs to a client's call; otherwise the command is the core's own. */
+static void propose_command(struct dispatcher *dispatcher, uint64_t token, const struct command *command)
+{
+    uint64_t index = raft_node_propose(dispatcher->modules->raft, command);
+
+    if (token != 0) {
+        requests_proposed(dispatcher->modules->requests, token, index);
+    } else {
+        dispatcher_post_result(dispatcher, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
+    }
+}
+
+/* Raft has appended the barrier, an entry of the new term, when this node won the election (rule L6). */
+static void report_barrier_index(struct dispatcher *dispatcher)
+{
+    uint64_t index = consensus_barrier(raft_node_consensus(dispatcher->modules->raft));
+
+    dispatcher_post_result(dispatcher, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
+}
+
+static void send_report(struct dispatcher *dispatcher, uint64_t leader)
+{
+    const struct modules *modules = dispatcher->modules;
+
+    /* A report that the link to the cluster is down would arrive only when that link is up again, and would
+     * then move VIPs for nothing. The core repeats the action. */
+    if (members_is_cut_off(modules->members, links_cluster_link_down_since_ms(modules->links))) {
         return;
     }
-    if (queue->n == EVENTS_MAX) {
-        abort(); /* bounded by what one step's actions can cause */
-    }
-    queue->ring[(queue->head + queue->n++) % EVENTS_MAX] = *event;
-    if (!d->pumping) {
-        pump_run(d);
-    }
-}
-
-void daemon_event(struct daemon *d, const struct event *event)
-{
-    take_in(d, &d->queue, event);
-}
-
-void daemon_result(struct daemon *d, const struct event *event)
-{
-    take_in(d, &d->urgent, event);
-}
-
-/* ----------------------------------------------------------------
- * What the daemon asks of Raft besides its duties (fsm.c): to take an entry, and to be called when its time has come. */
-
-uint64_t raft_propose(struct daemon *d, const struct command *command)
-{
-    size_t len = 0;
-    uint64_t index = 0;
-    struct command written = *command;
-    written.format = d->table->format; /* never one that some node does not read */
-    bool taken = d->consensus && !command_encode(&written, d->command_bytes, COMMAND_BYTES_MAX, &len) &&
-                 !consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index);
-    return taken ? index : 0;
-}
-
-void raft_check(struct daemon *d, int result, const char *what)
-{
-    if (result < 0) {
-        daemon_fatal(d, what);
-    }
-}
-
-uint64_t leader_by_raft(const struct daemon *d)
-{
-    return d->consensus ? consensus_leader(d->consensus) : 0;
-}
-
-/* It may be a moment early: raft_ride(). */
-static void tick(struct daemon *d)
-{
-    raft_check(d, consensus_tick(d->consensus, MAX(daemon_now_ms(), MIN(consensus_timeout_ms(d->consensus), daemon_now_ms() + EARLY_MS))), "raft");
-    raft_arm(d);
-}
-
-/* A leader's heartbeats may be late, and go with those of the core: raft_ride(). */
-void raft_arm(struct daemon *d)
-{
-    if (d->consensus) {
-        uint64_t now = daemon_now_ms(), at = MAX(consensus_timeout_ms(d->consensus), now);
-        timer_start(d, &d->raft_timer, tick, MIN(at - now + (consensus_is_leader(d->consensus) ? d->table->timing.interval_ms / 2 : 0), 60000));
-    }
-}
-
-/* In the turn of a heartbeat. */
-static void raft_ride(struct daemon *d)
-{
-    if (d->consensus && consensus_timeout_ms(d->consensus) <= daemon_now_ms() + EARLY_MS) {
-        tick(d);
-    }
-}
-
-/* ---------------------------------------------------------------- actions */
-
-static void propose(struct daemon *d, uint64_t token, const struct command *command)
-{
-    uint64_t index = raft_propose(d, command);
-
-    if (token) {
-        requests_proposed(d, token, index);
-    } else {
-        daemon_result(d, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
-    }
-}
-
-/* That the link to the others is down would reach them when it is up again, and VIPs would move for it. Until then silence says enough; the core
- * asks again. */
-static void report(struct daemon *d, uint64_t to)
-{
-    if (members_cut_off(d)) {
+    if (leader != dispatcher->context->self) {
+        channels_send_report(modules->channels, leader);
         return;
     }
-    if (to == d->self) {
-        report_copy(&d->report, core_report(d->core));
-        TELL_CORE(d, EV_REPORT, .report = &d->report);
+    report_copy(&dispatcher->report_to_self, core_report(dispatcher->core));
+    POST_EVENT(dispatcher->context, EV_REPORT, .report = &dispatcher->report_to_self);
+}
+
+static void run_hook(const struct modules *modules, const struct action *action)
+{
+    if (action->hook.point == HOOK_BEFORE_RELEASE) {
+        flow_sync_before_release(modules->flow_sync, action);
     } else {
-        members_report(d, to);
+        hooks_queue(modules->hooks, action);
     }
 }
 
-static unsigned execute(struct daemon *d, const struct action *action, unsigned left)
+/* Executes the first of `n_left` actions. Returns how many it has consumed, because addresses go in batches.
+ */
+static unsigned execute_action(struct dispatcher *dispatcher, const struct action *action, unsigned n_left)
 {
+    const struct modules *modules = dispatcher->modules;
+    struct consensus *consensus = raft_node_consensus(modules->raft);
+
     switch (action->type) {
     case ACT_HEARTBEAT:
-        d->beat = true;
-        members_heartbeat(d, action->to, &action->heartbeat);
+        dispatcher->has_sent_heartbeat = true;
+        datagrams_send_heartbeat(modules->datagrams, action->to, &action->heartbeat);
         break;
     case ACT_ANSWER:
-        members_answer(d, action->to, action->answer);
+        datagrams_send_answer(modules->datagrams, action->to, action->answer);
         break;
     case ACT_LEASE:
-        kernel_lease(d, action->lease_end);
+        kernel_set_lease(modules->kernel, action->lease_end);
         break;
     case ACT_ADDR_DEL:
     case ACT_ADDR_ADD:
-        return addresses_change(d, action, left);
+        return addresses_execute(modules->addresses, action, n_left);
     case ACT_PROBE:
-        foreign_probe(d, action);
+        conflict_start_probe(modules->conflict, action);
         break;
     case ACT_ANNOUNCE:
-        addresses_announce(d, action->vip);
+        addresses_announce(modules->addresses, action->vip);
         break;
     case ACT_SILENCE:
-        announce_stop(d->announce, action->vip);
+        addresses_stop_announcing(modules->addresses, action->vip);
         break;
     case ACT_DEFEND:
-        announce_once(d->announce, action->vip);
+        addresses_defend(modules->addresses, action->vip);
         break;
     case ACT_HOOK:
-        (action->hook.point == HOOK_BEFORE_RELEASE ? copies_hold : hooks_ask)(d, action);
+        run_hook(modules, action);
         break;
     case ACT_RESET:
-        resets_ask(d, action);
+        resets_queue(modules->resets, action);
         break;
     case ACT_CONFIGURE:
-        fsm_configure(d, action->to, action->configure);
+        raft_node_configure(modules->raft, action->to, action->configure);
         break;
     case ACT_PROPOSE:
-        propose(d, action->propose.token, action->propose.command);
+        propose_command(dispatcher, action->propose.token, action->propose.command);
         break;
     case ACT_BARRIER:
-        /* the consensus appends an entry of its own term on winning (L6) */
-        daemon_result(d, &(struct event){.type = EV_PROPOSED, .proposed.index = consensus_barrier(d->consensus)});
+        report_barrier_index(dispatcher);
         break;
     case ACT_REPLY:
-        requests_outcome(d, action->reply.token, &action->reply.outcome);
+        requests_decided(modules->requests, action->reply.token, &action->reply.outcome);
         break;
     case ACT_REPORT:
-        report(d, action->to);
+        send_report(dispatcher, action->to);
         break;
     case ACT_ELECT:
-        raft_check(d, consensus_elect(d->consensus, daemon_now_ms()), "election"); /* a refusal is fine: Raft's own timers are the fall-back */
+        /* If Raft declines to start the election, its own timeout is the fallback. */
+        raft_node_check(modules->raft, consensus_elect(consensus, daemon_now_ms()), "election");
         break;
     case ACT_TRANSFER:
-        raft_check(d, consensus_transfer(d->consensus, action->to, daemon_now_ms()), "transfer");
+        raft_node_check(modules->raft, consensus_transfer(consensus, action->to, daemon_now_ms()),
+                        "transfer");
         break;
     case ACT_LOG:
-        core_log_write(d, action);
+        core_log_write(modules, action);
         break;
     case ACT_EXIT:
-        daemon_stop(d, 0);
+        context_stop(dispatcher->context, 0);
         break;
-    default:
-        abort();
     }
     return 1;
 }
 
-/* ---------------------------------------------------------------- events */
+/* ---------------------------------------------------------------- Events */
 
-static void on_core_timer(struct daemon *d)
+/* Adds what every event tells the core: the clocks, and the state of the disk, the kernel and the
+ * connections. */
+static void complete_event(struct dispatcher *dispatcher, struct event *event)
 {
-    time_ns now = daemon_now();
+    const struct modules *modules = dispatcher->modules;
+    uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
 
-    histogram_note(&d->metrics.delays, (MAX(now, d->due) - d->due) / 1000);
-    TELL_CORE(d, EV_TIMER);
-}
-
-bool may_hold(const struct daemon *d, int slot)
-{
-    return core_may_hold(d->core, slot, daemon_now());
-}
-
-void pump_continue(struct daemon *d)
-{
-    TELL_CORE(d, EV_CONTINUE);
-}
-
-static void arm(struct daemon *d)
-{
-    time_ns now = daemon_now();
-
-    if (d->actions.more || d->actions.deadline <= now) {
-        timer_start(d, &d->core_timer, pump_continue, NEXT_TURN);
-        return;
-    }
-    uint64_t wait_ms = (MIN(d->actions.deadline - now, 1000 * MS) + MS - 1) / MS;
-    priority_again();
-    uv_update_time(&d->loop);
-    timer_start(d, &d->core_timer, on_core_timer, wait_ms);
-    d->due = now + wait_ms * MS;
-}
-
-static void step(struct daemon *d, struct event *event)
-{
-    uint32_t interval_ms = d->table->timing.interval_ms;
-    clock_look(&d->clock, daemon_now(), &event->slew);
+    clock_look(&dispatcher->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
-    event->writing_since = storage_writing_since(d);
-    event->waits = requester_is_late(d->requester);
-    event->has_unreported_errors = kernel_errors_are_unreported(d);
-    event->unconnected = members_unconnected_voters(d);
+    event->writing_since = storage_writing_since(modules->storage, raft_node_writing_since_ms(modules->raft));
+    event->waits = requester_is_late(dispatcher->context->requester);
+    event->has_unreported_errors = own_report_has_unreported_errors(modules->own_report);
+    event->unconnected = members_unconnected_voters(modules->members);
     event->wall_ms = daemon_wall_ms();
-    event->phase = interval_ms ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
-    time_ns late = event->now > d->actions.deadline ? event->now - d->actions.deadline : 0;
-    if (late > interval_ms * MS && interval_ms) {
-        log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS,
-                  (clock_ns(CLOCK_THREAD_CPUTIME_ID) - d->ran) / MS, d->table->timing.interval_ms,
-                  priority_is_realtime() ? "yes" : "no");
-    }
-    d->applied_queued &= event->type != EV_APPLIED;
-    bool catches_up = event->type == EV_DISK && event->disk.caught_up && !core_caught_up(d->core);
-    if (catches_up) {
-        adopt_take(d, event);
-    }
-    core_step(d->core, event, &d->actions);
-    if (catches_up) {
-        adopt_forget(d);
-    }
-    /* the list is walked to its end even when the node stops in the middle: the last heartbeat is in it */
-    for (unsigned i = 0; i < d->actions.n;) {
-        i += execute(d, &d->actions.list[i], d->actions.n - i);
-    }
+    event->phase = interval_ms != 0 ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
 }
 
-static void pump_run(struct daemon *d)
+/* Logs if the core runs more than one heartbeat interval after its deadline. */
+static void warn_if_late(const struct dispatcher *dispatcher, time_ns now)
 {
-    d->pumping = true;
-    while (!d->closed && d->urgent.n + d->queue.n > 0) {
-        struct event_queue *queue = d->urgent.n ? &d->urgent : &d->queue;
-        struct event event = queue->ring[queue->head];
-        queue->head = --queue->n ? (queue->head + 1) % EVENTS_MAX : 0; /* one that is rarely long stays in a page */
-        if (event.type == EV_KERNEL && queue == &d->urgent) {
-            event.kernel.more = queue->n > 0;
-        }
-        step(d, &event);
-    }
-    d->pumping = false;
-    d->pumped = true;
-}
+    uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
+    time_ns late = now - MIN(dispatcher->actions.deadline, now);
 
-/* How long this thread has computed since the loop last waited: nothing was sent or heard meanwhile. */
-static void note_work(struct daemon *d)
-{
-    uint32_t interval_ms = d->table->timing.interval_ms;
-    time_ns now = clock_ns(CLOCK_THREAD_CPUTIME_ID), worked = now - d->ran;
-    d->ran = now;
-    if (!d->replica.caught_up) { /* it holds nothing yet */
+    if (interval_ms == 0 || late <= interval_ms * MS) {
         return;
     }
-    histogram_note(&d->metrics.work, worked / 1000);
-    d->metrics.work_longest_us = MAX(worked / 1000, d->metrics.work_longest_us);
+    time_ns busy = clock_ns(CLOCK_THREAD_CPUTIME_ID) - dispatcher->cpu_time_at_wait;
+    log_write(LOG_TIMING, "late_ms=%llu busy_ms=%llu interval_ms=%u realtime=%s", late / MS, busy / MS,
+              interval_ms, priority_is_realtime() ? "yes" : "no");
+}
+
+static void step_core(struct dispatcher *dispatcher, struct event *event)
+{
+    struct actions *actions = &dispatcher->actions;
+    bool catches_up = event->type == EV_DISK && event->disk.caught_up && !core_caught_up(dispatcher->core);
+
+    complete_event(dispatcher, event);
+    warn_if_late(dispatcher, event->now);
+    if (event->type == EV_APPLIED) {
+        dispatcher->has_queued_applied = false;
+    }
+    if (catches_up) {
+        adopt_fill_event(dispatcher->modules->adopt, event);
+    }
+    core_step(dispatcher->core, event, actions);
+    if (catches_up) {
+        adopt_forget(dispatcher->modules->adopt);
+    }
+    /* All actions are executed even if one of them stops the node, because the last heartbeat is among them.
+     */
+    for (unsigned i = 0; i < actions->n;) {
+        i += execute_action(dispatcher, &actions->list[i], actions->n - i);
+    }
+}
+
+static struct event pop_event(struct event_queue *queue)
+{
+    struct event event = queue->ring[queue->head];
+
+    queue->n--;
+    /* An empty queue starts over at the beginning, so it rarely touches more than its first page. */
+    queue->head = queue->n > 0 ? (queue->head + 1) % QUEUED_EVENTS_MAX : 0;
+    return event;
+}
+
+static void dispatch_queued_events(struct dispatcher *dispatcher)
+{
+    dispatcher->is_dispatching = true;
+    while (!context_is_closed(dispatcher->context) && dispatcher->results.n + dispatcher->events.n > 0) {
+        bool is_result = dispatcher->results.n > 0;
+        struct event event = pop_event(is_result ? &dispatcher->results : &dispatcher->events);
+        if (is_result && event.type == EV_KERNEL) {
+            event.kernel.more = dispatcher->results.n > 0;
+        }
+        step_core(dispatcher, &event);
+    }
+    dispatcher->is_dispatching = false;
+    dispatcher->has_stepped = true;
+}
+
+static void push_event(struct dispatcher *dispatcher, struct event_queue *queue, const struct event *event)
+{
+    if (context_is_closed(dispatcher->context)) {
+        return;
+    }
+    if (queue->n == QUEUED_EVENTS_MAX) {
+        abort(); /* This is a bug, and a lost event could leave a VIP held. */
+    }
+    queue->ring[(queue->head + queue->n) % QUEUED_EVENTS_MAX] = *event;
+    queue->n++;
+    if (!dispatcher->is_dispatching) {
+        dispatch_queued_events(dispatcher);
+    }
+}
+
+void dispatcher_post_event(struct dispatcher *dispatcher, const struct event *event)
+{
+    if (event->type == EV_APPLIED) {
+        if (dispatcher->has_queued_applied) {
+            return;
+        }
+        dispatcher->has_queued_applied = true;
+    }
+    push_event(dispatcher, &dispatcher->events, event);
+}
+
+void dispatcher_post_result(struct dispatcher *dispatcher, const struct event *event)
+{
+    push_event(dispatcher, &dispatcher->results, event);
+}
+
+/* ---------------------------------------------------------------- Timers */
+
+static void on_core_deadline(void *ud)
+{
+    struct dispatcher *dispatcher = ud;
+    time_ns delay = MAX(daemon_now(), dispatcher->core_timer_due) - dispatcher->core_timer_due;
+
+    histogram_note(&dispatcher->context->metrics->delays, delay / 1000);
+    POST_EVENT(dispatcher->context, EV_TIMER);
+}
+
+static void continue_core(void *ud)
+{
+    struct dispatcher *dispatcher = ud;
+
+    POST_EVENT(dispatcher->context, EV_CONTINUE);
+}
+
+static void arm_core_timer(struct dispatcher *dispatcher)
+{
+    time_ns now = daemon_now();
+
+    if (dispatcher->actions.more || dispatcher->actions.deadline <= now) {
+        timer_start(&dispatcher->core_timer, continue_core, NEXT_TURN);
+        return;
+    }
+    uint64_t delay_ms = (MIN(dispatcher->actions.deadline - now, CORE_TIMER_MAX_MS * MS) + MS - 1) / MS;
+    priority_again();
+    uv_update_time(dispatcher->context->loop);
+    timer_start(&dispatcher->core_timer, on_core_deadline, delay_ms);
+    dispatcher->core_timer_due = now + delay_ms * MS;
+}
+
+static void run_self_checks(void *ud)
+{
+    struct dispatcher *dispatcher = ud;
+    const struct modules *modules = dispatcher->modules;
+
+    core_set_disk(dispatcher->core, storage_poll_disk(modules->storage));
+    view_send_report(modules->view);
+    /* Making a report checks the programs of hooks as well, but the leader makes none. */
+    if (core_leader(dispatcher->core) == dispatcher->context->self) {
+        hooks_check_programs(modules->hooks);
+    }
+}
+
+void dispatcher_start_self_checks(struct dispatcher *dispatcher)
+{
+    timer_repeat(&dispatcher->self_check_timer, run_self_checks, SELF_CHECK_INTERVAL_MS,
+                 SELF_CHECK_INTERVAL_MS);
+}
+
+/* ---------------------------------------------------------------- The end of an iteration of the loop */
+
+static void poll_modules(struct dispatcher *dispatcher)
+{
+    const struct modules *modules = dispatcher->modules;
+
+    bootstrap_propose(modules->bootstrap);
+    health_poll(modules->health);
+    backends_poll(modules->backends);
+    backends_report_poll(modules->backends_report);
+    if (dispatcher->context->caught_up && !context_is_stopping(dispatcher->context)) {
+        core_forwards(dispatcher->core, datapath_balance(modules->datapath) != NULL);
+    }
+    services_poll(modules->services);
+    resets_poll(modules->resets);
+    notifications_poll(modules->notifications);
+}
+
+/* Measures how long this thread has computed since the loop last waited, which has delayed all heartbeats. */
+static void measure_loop_work(struct dispatcher *dispatcher)
+{
+    const struct context *context = dispatcher->context;
+    uint32_t interval_ms = context->table->timing.interval_ms;
+    time_ns cpu_time = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+    time_ns worked = cpu_time - dispatcher->cpu_time_at_wait;
+
+    dispatcher->cpu_time_at_wait = cpu_time;
+    if (!context->caught_up) {
+        return; /* The node holds no VIP yet. */
+    }
+    histogram_note(&context->metrics->work, worked / 1000);
+    context->metrics->work_longest_us = MAX(worked / 1000, context->metrics->work_longest_us);
     if (worked > interval_ms * MS / 4) {
         log_write(LOG_WORKED, "worked_ms=%llu interval_ms=%u", worked / MS, interval_ms);
     }
 }
 
-/* Before the loop waits: what follows from all events of this turn, as there are twenty heartbeats in some. */
-static void on_turn_end(uv_prepare_t *prepare)
+static void before_loop_waits(uv_prepare_t *handle)
 {
-    struct daemon *d = prepare->loop->data;
+    struct dispatcher *dispatcher = handle->data;
+    const struct modules *modules = dispatcher->modules;
 
-    founding_poll(d);
-    if (d->beat) { /* to wake up costs more than this work: what is due now and then is done together */
-        d->beat = false;
-        raft_ride(d);
-        reach_ride(d);
+    bootstrap_poll(modules->bootstrap);
+    /* A wake-up costs more than these periodic tasks, so they run early when a heartbeat has woken the loop.
+     */
+    if (dispatcher->has_sent_heartbeat) {
+        dispatcher->has_sent_heartbeat = false;
+        raft_node_tick_if_due(modules->raft);
+        prober_tick_if_due(modules->prober);
     }
-    while (d->pumped) { /* again by what is called here */
-        d->pumped = false;
-        founding_propose(d);
-        health_poll(d);
-        backends_poll(d);
-        services_poll(d);
-        resets_poll(d);
-        notices_poll(d);
-        if (!d->pumped) {
-            requests_poll(d);
-            arm(d);
-            raft_arm(d);
+    /* A module that is polled may post further events. */
+    while (dispatcher->has_stepped) {
+        dispatcher->has_stepped = false;
+        poll_modules(dispatcher);
+        if (!dispatcher->has_stepped) {
+            requests_poll(modules->requests);
+            arm_core_timer(dispatcher);
+            raft_node_arm_timer(modules->raft);
         }
     }
-    note_work(d);
+    measure_loop_work(dispatcher);
 }
 
-void pump_open(struct daemon *d)
+/* ---------------------------------------------------------------- Start and stop */
+
+struct dispatcher *dispatcher_new(const struct context *context, const struct modules *modules)
 {
-    uv_prepare_init(&d->loop, &d->turn_end);
-    uv_prepare_start(&d->turn_end, on_turn_end);
-    d->actions.deadline = UINT64_MAX;
-    arm(d);
+    struct dispatcher *dispatcher = daemon_alloc(sizeof *dispatcher);
+
+    dispatcher->context = context;
+    dispatcher->modules = modules;
+    dispatcher->core = daemon_alloc(core_size());
+    dispatcher->actions.deadline = UINT64_MAX;
+    timer_init(&dispatcher->core_timer, context, dispatcher);
+    timer_init(&dispatcher->self_check_timer, context, dispatcher);
+    uv_prepare_init(context->loop, &dispatcher->before_wait);
+    dispatcher->before_wait.data = dispatcher;
+    uv_prepare_start(&dispatcher->before_wait, before_loop_waits);
+    arm_core_timer(dispatcher);
+    return dispatcher;
+}
+
+void dispatcher_free(struct dispatcher *dispatcher)
+{
+    free(dispatcher->core);
+    free(dispatcher);
+}
+
+void dispatcher_close(struct dispatcher *dispatcher)
+{
+    uv_prepare_stop(&dispatcher->before_wait);
+}
+
+void dispatcher_reset_core(struct dispatcher *dispatcher)
+{
+    const struct context *context = dispatcher->context;
+
+    free(dispatcher->core);
+    dispatcher->core = daemon_alloc(core_size());
+    core_init(dispatcher->core, context->self, context->incarnation, context->table, daemon_now());
+    core_lived(dispatcher->core, store_alive_ms(storage_store(dispatcher->modules->storage)));
+}
+
+struct core *dispatcher_core(const struct dispatcher *dispatcher)
+{
+    return dispatcher->core;
 }

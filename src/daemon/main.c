@@ -1,13 +1,22 @@
 /* vipd: the daemon's command line. */
 
+#include <fcntl.h>
 #include <getopt.h>
 #include <malloc.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
-#include "io/control/access.h"
 #include "daemon/cluster/credential_file.h"
-#include "daemon/vip/kernel.h"
+#include "daemon/cluster/join_client.h"
+#include "daemon/context.h"
+#include "daemon/daemon.h"
+#include "daemon/fence/attachment.h"
 #include "daemon/services/services.h"
+#include "daemon/tools/clean.h"
+#include "daemon/tools/recover.h"
+#include "io/control/access.h"
 #include "io/process/confine.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
@@ -75,7 +84,9 @@ static int confine(const struct config *config)
         log_write(LOG_FATAL, "what=\"%s is missing\" advice=\"start vipd as root, or by its systemd unit\"", missing);
         return rv;
     }
-    rv = rv ? rv : confine_calls();
+    if (rv == 0) {
+        rv = confine_calls();
+    }
     return log_error(LOG_FATAL, "giving up privileges", rv);
 }
 
@@ -159,14 +170,17 @@ int main(int argc, char **argv)
     }
     if (whom) {
         signal(SIGPIPE, SIG_IGN);
-        return guest_run(whom, data);
+        return join_client_run(whom, data);
     }
     if (data || config_load(path, &config, error)) {
         fprintf(stderr, "vipd: %s\n", data ? "--data goes with --join" : error);
         return 2;
     }
-    if (check || credential) {
-        return check ? show_check(path, &config) : credential_show(&config);
+    if (check) {
+        return show_check(path, &config);
+    }
+    if (credential) {
+        return credential_file_print(&config);
     }
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow is a disk without room */
@@ -174,5 +188,8 @@ int main(int argc, char **argv)
         fprintf(stderr, "vipd: --yes goes with --recover\n");
         return 2;
     }
-    return recover ? recover_run(&config, yes) : run(path, &config);
+    if (recover) {
+        return recover_run(&config, yes);
+    }
+    return run(path, &config);
 }

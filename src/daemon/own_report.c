@@ -1,48 +1,118 @@
 #include "daemon/own_report.h"
 
-#include "daemon/vip/kernel.h"
+#include <stdlib.h>
 
-static void send_report(struct daemon *d)
+#include "daemon/timer.h"
+
+struct own_report
 {
-    TELL_CORE(d, EV_LINKS, .report = &d->report);
+    const struct context *context;
+    struct timer post_timer;
+    struct report report;
+};
+
+struct own_report *own_report_new(const struct context *context)
+{
+    struct own_report *own = daemon_alloc(sizeof *own);
+
+    own->context = context;
+    timer_init(&own->post_timer, context, own);
+    return own;
 }
 
-/* One batch can have thousands of errors, and the core needs only one event for them. */
-static void schedule_report(struct daemon *d)
+void own_report_free(struct own_report *own)
 {
-    if (d->replica.caught_up) {
-        timer_within(d, &d->host_has->kernel_errors_timer, send_report, 0);
+    free(own);
+}
+
+const struct report *own_report_get(const struct own_report *own)
+{
+    return &own->report;
+}
+
+const struct link *own_report_find_link(const struct own_report *own, const char *name)
+{
+    return link_named(own->report.links, own->report.n_links, name);
+}
+
+void own_report_replace(struct own_report *own, const struct report *report)
+{
+    report_copy(&own->report, report);
+}
+
+void own_report_post(struct own_report *own)
+{
+    POST_EVENT(own->context, EV_LINKS, .report = &own->report);
+}
+
+static void on_post_timer(void *ud)
+{
+    own_report_post(ud);
+}
+
+/* One batch of addresses can cause thousands of errors, and the core needs only one event for all of them. */
+static void schedule_post(struct own_report *own)
+{
+    if (own->context->caught_up) {
+        timer_within(&own->post_timer, on_post_timer, 0);
     }
 }
 
-void kernel_errors_record(struct daemon *d, const struct addr *vip, bool is_about_address, const char *text)
+bool own_report_set_link_answered(struct own_report *own, const char *dev, bool is_answered, bool is_alone)
 {
-    if (kernel_errors_put(&d->report.kernel_errors, vip, is_about_address, text)) {
-        schedule_report(d);
-    }
-}
+    const struct link *found = own_report_find_link(own, dev);
 
-void kernel_errors_clear(struct daemon *d, const struct addr *vip, bool is_about_address)
-{
-    if (kernel_errors_remove(&d->report.kernel_errors, vip, is_about_address)) {
-        schedule_report(d);
-    }
-}
-
-void kernel_errors_set_services_fault(struct daemon *d, const char *reason)
-{
-    if (node_fault_set(d->faults.services, reason)) {
-        d->report.faults = d->faults;
-        schedule_report(d);
-    }
-}
-
-bool kernel_errors_are_unreported(const struct daemon *d)
-{
-    const struct node *self = member_of(d, d->self);
-
-    if (self == NULL || d->table->format < KERNEL_ERRORS_FORMAT) {
+    if (!found || !found->up) {
         return false;
     }
-    return !kernel_errors_equal(&self->kernel_errors, &d->report.kernel_errors) || !node_faults_equal(&self->faults, &d->faults);
+    struct link *link = &own->report.links[found - own->report.links];
+    bool was_alone = link->alone_ms != 0;
+    if (link->answered == is_answered && was_alone == is_alone) {
+        return false;
+    }
+    link->answered = is_answered;
+    if (!is_alone) {
+        link->alone_ms = 0;
+    } else if (!was_alone) {
+        link->alone_ms = daemon_wall_ms();
+    }
+    return true;
+}
+
+void own_report_add_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address,
+                                 const char *message)
+{
+    if (kernel_errors_put(&own->report.kernel_errors, vip, is_about_address, message)) {
+        schedule_post(own);
+    }
+}
+
+void own_report_clear_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address)
+{
+    if (kernel_errors_remove(&own->report.kernel_errors, vip, is_about_address)) {
+        schedule_post(own);
+    }
+}
+
+void own_report_set_fence_fault(struct own_report *own, const char *reason)
+{
+    (void)node_fault_set(own->report.faults.fence, reason); /* No report has been posted yet. */
+}
+
+void own_report_set_services_fault(struct own_report *own, const char *reason)
+{
+    if (node_fault_set(own->report.faults.services, reason)) {
+        schedule_post(own);
+    }
+}
+
+bool own_report_has_unreported_errors(const struct own_report *own)
+{
+    const struct node *self = context_find_node(own->context, own->context->self);
+
+    if (!self || own->context->table->format < KERNEL_ERRORS_FORMAT) {
+        return false;
+    }
+    return !kernel_errors_equal(&self->kernel_errors, &own->report.kernel_errors) ||
+           !node_faults_equal(&self->faults, &own->report.faults);
 }

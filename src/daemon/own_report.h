@@ -1,21 +1,49 @@
-#ifndef VIPD_DAEMON_KERNEL_ERRORS_H
-#define VIPD_DAEMON_KERNEL_ERRORS_H
+#ifndef VIPD_DAEMON_OWN_REPORT_H
+#define VIPD_DAEMON_OWN_REPORT_H
 
-/* Keeps the kernel's refusals of addresses, routes and rules in this node's report (table/kernel_error.h), from which the
- * leader writes them into the table. All functions run on the event loop. */
+/* This node's report: its interfaces, its faults, and the requests that its kernel has refused.
+ *
+ * The core sends the report to the leader, which writes it into the table. vip/links.c builds the list of
+ * interfaces; other modules read it here, or update single fields. */
 
-#include "daemon/daemon.h"
+#include "daemon/context.h"
 
-/* Records that the kernel refused the VIP's address, or else one of its routes or rules. */
-void kernel_errors_record(struct daemon *d, const struct addr *vip, bool is_about_address, const char *text);
+struct own_report;
 
-/* Forgets a VIP's error, if there is one. */
-void kernel_errors_clear(struct daemon *d, const struct addr *vip, bool is_about_address);
+struct own_report *own_report_new(const struct context *context);
+void own_report_free(struct own_report *own);
 
-/* Returns whether this node has errors, or has lost errors, that the table does not show yet. */
-bool kernel_errors_are_unreported(const struct daemon *d);
+/* Returns the current report. The pointer stays valid as long as the module. */
+const struct report *own_report_get(const struct own_report *own);
 
-/* Records why this node cannot forward services, or that it can if `reason` is empty. */
-void kernel_errors_set_services_fault(struct daemon *d, const char *reason);
+/* Returns the reported interface with that name, or NULL. */
+const struct link *own_report_find_link(const struct own_report *own, const char *name);
+
+/* Replaces the report by a copy of `report`. The caller then calls own_report_post(). */
+void own_report_replace(struct own_report *own, const struct report *report);
+
+/* Passes the current report to the core. */
+void own_report_post(struct own_report *own);
+
+/* Records whether any host answers this node on an interface that is up, and whether it is certain that none
+ * does. Returns whether that changed the report; the caller then calls own_report_post(). */
+bool own_report_set_link_answered(struct own_report *own, const char *dev, bool is_answered, bool is_alone);
+
+/* Records that the kernel refused a VIP's address or, without `is_about_address`, one of its routes or rules.
+ */
+void own_report_add_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address,
+                                 const char *message);
+
+/* Removes a VIP's error from the report, if it has one. */
+void own_report_clear_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address);
+
+/* Records why the kernel refused the packet fence. This happens at the start, so the first report has it. */
+void own_report_set_fence_fault(struct own_report *own, const char *reason);
+
+/* Records why this node cannot forward services. An empty `reason` clears the fault. */
+void own_report_set_services_fault(struct own_report *own, const char *reason);
+
+/* Returns whether the report's errors or faults differ from those that the table has for this node. */
+bool own_report_has_unreported_errors(const struct own_report *own);
 
 #endif

@@ -1,124 +1,82 @@
-/* What all parts of the daemon have: memory and timers that last as long as the node, so that no part frees or closes them; clocks; random numbers. */
+#include "daemon/timer.h"
 
-#include <sys/random.h>
-
-#include "daemon/daemon.h"
-#include "io/process/pages.h"
-
-void *parts_memory(struct daemon *d, size_t size)
+static bool may_fire(const struct timer *timer)
 {
-    void *memory = d->n_parts < LENGTH(d->parts) ? pages_sparse(size) : NULL;
-
-    if (!memory) { /* at the start, when this run holds nothing */
-        log_write(LOG_FATAL, "what=\"no memory\"");
-        log_stop();
-        _Exit(1);
-    }
-    d->parts[d->n_parts++] = memory;
-    return memory;
+    return timer->runs_after_close || !context_is_closed(timer->context);
 }
 
-void parts_free(struct daemon *d)
+static void run_callback(const struct timer *timer)
 {
-    while (d->n_parts > 0) {
-        free(d->parts[--d->n_parts]);
+    if (may_fire(timer)) {
+        timer->callback(timer->ud);
     }
 }
 
-/* ------------------------------------------------------------------ timers */
-
-static void on_timer(uv_timer_t *handle)
+static void on_timeout(uv_timer_t *handle)
 {
-    const struct timer *timer = handle->data;
-    struct daemon *d = handle->loop->data;
-
-    if (!d->closed || timer->outlasts) {
-        timer->due(d);
-    }
+    run_callback(handle->data);
 }
 
-static void on_idle(uv_idle_t *idle)
+static void on_next_turn(uv_idle_t *idle)
 {
     uv_idle_stop(idle);
-    on_timer(&((struct timer *)idle->data)->timer);
+    run_callback(idle->data);
 }
 
-void timer_repeat(struct daemon *d, struct timer *timer, daemon_fn *due, uint64_t ms, uint64_t every_ms)
+void timer_init(struct timer *timer, const struct context *context, void *ud)
 {
-    if (d->closed && (!timer->outlasts || !d->loop.data)) {
+    *timer = (struct timer){.context = context, .ud = ud};
+    /* libuv's functions for timers and idle handles cannot fail with valid arguments. */
+    (void)uv_timer_init(context->loop, &timer->handle);
+    (void)uv_idle_init(context->loop, &timer->idle);
+    uv_unref((uv_handle_t *)&timer->handle);
+    timer->handle.data = timer;
+    timer->idle.data = timer;
+}
+
+void timer_repeat(struct timer *timer, timer_fn *callback, uint64_t delay_ms, uint64_t interval_ms)
+{
+    if (!may_fire(timer) || uv_is_closing((const uv_handle_t *)&timer->handle)) {
         return;
     }
-    if (!timer->due) { /* neither can fail; daemon_run() closes them */
-        (void)uv_timer_init(&d->loop, &timer->timer);
-        (void)uv_idle_init(&d->loop, &timer->idle);
-        uv_unref((uv_handle_t *)&timer->timer);
-        timer->timer.data = timer->idle.data = timer;
-    }
-    timer->due = due;
+    timer->callback = callback;
     timer_stop(timer);
-    (void)(ms == NEXT_TURN ? uv_idle_start(&timer->idle, on_idle) : uv_timer_start(&timer->timer, on_timer, ms, every_ms));
+    if (delay_ms == NEXT_TURN) {
+        (void)uv_idle_start(&timer->idle, on_next_turn);
+    } else {
+        (void)uv_timer_start(&timer->handle, on_timeout, delay_ms, interval_ms);
+    }
 }
 
-void timer_start(struct daemon *d, struct timer *timer, daemon_fn *due, uint64_t ms)
+void timer_start(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
 {
-    timer_repeat(d, timer, due, ms, 0);
+    timer_repeat(timer, callback, delay_ms, 0);
 }
 
-void timer_within(struct daemon *d, struct timer *timer, daemon_fn *due, uint64_t ms)
+void timer_within(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
 {
-    if (!timer_runs(timer) || uv_timer_get_due_in(&timer->timer) > ms) {
-        timer_repeat(d, timer, due, ms, uv_timer_get_repeat(&timer->timer));
+    if (!timer_is_active(timer) || timer_remaining_ms(timer) > delay_ms) {
+        timer_repeat(timer, callback, delay_ms, uv_timer_get_repeat(&timer->handle));
     }
 }
 
 void timer_stop(struct timer *timer)
 {
-    if (timer->due) {
-        uv_timer_stop(&timer->timer);
-        uv_idle_stop(&timer->idle);
-    }
+    uv_timer_stop(&timer->handle);
+    uv_idle_stop(&timer->idle);
 }
 
-bool timer_runs(const struct timer *timer)
+bool timer_is_active(const struct timer *timer)
 {
-    return uv_is_active((const uv_handle_t *)&timer->timer);
+    return uv_is_active((const uv_handle_t *)&timer->handle);
 }
 
-/* ------------------------------------------------------------------ clocks and the like */
-
-time_ns daemon_now(void)
+bool timer_is_due_next_turn(const struct timer *timer)
 {
-    return clock_ns(CLOCK_BOOTTIME);
+    return uv_is_active((const uv_handle_t *)&timer->idle);
 }
 
-uint64_t daemon_now_ms(void)
+uint64_t timer_remaining_ms(const struct timer *timer)
 {
-    return daemon_now() / MS;
-}
-
-int64_t daemon_wall_ms(void)
-{
-    return (int64_t)(clock_ns(CLOCK_REALTIME) / MS);
-}
-
-uint64_t daemon_random(void)
-{
-    uint64_t value = 0;
-
-    while (!value) {
-        if (getrandom(&value, sizeof value, 0) != sizeof value) {
-            abort();
-        }
-    }
-    return value;
-}
-
-int log_error(enum log_id id, const char *what, int err)
-{
-    const char *quote = strchr(what, ' ') ? "\"" : "";
-
-    if (err < 0) {
-        log_write(id, "what=%s%s%s error=\"%s\"", quote, what, quote, strerror(-err));
-    }
-    return err;
+    return uv_timer_get_due_in(&timer->handle);
 }

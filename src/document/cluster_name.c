@@ -6,10 +6,11 @@
 #include "table/upgrade.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-"
-#define OBJECT_KIND_SIZE 32     /* enough for a kind of object with its article, such as "a notification" */
-#define FORMAT_REASON_SIZE 192  /* size of the buffer that format_lacks() fills */
-#define SUGGESTED_NAMES_MAX 512 /* number of VIP names in which an error message searches for a similar one  \
-                                 */
+#define OBJECT_KIND_SIZE 32    /* enough for a kind of object with its article, such as "a notification" */
+#define FORMAT_REASON_SIZE 192 /* size of the buffer that format_lacks() fills */
+#define SUGGESTED_NAMES_MAX                                                                                  \
+    512 /* number of VIP names in which an error message searches for a similar one                          \
+         */
 
 const struct document_node *cluster_place(const struct document_node *map, const char *key)
 {

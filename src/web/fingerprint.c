@@ -1,7 +1,8 @@
 /* Computes the fingerprint of the cluster's status.
  *
- * Times change even when the cluster does not. They appear as the values of JSON keys that end with "_ms", and as digits
- * in messages such as "not heard for 5s". The hash skips both, and it stops at the key "counters". */
+ * Times change even when the cluster does not. They appear as the values of JSON keys that end with "_ms",
+ * and as digits in messages such as "not heard for 5s". The hash skips both, and it stops at the key
+ * "counters". */
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -19,7 +20,8 @@ void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
 {
     uint64_t hash = FNV64_OFFSET_BASIS;
     bool in_string = false;
-    bool in_message = false; /* The current JSON string has contained a space, so it is a message and not a name. */
+    bool in_message =
+        false; /* The current JSON string has contained a space, so it is a message and not a name. */
 
     for (const char *at = status; *at != '\0'; at++) {
         if (!in_string && strncmp(at, COUNTERS_KEY, strlen(COUNTERS_KEY)) == 0) {
@@ -37,7 +39,8 @@ void fingerprint_of(const char *status, char ret[FINGERPRINT_SIZE])
         }
         hash = fnv64_update(hash, at, 1);
         if (in_string && strncmp(at, TIME_KEY_SUFFIX, strlen(TIME_KEY_SUFFIX)) == 0) {
-            /* This skips the rest of the key and its value, and leaves `at` on the last byte that is skipped. */
+            /* This skips the rest of the key and its value, and leaves `at` on the last byte that is skipped.
+             */
             const char *value = at + strlen(TIME_KEY_SUFFIX);
             at = value + strspn(value, "0123456789") - 1;
             in_string = false;

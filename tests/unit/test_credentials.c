@@ -1,4 +1,4 @@
-/* daemon/credentials: whom a node believes before it has a table. */
+/* Tests of daemon/cluster/credentials and its users: whom a node trusts, and which invitations are valid. */
 
 #include <dirent.h>
 #include <setjmp.h>
@@ -12,184 +12,210 @@
 
 #include <cmocka.h>
 
-#include "base/log.h"
-#include "daemon/daemon.h"
-#include "daemon/control/call.h"
 #include "daemon/cluster/credential_file.h"
-#include "daemon/daemon.h"
-#include "io/peers/credential.h"
+#include "daemon/control/invite.h"
+#include "daemon_bed.h"
 
-static char dir[64];
+#define CLUSTER_ID 7
+#define LOG_LINE_SIZE 512
 
-/* A node without a table, and a member whose table has three voters and a standby. */
-static int setup(void **state)
+/* Creates node 1 with a data directory and a credential. Its table has three voters and one standby node. */
+static int create_member(void **state)
 {
-    struct daemon *pair = calloc(2, sizeof *pair);
-    struct store_options options = {.path = dir, .cluster = "prod", .node = "e"};
-    char error[STORE_TEXT_SIZE];
+    struct daemon_bed *bed = daemon_bed_new();
 
-    assert_non_null(pair);
-    strcpy(dir, "/tmp/vipd-test-XXXXXX");
-    assert_non_null(mkdtemp(dir));
-    assert_int_equal(store_open(&options, &pair[0].store, error), 0);
-    for (int i = 0; i < 2; i++) {
-        pair[i].table = calloc(1, sizeof *pair[i].table);
-        assert_non_null(pair[i].table);
-    }
-    pair[1].table->voters = 7;
+    TEXT_COPY(bed->config.data, "/tmp/vipd-test-XXXXXX");
+    assert_non_null(mkdtemp(bed->config.data));
+    assert_int_equal(storage_open(bed->modules.storage), 0);
+    assert_int_equal(credentials_open(bed->modules.credentials), 0);
+    bed->table.cluster_id = CLUSTER_ID;
+    bed->table.format = 2;
+    bed->table.voters = 7;
+    bed->table.next_id = 5;
     for (uint8_t i = 0; i < 4; i++) {
-        pair[1].table->nodes[i] = (struct node){.used = true, .id = i + 1u, .name = {(char)('a' + i)}, .credential = {2, i}};
+        bed->table.nodes[i] =
+            (struct node){.used = true, .id = i + 1u, .name = {(char)('a' + i)}, .credential = {2, i}};
     }
-    *state = pair;
+    *state = bed;
     return 0;
 }
 
-static int teardown(void **state)
+static int remove_member(void **state)
 {
-    struct daemon *pair = *state;
+    struct daemon_bed *bed = *state;
 
-    store_close(pair[0].store);
-    free(pair[0].table);
-    free(pair[1].table);
-    free(pair);
-    DIR *files = opendir(dir);
+    credentials_close(bed->modules.credentials);
+    storage_close(bed->modules.storage);
+    DIR *files = opendir(bed->config.data);
     assert_non_null(files);
-    for (const struct dirent *file; (file = readdir(files)) != NULL;) {
-        (void)unlinkat(dirfd(files), file->d_name, 0); /* "." and ".." stay */
+    for (const struct dirent *file = readdir(files); file; file = readdir(files)) {
+        (void)unlinkat(dirfd(files), file->d_name, 0); /* This fails for "." and "..". */
     }
     closedir(files);
-    return rmdir(dir);
+    int err = rmdir(bed->config.data);
+    daemon_bed_free(bed);
+    return err;
 }
 
-static void who_joins_is_told_the_voters(void **state)
+/* Returns the voters that the member would name to a joining node, and then turns the bed into such a node.
+ */
+static struct hello list_voters_and_clear_table(struct daemon_bed *bed)
 {
-    struct daemon *joining = *state, *member = joining + 1;
-    struct hello answer = {.from = 1}, hello = {.from = 2, .credential = {2, 1}};
+    struct hello reply = {.from = 1};
 
-    assert_false(credentials_is_strange(joining, 9)); /* it knows nobody yet */
-    credentials_introduce(member, &answer);
-    assert_int_equal(answer.n_voters, 3);
-    assert_int_equal(credentials_learn(joining, &answer), 0);
-    assert_true(credentials_trust(joining, &hello));
+    credentials_list_voters(bed->modules.credentials, &reply);
+    memset(&bed->table, 0, sizeof bed->table);
+    return reply;
+}
+
+static void test_joining_node_trusts_only_the_named_voters(void **state)
+{
+    struct daemon_bed *bed = *state;
+    struct credentials *credentials = bed->modules.credentials;
+    struct hello reply = list_voters_and_clear_table(bed);
+    struct hello hello = {.from = 2, .credential = {2, 1}};
+
+    assert_false(credentials_is_unknown_peer(credentials, 9)); /* The node knows nobody yet. */
+    assert_int_equal(reply.n_voters, 3);
+    assert_int_equal(credentials_store_voters(credentials, &reply), 0);
+    assert_true(credentials_trust_hello(credentials, &hello));
+
     hello.credential[1] = 3;
-    assert_false(credentials_trust(joining, &hello)); /* another one with the cluster's key */
-    assert_true(credentials_is_strange(joining, 4));  /* it leads nobody */
-    assert_true(credentials_is_strange(joining, 9));
+    assert_false(credentials_trust_hello(credentials, &hello));
+    assert_true(credentials_is_unknown_peer(credentials, 4)); /* A standby node cannot be the leader. */
+    assert_true(credentials_is_unknown_peer(credentials, 9));
 }
 
-static void nobody_is_named_while_a_voter_has_no_credential(void **state)
+static void test_no_voter_is_named_while_one_lacks_a_credential(void **state)
 {
-    struct daemon *joining = *state, *member = joining + 1;
-    struct hello answer = {.from = 1};
+    struct daemon_bed *bed = *state;
 
-    member->table->nodes[2].credential[0] = 0; /* of a version that has none */
-    credentials_introduce(member, &answer);
-    assert_int_equal(answer.n_voters, 0);
-    assert_int_equal(credentials_learn(joining, &answer), 0);
-    assert_false(credentials_is_strange(joining, 3));
+    bed->table.nodes[2].credential[0] = 0;
+    struct hello reply = list_voters_and_clear_table(bed);
+    assert_int_equal(reply.n_voters, 0);
+    assert_int_equal(credentials_store_voters(bed->modules.credentials, &reply), 0);
+    assert_false(credentials_is_unknown_peer(bed->modules.credentials, 3));
 }
 
-/* A host may set its wall clock back by hours just after its start. */
-static void strangers_are_heard_after_half_a_minute(void **state)
+static void receive_removal_notice(struct daemon_bed *bed, uint64_t from, bool has_credential,
+                                   uint64_t cluster_id)
 {
-    struct daemon *joining = *state;
-    int64_t now_ms = (int64_t)(daemon_now() / MS);
+    struct hello reply = {.name = "x", .from = from, .cluster_id = cluster_id, .gone = true};
 
-    joining->joined_ms = now_ms;
-    assert_true(admission_is_patient(joining));
-    joining->joined_ms = now_ms - 30000;
-    assert_false(admission_is_patient(joining));
-}
-
-/* Whoever controlled a member may have others' invitations. */
-static void a_removal_ends_the_invitations_of_all(void **state)
-{
-    struct daemon *d = (struct daemon *)*state + 1;
-    struct table *table = d->table;
-    struct invitation invitation = {.until_s = 5000};
-    uint8_t own[CREDENTIAL_PRIVATE_MAX];
-    size_t len = 0;
-
-    assert_int_equal(credential_make(own, &len), 0);
-    assert_int_equal(credential_open(&d->credential, own, len), 0);
-    d->self = 1;
-    table->cluster_id = 7;
-    table->next_id = 5;
-    for (table->format = 2; table->format <= 3; table->format++) {
-        assert_int_equal(credentials_invite(d, &invitation), 0);
-        assert_true(credentials_invited(d, &invitation));
-        table->nodes[4] = (struct node){.used = true, .id = table->next_id++}; /* one comes by it */
-        assert_true(credentials_invited(d, &invitation));
-        table->nodes[4].removing = true;
-        assert_int_equal(credentials_invited(d, &invitation), table->format < 3); /* which nodes of the version before check, too */
-        assert_int_equal(credentials_invite(d, &invitation), 0);
-        table->nodes[4].used = false;
-        assert_true(credentials_invited(d, &invitation)); /* made since */
+    if (has_credential) {
+        reply.credential[0] = 2;
+        reply.credential[1] = (uint8_t)(from - 1);
     }
-    credential_close(d->credential);
+    admission_handle_refusal(bed->modules.admission, &reply);
 }
 
-static void another_node_gets_no_invitation(void **state)
+static void test_cluster_key_alone_excludes_no_node(void **state)
 {
-    struct daemon *d = (struct daemon *)*state + 1;
-    struct config config = {.cluster = "prod", .node = "a"};
-    struct call call = {.kind = API_NODE, .request = {.op = "invite"}}; /* of no local client */
-    char line[512] = "";
-    int errors = dup(STDERR_FILENO), log[2];
+    static const uint64_t CLUSTER_IDS[] = {CLUSTER_ID, 0, CLUSTER_ID + 1};
+    struct daemon_bed *bed = *state;
+    struct hello voters = {0};
 
-    uint8_t own[CREDENTIAL_PRIVATE_MAX];
-    size_t len = 0;
-    assert_int_equal(credential_make(own, &len), 0);
-    assert_int_equal(credential_open(&d->credential, own, len), 0);
-    d->config = &config;
-    d->table->cluster_id = 7;
-    d->table->format = 1; /* nothing to sign */
-    assert_int_equal(pipe(log), 0);
-    assert_true(errors >= 0 && dup2(log[1], STDERR_FILENO) >= 0);
+    credentials_list_voters(bed->modules.credentials, &voters);
+    assert_int_equal(credentials_store_voters(bed->modules.credentials, &voters), 0);
+    FOR_ALL(cluster_id, CLUSTER_IDS) {
+        receive_removal_notice(bed, 2, false, *cluster_id);
+        receive_removal_notice(bed, 3, false, *cluster_id);
+        receive_removal_notice(bed, 99, false, *cluster_id);
+        receive_removal_notice(bed, 99, true, *cluster_id);
+    }
+    assert_int_equal(bed->exit_status, -1);
+
+    receive_removal_notice(bed, 2, true, CLUSTER_ID);
+    receive_removal_notice(bed, 3, true, CLUSTER_ID);
+    assert_int_equal(bed->exit_status, DAEMON_UNWANTED);
+}
+
+/* Whoever controlled a removed member may have the invitations of others. */
+static void test_removal_invalidates_all_invitations(void **state)
+{
+    struct daemon_bed *bed = *state;
+    const struct credentials *credentials = bed->modules.credentials;
+    struct table *table = &bed->table;
+    struct invitation invitation = {.until_s = 5000};
+
+    for (table->format = 2; table->format <= 3; table->format++) {
+        assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
+        assert_true(credentials_verify_invitation(credentials, &invitation));
+        table->nodes[4] = (struct node){.used = true, .id = table->next_id++};
+        assert_true(credentials_verify_invitation(credentials, &invitation));
+
+        /* Versions that write format 2 do not sign the removals. */
+        table->nodes[4].removing = true;
+        assert_int_equal(credentials_verify_invitation(credentials, &invitation), table->format < 3);
+
+        /* An invitation from the time of the removal stays valid when the removal is complete. */
+        assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
+        table->nodes[4].used = false;
+        assert_true(credentials_verify_invitation(credentials, &invitation));
+    }
+}
+
+static void test_forwarded_request_gets_no_invitation(void **state)
+{
+    struct daemon_bed *bed = *state;
+    const struct invites_deps deps = {
+        .credentials = bed->modules.credentials, .members = bed->modules.members, .keys = bed->modules.keys};
+    struct invites *invites = invites_new(&bed->context, &deps);
+    struct call call = {.kind = API_NODE, .request = {.op = "invite"}}; /* It has no local client. */
+    char log_text[LOG_LINE_SIZE] = "";
+    int saved_stderr = dup(STDERR_FILENO);
+    int log_pipe[2];
+
+    assert_int_equal(pipe(log_pipe), 0);
+    assert_true(saved_stderr >= 0 && dup2(log_pipe[1], STDERR_FILENO) >= 0);
     log_write(LOG_INVITED, "who=test");
-    call_invite(d, &call);
-    assert_true(dup2(errors, STDERR_FILENO) >= 0);
-    close(errors);
-    close(log[1]);
-    assert_true(read(log[0], line, sizeof line - 1) > 0);
-    close(log[0]);
+    invites_create(invites, &call);
+    assert_true(dup2(saved_stderr, STDERR_FILENO) >= 0);
+    close(saved_stderr);
+    close(log_pipe[1]);
+    assert_true(read(log_pipe[0], log_text, sizeof log_text - 1) > 0);
+    close(log_pipe[0]);
     assert_int_equal(call.state, CALL_DONE);
-    assert_non_null(strstr(line, "who=test"));
-    assert_null(strstr(line, "for_s="));
-    credential_close(d->credential);
+    assert_non_null(strstr(log_text, "who=test"));
+    assert_null(strstr(log_text, "for_s="));
+    invites_free(invites);
 }
 
-/* Half of the file was written when the power went: the host had not asked to join yet. */
-static void a_damaged_file_is_made_anew(void **state)
+/* The power failed while the file was being written, before the host asked to join. */
+static void test_damaged_credential_file_is_replaced(void **state)
 {
-    struct credential *credential = NULL, *again = NULL;
-    uint8_t first[CREDENTIAL_SIZE];
-    char path[sizeof dir + 16];
-    (void)state;
+    const char *dir = ((struct daemon_bed *)*state)->config.data;
+    struct credential *credential = NULL;
+    uint8_t first_key[CREDENTIAL_SIZE];
 
-    assert_int_equal(credential_file_make(dir, &credential), 0);
-    memcpy(first, credential_public(credential), sizeof first);
+    assert_int_equal(credential_file_open(dir, &credential), 0);
+    memcpy(first_key, credential_public(credential), sizeof first_key);
     credential_close(credential);
-    assert_int_equal(credential_file_make(dir, &again), 0);
-    assert_memory_equal(credential_public(again), first, sizeof first);
-    credential_close(again);
+    assert_int_equal(credential_file_open(dir, &credential), 0);
+    assert_memory_equal(credential_public(credential), first_key, sizeof first_key);
+    credential_close(credential);
 
-    snprintf(path, sizeof path, "%s/credential", dir);
-    assert_int_equal(truncate(path, 20), 0);
-    assert_int_equal(credential_file_make(dir, &credential), 0);
-    assert_memory_not_equal(credential_public(credential), first, sizeof first);
+    assert_int_equal(truncate(PHRASE("%s/credential", dir), 20), 0);
+    assert_int_equal(credential_file_open(dir, &credential), 0);
+    assert_memory_not_equal(credential_public(credential), first_key, sizeof first_key);
     credential_close(credential);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_joins_is_told_the_voters, setup, teardown),
-        cmocka_unit_test_setup_teardown(nobody_is_named_while_a_voter_has_no_credential, setup, teardown),
-        cmocka_unit_test_setup_teardown(strangers_are_heard_after_half_a_minute, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_removal_ends_the_invitations_of_all, setup, teardown),
-        cmocka_unit_test_setup_teardown(another_node_gets_no_invitation, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_file_is_made_anew, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_joining_node_trusts_only_the_named_voters, create_member,
+                                        remove_member),
+        cmocka_unit_test_setup_teardown(test_no_voter_is_named_while_one_lacks_a_credential, create_member,
+                                        remove_member),
+        cmocka_unit_test_setup_teardown(test_cluster_key_alone_excludes_no_node, create_member,
+                                        remove_member),
+        cmocka_unit_test_setup_teardown(test_removal_invalidates_all_invitations, create_member,
+                                        remove_member),
+        cmocka_unit_test_setup_teardown(test_forwarded_request_gets_no_invitation, create_member,
+                                        remove_member),
+        cmocka_unit_test_setup_teardown(test_damaged_credential_file_is_replaced, create_member,
+                                        remove_member),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

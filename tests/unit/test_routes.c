@@ -1,4 +1,4 @@
-/* Routes that VIPs bring where the host has none, in a real kernel, while another program keeps the daemon from its requests. */
+/* Tests of daemon/vip/routes in a real kernel, while another request keeps the requester busy. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,111 +9,98 @@
 #include <cmocka.h>
 
 #include "netns.h"
+#include "daemon_bed.h"
 
-#include "daemon/vip/kernel.h"
-#include "io/net/requester.h"
+#define SHOW_SUBNET_ROUTES "ip route show proto 118"
 
-#define SHOWN "ip route show proto 118"
-#define VIP "10.77.1.1/16"
+static uv_sem_t rtnl_lock; /* stands for the kernel's lock */
+static int n_late_requests_done;
 
-static uv_sem_t lock; /* as the kernel's: the request waits for it */
-static int freed;
-
-static void ignore(void *ud)
+static void ignore_notification(void *ud)
 {
-    (void)ud;
 }
 
-static void ignore_address(void *ud, const struct addr *addr, bool present, bool marked)
+static void ignore_address_change(void *ud, const struct addr *addr, bool present, bool marked)
 {
-    (void)ud;
-    (void)addr;
-    (void)present;
-    (void)marked;
 }
 
-static const struct netlink_ops OPS = {.links = ignore, .address = ignore_address, .resync = ignore};
-
-static int wait_for_lock(void *arg)
+static int wait_for_rtnl_lock(void *arg)
 {
-    uv_sem_wait(&lock);
+    uv_sem_wait(&rtnl_lock);
     return 0;
 }
 
-static void on_freed(void *ud, uint64_t ms)
+static void count_late_request(void *ud, uint64_t ms)
 {
-    (void)ud;
-    (void)ms;
-    freed++;
+    n_late_requests_done++;
 }
 
-static bool is_freed(const void *arg)
+static bool is_late_request_done(const void *arg)
 {
-    (void)arg;
-    return freed > 0;
+    return n_late_requests_done > 0;
 }
 
-static bool begin(struct daemon *d)
+static struct daemon_bed *open_bed_with_netlink(void)
+{
+    static const struct netlink_ops OPS = {
+        .links = ignore_notification, .address = ignore_address_change, .resync = ignore_notification};
+    struct daemon_bed *bed = daemon_bed_new();
+
+    sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 "
+       "up");
+    assert_int_equal(uv_sem_init(&rtnl_lock, 0), 0);
+    assert_int_equal(requester_open(&bed->context.requester, &bed->loop, count_late_request, NULL), 0);
+    assert_int_equal(netlink_init(&bed->context.netlink, &bed->loop, &(struct netlink_config){0}, &OPS, NULL),
+                     0);
+    assert_int_equal(vip_routes_open(bed->modules.routes), 0);
+    return bed;
+}
+
+static void close_bed_with_netlink(struct daemon_bed *bed)
+{
+    vip_routes_remove_all(bed->modules.routes);
+    netlink_close(bed->context.netlink);
+    requester_close(bed->context.requester);
+    uv_sem_destroy(&rtnl_lock);
+    daemon_bed_free(bed);
+}
+
+/* This happens on a busy host when its DHCP lease starts over. */
+static void test_route_of_lost_subnet_is_deleted_once_requester_is_free(void **state)
 {
     if (!netns_available()) {
-        return false;
-    }
-    freed = 0;
-    sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 up");
-    assert_int_equal(uv_sem_init(&lock, 0), 0);
-    assert_int_equal(uv_loop_init(&d->loop), 0);
-    assert_int_equal(requester_open(&d->requester, &d->loop, on_freed, NULL), 0);
-    const struct netlink_config config = {0};
-    assert_int_equal(netlink_init(&d->netlink, &d->loop, &config, &OPS, NULL), 0);
-    d->loop.data = d;
-    d->table = parts_memory(d, sizeof *d->table);
-    d->host_has = parts_memory(d, sizeof *d->host_has);
-    assert_int_equal(brought_open(d), 0);
-    return true;
-}
-
-static void end(struct daemon *d)
-{
-    brought_close(d, false);
-    netlink_close(d->netlink);
-    requester_close(d->requester);
-    assert_int_equal(uv_run(&d->loop, UV_RUN_DEFAULT), 0);
-    assert_int_equal(uv_loop_close(&d->loop), 0);
-    uv_sem_destroy(&lock);
-    parts_free(d);
-}
-
-/* As with a new lease of DHCP, on a busy host. */
-static void test_the_hosts_own_route_comes_back_while_the_kernel_is_busy(void **state)
-{
-    (void)state;
-    static struct daemon d;
-    if (!begin(&d)) {
         skip();
     }
-    d.lost[d.n_lost++] = (struct lost_subnet){.dev = "v0"};
-    assert_int_equal(prefix_parse(VIP, &d.lost[0].subnet, NULL), 0);
-    brought_follow(&d);
-    assert_true(says(SHOWN, "10.77.0.0/16"));
-    d.n_lost = 0;
+    struct daemon_bed *bed = open_bed_with_netlink();
+    struct vip_routes *routes = bed->modules.routes;
+    struct requester *requester = bed->context.requester;
+    struct lost_subnet lost = {.dev = "v0"};
+    int unused = 0;
 
-    requester_set_patience(d.requester, 0);
-    assert_int_equal(requester_ask(d.requester, wait_for_lock, &freed, sizeof freed), REQUESTER_LATE);
-    brought_follow(&d);
-    assert_true(says(SHOWN, "10.77.0.0/16"));
-    uv_sem_post(&lock);
-    assert_true(run_for(&d.loop, is_freed, NULL, NETNS_DEADLINE_MS) >= 0);
+    assert_int_equal(prefix_parse("10.77.1.1/16", &lost.subnet, NULL), 0);
+    vip_routes_set_lost_subnets(routes, &lost, 1);
+    vip_routes_reconcile(routes);
+    assert_true(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
 
-    requester_set_patience(d.requester, -1);
-    brought_follow(&d); /* as whenever a request is over that took long */
-    assert_false(says(SHOWN, "10.77.0.0/16"));
-    end(&d);
+    vip_routes_set_lost_subnets(routes, &lost, 0);
+    requester_set_patience(requester, 0);
+    assert_int_equal(requester_ask(requester, wait_for_rtnl_lock, &unused, sizeof unused), REQUESTER_LATE);
+    vip_routes_reconcile(routes);
+    assert_true(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
+
+    uv_sem_post(&rtnl_lock);
+    assert_true(run_for(&bed->loop, is_late_request_done, NULL, NETNS_DEADLINE_MS) >= 0);
+    requester_set_patience(requester, -1);
+    vip_routes_reconcile(routes);
+    assert_false(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
+    close_bed_with_netlink(bed);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_hosts_own_route_comes_back_while_the_kernel_is_busy),
+        cmocka_unit_test(test_route_of_lost_subnet_is_deleted_once_requester_is_free),
     };
+
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,60 +1,72 @@
-/* io/process/worker: the jobs of several parts share one thread. */
+/* Tests of io/process/worker: several jobs share one thread. */
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "io/process/worker.h"
 
+#define TRACE_SIZE 8
+
+/* A job that appends its letter to the traces. */
+struct letter_job
+{
+    struct job job;
+    char letter;
+    bool waits_for_lock;
+};
+
 static uv_loop_t loop;
 static struct worker *worker;
-static uv_sem_t lock;       /* as the kernel's: slow() waits for it */
-static char worked[8], done[8]; /* the letters of the jobs, in their order */
-static char a = 'a', b = 'b', c = 'c';
+static uv_sem_t lock; /* stands for a lock of the kernel */
+static char work_trace[TRACE_SIZE];
+static char done_trace[TRACE_SIZE];
+static struct letter_job job_a, job_b, job_c;
 
-static void note(char *list, const char *letter)
+static void trace_work(void *data)
 {
-    list[strlen(list)] = *letter;
+    const struct letter_job *job = data;
+
+    if (job->waits_for_lock) {
+        uv_sem_wait(&lock);
+    }
+    work_trace[strlen(work_trace)] = job->letter;
 }
 
-static void quick(void *ud)
+static void trace_done(void *ud)
 {
-    note(worked, ud);
+    const struct letter_job *job = ud;
+
+    done_trace[strlen(done_trace)] = job->letter;
 }
 
-static void slow(void *ud)
+static void queue_letter_job(struct letter_job *job, char letter, bool waits_for_lock)
 {
-    uv_sem_wait(&lock);
-    quick(ud);
+    *job = (struct letter_job){.job = {.work = trace_work, .data = job, .done = trace_done, .ud = job},
+                               .letter = letter,
+                               .waits_for_lock = waits_for_lock};
+    worker_queue(worker, &job->job);
 }
 
-static void other(void *ud)
+/* Queues three jobs, of which the first blocks until the test posts `lock`. */
+static int start_blocked_worker(void **state)
 {
-    quick(ud);
-}
-
-static void on_done(void *ud)
-{
-    note(done, ud);
-}
-
-static int open_all(void **state)
-{
-    memset(worked, 0, sizeof worked);
-    memset(done, 0, sizeof done);
+    memset(work_trace, 0, sizeof work_trace);
+    memset(done_trace, 0, sizeof done_trace);
     assert_int_equal(uv_sem_init(&lock, 0), 0);
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(worker_start(&worker, &loop), 0);
-    worker_run(worker, slow, on_done, &a);
-    worker_run(worker, quick, on_done, &b);
-    worker_run(worker, other, on_done, &c);
+    queue_letter_job(&job_a, 'a', true);
+    queue_letter_job(&job_b, 'b', false);
+    queue_letter_job(&job_c, 'c', false);
     return 0;
 }
 
-static int close_all(void **state)
+static int stop_worker(void **state)
 {
     worker_stop(worker);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
@@ -63,49 +75,62 @@ static int close_all(void **state)
     return 0;
 }
 
-static void jobs_are_done_in_their_order(void **state)
+static void test_jobs_run_in_the_order_of_queueing(void **state)
 {
     assert_false(worker_await(worker, 0));
-    assert_true(worker_has(worker, slow) && worker_has(worker, other));
+    assert_true(job_is_pending(&job_a.job) && job_is_pending(&job_c.job));
     uv_sem_post(&lock);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_false(worker_has(worker, slow) || worker_has(worker, other));
-    worker_run(worker, quick, on_done, &a);
+    assert_false(job_is_pending(&job_a.job) || job_is_pending(&job_c.job));
+
+    worker_queue(worker, &job_b.job);
     assert_true(worker_await(worker, -1));
-    assert_string_equal(worked, "abca");
-    assert_string_equal(done, "abca");
+    assert_string_equal(work_trace, "abcb");
+    assert_string_equal(done_trace, "abcb");
 }
 
-/* Nobody waits for the job of another part then. */
-static void a_job_that_waits_is_dropped(void **state)
+static void test_cancelling_a_queued_job_does_not_wait(void **state)
 {
-    worker_forget(worker, &b);
-    assert_false(worker_has(worker, quick));
+    worker_cancel(worker, &job_b.job);
+    assert_false(job_is_pending(&job_b.job));
     uv_sem_post(&lock);
     assert_true(worker_await(worker, -1));
-    assert_string_equal(worked, "ac");
-    assert_string_equal(done, "ac");
+    assert_string_equal(work_trace, "ac");
+    assert_string_equal(done_trace, "ac");
 }
 
-static void a_job_under_way_is_waited_for_and_not_reported(void **state)
+static void test_cancelling_a_running_job_waits_and_skips_its_callback(void **state)
 {
-    struct job more = {.work = other, .done = on_done, .ud = &a};
-
-    worker_queue(worker, &more);
     uv_sem_post(&lock);
-    worker_forget(worker, &a);
-    assert_int_equal(worked[0], 'a');
+    worker_cancel(worker, &job_a.job);
+    assert_int_equal(work_trace[0], 'a');
     assert_true(worker_await(worker, -1));
-    assert_string_equal(worked, "abc");
-    assert_string_equal(done, "bc");
+    assert_string_equal(work_trace, "abc");
+    assert_string_equal(done_trace, "bc");
+}
+
+static void test_cancelled_job_can_be_queued_again(void **state)
+{
+    uv_sem_post(&lock);
+    worker_cancel(worker, &job_a.job);
+    uv_sem_post(&lock);
+    worker_queue(worker, &job_a.job);
+    assert_true(worker_await(worker, -1));
+    assert_string_equal(done_trace, "bca");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(jobs_are_done_in_their_order, open_all, close_all),
-        cmocka_unit_test_setup_teardown(a_job_that_waits_is_dropped, open_all, close_all),
-        cmocka_unit_test_setup_teardown(a_job_under_way_is_waited_for_and_not_reported, open_all, close_all),
+        cmocka_unit_test_setup_teardown(test_jobs_run_in_the_order_of_queueing, start_blocked_worker,
+                                        stop_worker),
+        cmocka_unit_test_setup_teardown(test_cancelling_a_queued_job_does_not_wait, start_blocked_worker,
+                                        stop_worker),
+        cmocka_unit_test_setup_teardown(test_cancelling_a_running_job_waits_and_skips_its_callback,
+                                        start_blocked_worker, stop_worker),
+        cmocka_unit_test_setup_teardown(test_cancelled_job_can_be_queued_again, start_blocked_worker,
+                                        stop_worker),
     };
+
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

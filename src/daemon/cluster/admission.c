@@ -1,281 +1,344 @@
-/* Which nodes may speak with this one, and whether the others take this one for who it is.
- *
- * A stranger, a node of another cluster or with another data directory is refused and told why; this node itself is the stranger (its
- * disk was wiped, restored from a backup, or it was removed): it ends. */
+#include "daemon/cluster/admission.h"
 
-#include "daemon/daemon.h"
+#include <errno.h>
+#include <stdlib.h>
 
-/* ----------------------------------------------------------------
- * What other nodes say of this one that would end it for good: that it was removed, that its data directory is another or an older
- * one, that its version is too old. One of them may be mistaken, or broken into, so a member goes on until a majority of the other
- * voters have said the same. It takes no harm from that: whoever says so refuses it anyway.
- *
- * A node that has no table yet has nothing to lose, and must not found a second cluster: there one word is enough. So it is where the
- * cluster was recovered without this node (vipd --recover): the old voters could outvote the recovered ones. Where members have
- * credentials, each of these words is one of a member: the cluster's key alone ends nobody. */
+#define CREDENTIALS_FORMAT 2 /* From this format on, the table has the members' public keys. */
 
-static const char *const VERDICTS[VERDICTS_N] = {
-    [VERDICT_REMOVED] = "it was removed",
-    [VERDICT_WIPED] = "it had another data directory",
-    [VERDICT_RESTORED] = "its data directory is older than it was",
-    [VERDICT_OLD] = "its version does not read the cluster's format",
+struct admission
+{
+    const struct context *context;
+    struct admission_deps deps;
+    const struct admission_ops *ops;
+    void *ud;
+    uint64_t founding_digest;
+    uint64_t joined_ms;               /* when the process started or, if that was later, learnt its id */
+    uint64_t excluders[EXCLUSIONS_N]; /* for each reason, the slots of the voters that have given it */
+    bool was_in_table;
+    bool has_logged_address;
 };
 
-bool verdict_stands(struct daemon *d, enum verdict verdict, const struct hello *hello)
+struct admission *admission_new(const struct context *context, const struct admission_deps *deps,
+                                const struct admission_ops *ops, void *ud)
 {
-    const struct table *table = d->table;
-    int judge = table_node_by_id(table, hello->from), self = table_node_by_id(table, d->self);
-    uint64_t others = table->voters;
+    struct admission *admission = daemon_alloc(sizeof *admission);
 
-    if (!credentials_trust(d, hello)) {
+    admission->context = context;
+    admission->deps = *deps;
+    admission->ops = ops;
+    admission->ud = ud;
+    admission->founding_digest = config_founding_digest(context->config);
+    admission->joined_ms = daemon_now_ms();
+    return admission;
+}
+
+void admission_free(struct admission *admission)
+{
+    free(admission);
+}
+
+void admission_note_joined(struct admission *admission)
+{
+    admission->joined_ms = daemon_now_ms();
+}
+
+/* ---------------------------------------------------------------- The input of the decisions */
+
+static struct admission_self describe_self(const struct admission *admission)
+{
+    const struct context *context = admission->context;
+    const struct replica *replica = fsm_replica(admission->deps.fsm);
+    bool has_leader = context_find_node(context, raft_node_leader(admission->deps.raft)) != NULL;
+
+    return (struct admission_self){
+        .table = context->table,
+        .name = context->name,
+        .identity = context->identity,
+        .cluster_id = storage_cluster_id(admission->deps.storage),
+        .founding_digest = admission->founding_digest,
+        .log = {.incarnation = context->incarnation,
+                .term = replica->last_term,
+                .index = replica->last_index},
+        .is_member = storage_is_member(admission->deps.storage),
+        .has_founding_peers = context->config->n_peers > 0,
+        .runs_raft = raft_node_consensus(admission->deps.raft) != NULL,
+        .knows_all_members = context->table->format >= CREDENTIALS_FORMAT && context->caught_up && has_leader,
+        .ms_since_join = daemon_now_ms() - admission->joined_ms,
+    };
+}
+
+/* Returns the end of a peer's log as its last heartbeat had it, or zeros. */
+static struct log_position find_last_seen_log(const struct context *context, uint64_t id)
+{
+    struct log_position position;
+
+    if (id == 0 ||
+        !core_heard_log(context->core, id, &position.incarnation, &position.term, &position.index)) {
+        return (struct log_position){0};
+    }
+    return position;
+}
+
+/* A member whose public key is not known yet must connect from its own address, which somebody who only has
+ * the cluster's key cannot do. Returns whether the peer violates that; `ret_info` then has the address. */
+static bool is_from_wrong_address(const struct admission *admission, const struct hello *hello,
+                                  const struct addr *from, struct peer_info *ret_info)
+{
+    if (storage_format(admission->deps.storage) == 1) {
+        return false; /* In that format no node has a key. */
+    }
+    if (credentials_has_key_of(admission->deps.credentials, hello->from)) {
         return false;
     }
-    if (!table->cluster_id || (hello->cluster_id && hello->cluster_id != table->cluster_id) || self == SLOT_NONE) {
-        return true;
-    }
-    others &= ~(1ull << self);
-    if (judge == SLOT_NONE || !has_bit(others, judge)) {
+    if (peers_info(members_peers(admission->deps.members), hello->from, ret_info) != 0) {
         return false;
     }
-    if (!has_bit(d->judges[verdict], judge)) {
-        d->judges[verdict] |= 1ull << judge;
-        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, VERDICTS[verdict]);
+    return ret_info->at.port != 0 && !addr_equal(&ret_info->at.addr, from);
+}
+
+static struct admission_decision decide_on_member(const struct admission *admission,
+                                                  const struct hello *hello, const struct addr *from)
+{
+    const struct admission_self self = describe_self(admission);
+    struct admission_peer peer = {
+        .name = context_node_name(admission->context, hello->from),
+        .identity = members_identity(admission->deps.members, hello->from),
+        .log = find_last_seen_log(admission->context, hello->from),
+        .matches_credential = credentials_match_hello(admission->deps.credentials, hello),
+        .is_unknown = credentials_is_unknown_peer(admission->deps.credentials, hello->from),
+    };
+    struct peer_info info;
+
+    if (is_from_wrong_address(admission, hello, from, &info)) {
+        peer.expected = &info.at.addr;
     }
-    return __builtin_popcountll(d->judges[verdict] & others) > __builtin_popcountll(others) / 2;
+    return admission_decide(&self, &peer, hello);
 }
 
-/* ---------------------------------------------------------------- who may speak with this node */
-
-void admission_greet(void *ud, uint64_t to, struct hello *hello)
+static struct admission_decision decide_on_joining_node(const struct admission *admission,
+                                                        const struct hello *hello, uint64_t *ret_id)
 {
-    struct daemon *d = ud;
-    hello->pinned = to ? members_identity(d, to) : 0;
-    hello->last_term = d->replica.last_term;
-    hello->last_index = d->replica.last_index;
-    hello->founded = d->founded;
-    if (!to || !core_heard_log(d->core, to, &hello->seen_run, &hello->seen_term, &hello->seen_index)) {
-        hello->seen_run = hello->seen_term = hello->seen_index = 0;
+    const struct admission_self self = describe_self(admission);
+    int slot = table_node_by_name(self.table, hello->name);
+    uint64_t identity = 0;
+
+    if (slot != SLOT_NONE) {
+        identity = members_identity(admission->deps.members, self.table->nodes[slot].id);
     }
+    return admission_decide_join(&self, identity, hello, ret_id);
 }
 
-/* What is on a node's disk only ever grows, by term and then by index, however its log is cut. */
-static bool is_older(uint64_t term, uint64_t index, uint64_t than_term, uint64_t than_index)
+/* ---------------------------------------------------------------- The exclusion of this node */
+
+static const char *describe_exclusion(enum exclusion exclusion)
 {
-    return term < than_term || (term == than_term && index < than_index);
+    switch (exclusion) {
+    case EXCLUSION_REMOVED:
+        return "it was removed";
+    case EXCLUSION_WIPED:
+        return "it had another data directory";
+    case EXCLUSION_RESTORED:
+        return "its data directory is older than it was";
+    case EXCLUSION_OUTDATED:
+        return "its version does not read the cluster's format";
+    case EXCLUSION_NONE:
+    case EXCLUSIONS_N:
+        break;
+    }
+    abort();
 }
 
-/* Of the same data directory, but before something that an earlier run had written there: it may have voted, acknowledged and
- * promised since. */
-static bool is_backup(const struct daemon *d, const struct hello *hello)
+/* `by` names the peer that has reported the removal, and is "" if this node's own table has. */
+static void stop_after_removal(struct admission *admission, const char *by)
 {
-    uint64_t run, term, index, known = members_identity(d, hello->from);
-    return (!known || known == hello->identity) &&
-           core_heard_log(d->core, hello->from, &run, &term, &index) && run != hello->run &&
-           is_older(hello->last_term, hello->last_index, term, index);
+    const struct context *context = admission->context;
+
+    log_write(LOG_GONE, "cluster=%s node=%s%s%s", context->config->cluster, context->name,
+              by[0] != '\0' ? " by=" : "", by);
+    admission->ops->removed(admission->ud);
+    context_stop(context, DAEMON_UNWANTED);
 }
 
-/* The same of this node, by what the other one has heard of it. */
-static bool restored(struct daemon *d, const struct hello *hello)
+static void stop_after_exclusion(struct admission *admission, enum exclusion exclusion,
+                                 const struct hello *hello)
 {
-    bool is = d->consensus && hello->seen_run && hello->seen_run != d->run &&
-              is_older(d->replica.last_term, d->replica.last_index, hello->seen_term, hello->seen_index);
+    const struct context *context = admission->context;
 
-    if (is && verdict_stands(d, VERDICT_RESTORED, hello)) {
+    switch (exclusion) {
+    case EXCLUSION_REMOVED:
+        stop_after_removal(admission, hello->name);
+        break;
+    case EXCLUSION_WIPED:
+        log_write(
+            LOG_FATAL,
+            "what=\"node %s of this cluster had another data directory\" advice=\"this one was emptied, "
+            "restored or copied: a node's votes and promises live there, so it must not come back under the "
+            "old "
+            "id; put the old directory back, or remove the node, add it anew, and start it with join: in its "
+            "file in "
+            "place of peers:\"",
+            context->name);
+        context_stop(context, DAEMON_UNWANTED);
+        break;
+    case EXCLUSION_RESTORED:
         log_write(LOG_FATAL,
-                  "what=\"the data directory of node %s is older than it was\" advice=\"it was restored from a backup or a "
-                  "snapshot of its disk: votes and promises that it made since are not in it, so it must not come back; put the "
+                  "what=\"the data directory of node %s is older than it was\" advice=\"it was restored from "
+                  "a backup or a "
+                  "snapshot of its disk: votes and promises that it made since are not in it, so it must not "
+                  "come back; put the "
                   "newer one back, or remove the node and add it anew\"",
-                  d->name);
-        daemon_stop(d, DAEMON_UNWANTED);
+                  context->name);
+        context_stop(context, DAEMON_UNWANTED);
+        break;
+    case EXCLUSION_OUTDATED:
+        storage_stop_for_format(admission->deps.storage, hello->format);
+        break;
+    case EXCLUSION_NONE:
+    case EXCLUSIONS_N:
+        abort();
     }
-    return is;
 }
 
-/* This node is the stranger: the other one knows another identity for it. */
-static bool wiped(struct daemon *d, const struct hello *hello)
+/* Counts a peer's claim that this node is excluded, and ends the daemon if that settles it. Only the claims
+ * of members count, so the cluster's key alone cannot end a node. */
+static void handle_exclusion(struct admission *admission, enum exclusion exclusion, const struct hello *hello)
 {
-    bool is = hello->pinned && hello->pinned != d->identity;
+    const struct context *context = admission->context;
+    uint64_t *excluders = &admission->excluders[exclusion];
+    uint64_t excluders_before = *excluders;
 
-    if (is && verdict_stands(d, VERDICT_WIPED, hello)) {
-        log_write(LOG_FATAL,
-                  "what=\"node %s of this cluster had another data directory\" advice=\"this one was emptied, "
-                  "restored or copied: a node's votes and promises live there, so it must not come back under the old "
-                  "id; put the old directory back, or remove the node, add it anew, and start it with join: in its file in "
-                  "place of peers:\"",
-                  d->name);
-        daemon_stop(d, DAEMON_UNWANTED);
-    }
-    return is;
-}
-
-/* Its id was given out, and is in the table no more. A founder that has never been started does not know of a cluster yet. */
-static bool was_removed(const struct daemon *d, const struct hello *hello)
-{
-    if (hello->cluster_id && table_was(d->table, hello->cluster_id)) {
-        return true; /* of the cluster that was recovered without it */
-    }
-    return d->table->cluster_id && (!hello->cluster_id || hello->cluster_id == d->table->cluster_id) && !table_may_have(d->table, hello->from);
-}
-
-#define PATIENCE_MS 30000 /* a node was made the leader just when this one joined: it is heard late, and not never */
-
-bool admission_is_patient(const struct daemon *d)
-{
-    return (int64_t)daemon_now_ms() - d->joined_ms < PATIENCE_MS;
-}
-
-/* Writes the reason, and is -EACCES. */
-#define REFUSE(...) (snprintf(reason, HELLO_REASON_SIZE, __VA_ARGS__), -EACCES)
-
-static int judge_name(struct daemon *d, const struct hello *hello, uint64_t known, char reason[HELLO_REASON_SIZE])
-{
-    bool joining = !d->table->cluster_id && !d->config->n_peers; /* what it knows of the others comes with the log */
-
-    if (was_removed(d, hello)) {
-        return REFUSE("node %.40s was removed from the cluster", hello->name);
-    }
-    if (!joining && (!d->founded || member_of(d, hello->from))) {
-        bool was_renamed = d->founded && known && known == hello->identity; /* while it was down: it learns its name from the log */
-        return was_renamed || streq(members_name(d, hello->from), hello->name) ? 0 : REFUSE("node %.40s is not known by this name and id", hello->name);
-    }
-    /* Who is not known here, though members are: by a table that is up to date, or, before there is one, by who told this node its id. */
-    if (joining ? credentials_is_strange(d, hello->from) && admission_is_patient(d) : credentials_would_know(d)) {
-        return REFUSE(JOIN_NOT_YET);
-    }
-    /* A member that was added later than this node's table knows: after a start that is as old as the last snapshot, until a leader
-     * says what of the log is committed, and the leader may be the very node. */
-    if (peers_welcome(d->peers, hello->from)) {
-        return -EACCES;
-    }
-    members_note_unlisted(d, hello->from);
-    return 0;
-}
-
-/* Whether it may have the id of its name, *ret_id; the reason says so, too. */
-static int judge_joining(const struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE], uint64_t *ret_id)
-{
-    int slot = table_node_by_name(d->table, hello->name);
-
-    if (!d->table->cluster_id) {
-        return REFUSE("this node is no member of a cluster yet itself");
-    }
-    if (slot == SLOT_NONE) {
-        return REFUSE("node %.40s was not added to the cluster: vipctl node add does it", hello->name);
-    }
-    uint64_t known = members_identity(d, d->table->nodes[slot].id);
-    if (known && known != hello->identity) {
-        return REFUSE("node %.40s had another data directory: vipctl node remove it, and add it anew", hello->name);
-    }
-    if (!node_may_have(&d->table->nodes[slot], hello->credential)) {
-        return REFUSE("node %.30s was added with another credential: vipctl node remove it, and join again", hello->name);
-    }
-    text_copy(reason, HELLO_REASON_SIZE, JOIN_WELCOME);
-    *ret_id = d->table->nodes[slot].id;
-    return 0;
-}
-
-void admission_turn_away(void *ud, const struct hello *hello, struct hello *answer)
-{
-    struct daemon *d = ud;
-    char reason[HELLO_REASON_SIZE];
-
-    if (hello->from == HELLO_JOINING) {
-        answer->to = 0;
-        if (judge_joining(d, hello, reason, &answer->to) == 0) {
-            credentials_introduce(d, answer);
-        }
-    } else if (streq(members_name(d, hello->from), hello->name)) {
-        answer->pinned = members_identity(d, hello->from);
-    }
-    answer->gone = was_removed(d, hello);
-    answer->format = own_format(d);
-}
-
-/* It has been removed. by: who says so, "" = its own table. */
-static void gone(struct daemon *d, const char *by)
-{
-    log_write(LOG_GONE, "cluster=%s node=%s%s%s", d->config->cluster, d->name, by[0] ? " by=" : "", by);
-    requests_gone(d);
-    daemon_stop(d, DAEMON_UNWANTED);
-}
-
-void admission_turned_away(void *ud, const struct hello *answer, bool dialled)
-{
-    struct daemon *d = ud;
-    if (format_outgrown(d, answer)) {
+    if (!credentials_trust_hello(admission->deps.credentials, hello)) {
         return;
     }
-    if (!d->cluster_id && !d->stopping && wiped(d, answer)) {
-        return; /* before it founds another cluster, with others that have lost theirs */
+    bool must_stop = admission_count_exclusion(context->table, context->self, hello, excluders);
+    if (*excluders != excluders_before) {
+        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, describe_exclusion(exclusion));
     }
-    if (answer->gone && !d->stopping && verdict_stands(d, VERDICT_REMOVED, answer)) {
-        gone(d, answer->name);
+    if (must_stop) {
+        stop_after_exclusion(admission, exclusion, hello);
     }
 }
 
-int admission_judge(void *ud, const struct hello *hello, const struct addr *from, char reason[HELLO_REASON_SIZE])
+bool admission_handle_newer_format(struct admission *admission, const struct hello *hello)
 {
-    struct daemon *d = ud;
-    bool proved = credentials_prove(d, hello);
-    struct endpoint at;
+    const struct admission_self self = describe_self(admission);
 
-    if (!format_fits(d, hello, reason)) {
-        return -EACCES;
+    if (!admission_is_outdated(&self, hello)) {
+        return false;
     }
+    handle_exclusion(admission, EXCLUSION_OUTDATED, hello);
+    return true;
+}
+
+void admission_handle_refusal(struct admission *admission, const struct hello *reply)
+{
+    const struct admission_self self = describe_self(admission);
+
+    if (admission_handle_newer_format(admission, reply) || context_is_stopping(admission->context)) {
+        return;
+    }
+    if (self.cluster_id == 0 && admission_is_wiped(&self, reply)) {
+        /* The node must end before it bootstraps a second cluster with other wiped nodes. */
+        handle_exclusion(admission, EXCLUSION_WIPED, reply);
+    } else if (reply->gone) {
+        handle_exclusion(admission, EXCLUSION_REMOVED, reply);
+    }
+}
+
+void admission_table_changed(struct admission *admission)
+{
+    const struct context *context = admission->context;
+
+    if (!members_peers(admission->deps.members) || context->table->cluster_id == 0) {
+        return;
+    }
+    const struct node *self = context_find_node(context, context->self);
+    if (self) {
+        admission->was_in_table = true;
+    } else if (admission->was_in_table && !context_is_stopping(context)) {
+        stop_after_removal(admission, "");
+    }
+
+    bool has_other_address =
+        self && context->caught_up && !endpoint_equal(&self->at, &context->config->listen);
+    if (has_other_address && !admission->has_logged_address) {
+        log_write(LOG_ELSEWHERE, "node=%s listens=%s cluster=%s", context->name,
+                  ENDPOINT_TEXT(&context->config->listen), ENDPOINT_TEXT(&self->at));
+    }
+    admission->has_logged_address = has_other_address;
+}
+
+/* ---------------------------------------------------------------- The hellos of peers */
+
+void admission_complete_hello(const struct admission *admission, uint64_t to, struct hello *hello)
+{
+    const struct replica *replica = fsm_replica(admission->deps.fsm);
+    const struct log_position seen = find_last_seen_log(admission->context, to);
+
+    hello->pinned = to != 0 ? members_identity(admission->deps.members, to) : 0;
+    hello->last_term = replica->last_term;
+    hello->last_index = replica->last_index;
+    hello->founded = storage_is_member(admission->deps.storage);
+    hello->seen_run = seen.incarnation;
+    hello->seen_term = seen.term;
+    hello->seen_index = seen.index;
+}
+
+int admission_check_hello(struct admission *admission, const struct hello *hello, const struct addr *from,
+                          char reason[HELLO_REASON_SIZE])
+{
+    struct members *members = admission->deps.members;
+    struct admission_decision decision;
+    uint64_t joining_id;
+
     if (hello->from == HELLO_JOINING) {
-        (void)judge_joining(d, hello, reason, &(uint64_t){0});
-        return -EAGAIN;
+        decision = decide_on_joining_node(admission, hello, &joining_id);
+    } else {
+        decision = decide_on_member(admission, hello, from);
     }
-    if (proved && wiped(d, hello)) {
-        return REFUSE("node %.40s has lost its data directory", d->name);
+    if (decision.exclusion != EXCLUSION_NONE) {
+        handle_exclusion(admission, decision.exclusion, hello);
     }
-    if ((proved && restored(d, hello)) || is_backup(d, hello)) {
-        return REFUSE("the data directory of node %.40s is older than it was: a backup", is_backup(d, hello) ? hello->name : d->name);
+    if (decision.is_unlisted_member) {
+        if (peers_welcome(members_peers(members), hello->from) != 0) {
+            return -EACCES;
+        }
+        members_note_unlisted(members, hello->from);
     }
-    if ((!d->founded || !hello->founded) && hello->founders != d->founders) {
-        return REFUSE("the configurations differ in cluster, peers or timing");
-    }
-    uint64_t known = members_identity(d, hello->from);
-    if (judge_name(d, hello, known, reason)) {
+    if (!decision.is_admitted) {
+        text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
     }
-    if (known && known != hello->identity) {
-        return REFUSE("another data directory is on record for node %.40s", hello->name);
+    if (members_identity(members, hello->from) != 0) {
+        return 0;
     }
-    if (!proved) {
-        return REFUSE("node %.30s does not have the credential on record: vipctl node remove it, and add it anew", hello->name);
-    }
-    if (!credentials_at_home(d, hello, from, &at)) {
-        return REFUSE("node %.30s is new, and heard from its address %s alone", hello->name, ADDR_TEXT(&at.addr));
-    }
-    if (!known && storage_pin(d, hello->from, hello->identity)) {
+    if (members_pin_identity(members, hello->from, hello->identity) != 0) {
         text_copy(reason, HELLO_REASON_SIZE, "the data directory failed");
         return -EIO;
     }
     return 0;
 }
 
-void admission_refused(void *ud, const char *who, const char *reason, uint32_t times)
+void admission_complete_refusal(const struct admission *admission, const struct hello *hello,
+                                struct hello *reply)
+{
+    const struct context *context = admission->context;
+
+    if (hello->from == HELLO_JOINING) {
+        (void)decide_on_joining_node(admission, hello, &reply->to); /* The reply has the reason already. */
+        if (reply->to != 0) {
+            credentials_list_voters(admission->deps.credentials, reply);
+        }
+    } else if (streq(context_node_name(context, hello->from), hello->name)) {
+        reply->pinned = members_identity(admission->deps.members, hello->from);
+    }
+    reply->gone = admission_was_removed(context->table, hello);
+    reply->format = storage_format(admission->deps.storage);
+}
+
+void admission_log_refusal(const char *who, const char *reason, uint32_t times)
 {
     if (!members_refusal_passes(reason)) {
         log_write(LOG_REFUSED, "who=\"%s\" reason=\"%s\" times=%u", who, reason, times);
     }
-}
-
-void admission_table_changed(struct daemon *d)
-{
-    if (!d->peers || !d->table->cluster_id) {
-        return;
-    }
-    const struct node *self = member_of(d, d->self);
-    bool is_elsewhere = self && d->replica.caught_up && !endpoint_equal(&self->at, &d->config->listen);
-
-    if (!self && d->was_member && !d->stopping) {
-        gone(d, "");
-    }
-    if (is_elsewhere && !d->told_address) {
-        log_write(LOG_ELSEWHERE, "node=%s listens=%s cluster=%s", d->name, ENDPOINT_TEXT(&d->config->listen), ENDPOINT_TEXT(&self->at));
-    }
-    d->was_member |= self != NULL;
-    d->told_address = is_elsewhere;
 }

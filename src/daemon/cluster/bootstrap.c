@@ -7,94 +7,144 @@
  * who met it, and a majority did (docs/design/membership.md). Where two were wiped they are a majority of three: so each
  * of the founders is asked once before, and a slow one has the time of an attempt to say what it knows. */
 
+#include "daemon/cluster/bootstrap.h"
+
+#include <stdlib.h>
+
+#include "api/api.h"
+#include "base/buffer.h"
 #include "daemon/cluster/credential_file.h"
-#include "daemon/daemon.h"
+
+struct bootstrap
+{
+    const struct context *context;
+    struct bootstrap_deps deps;
+    uint64_t fresh; /* founders that were reached and have no log either: bit id - 1 */
+    bool found_soon; /* they are a majority, but not every other founder was asked yet */
+    bool found_proposed;
+};
+
+struct bootstrap *bootstrap_new(const struct context *context, const struct bootstrap_deps *deps)
+{
+    struct bootstrap *bootstrap = daemon_alloc(sizeof *bootstrap);
+
+    bootstrap->context = context;
+    bootstrap->deps = *deps;
+    return bootstrap;
+}
+
+void bootstrap_free(struct bootstrap *bootstrap)
+{
+    free(bootstrap);
+}
 
 /* How many founders vote: the first seven by name. The others replicate. */
 static int founding_voters(const struct config *config)
 {
     return MIN(config->n_peers, VOTERS_MAX);
 }
-static void write_founding(struct daemon *d)
+
+/* Writes the first log entry, and starts Raft from it. Returns 0 or a negative errno. */
+static int start_first_log(struct bootstrap *bootstrap)
 {
     struct consensus_server servers[NODES_MAX];
     AUTO_FREE void *data = NULL;
     size_t len = 0;
 
-    for (int i = 0; i < d->config->n_peers; i++) {
-        servers[i] = (struct consensus_server){.id = (uint64_t)i + 1, .address = d->config->peers[i].name, .role = i < VOTERS_MAX ? CONSENSUS_VOTER : CONSENSUS_STANDBY};
+    for (int i = 0; i < bootstrap->context->config->n_peers; i++) {
+        servers[i] = (struct consensus_server){.id = (uint64_t)i + 1, .address = bootstrap->context->config->peers[i].name, .role = i < VOTERS_MAX ? CONSENSUS_VOTER : CONSENSUS_STANDBY};
     }
-    int rv = consensus_founding(servers, (unsigned)d->config->n_peers, &data, &len);
-    rv = rv ? rv : store_set_u64(d->store, "node-id", d->self); /* the file's peers may change later, the id must not */
-    rv = rv ? rv : store_thread_flush(d->writer);
-    rv = rv ? rv : store_found(d->store, data, len);
-    d->founded = !rv;
+    int rv = consensus_founding(servers, (unsigned)bootstrap->context->config->n_peers, &data, &len);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = store_set_u64(storage_store(bootstrap->deps.storage), "node-id", bootstrap->context->self); /* the file's peers may change later, the id must not */
+    if (rv != 0) {
+        return rv;
+    }
+    rv = storage_flush(bootstrap->deps.storage);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = store_found(storage_store(bootstrap->deps.storage), data, len);
+    if (rv != 0) {
+        return rv;
+    }
+    storage_set_member(bootstrap->deps.storage, 0);
     struct consensus_entry entry = {.index = 1, .term = 1, .type = CONSENSUS_CHANGE, .data = data, .len = len};
-    if (rv || fsm_start(d, &(struct consensus_state){.term = 1, .entries = &entry, .n_entries = 1})) {
-        daemon_fatal(d, "founding");
+    return fsm_start(bootstrap->deps.fsm, &(struct consensus_state){.term = 1, .entries = &entry, .n_entries = 1});
+}
+
+static void write_founding(struct bootstrap *bootstrap)
+{
+    if (start_first_log(bootstrap) != 0) {
+        context_fail(bootstrap->context, "founding");
         return;
     }
-    log_write(LOG_FOUNDED, "cluster=%s node=%s", d->config->cluster, d->name);
-    for (uint64_t id = 1; id <= (uint64_t)d->config->n_peers; id++) {
-        raft_check(d, peers_is_connected(d->peers, id) ? consensus_connected(d->consensus, id, daemon_now_ms()) : 0, "raft");
+    log_write(LOG_FOUNDED, "cluster=%s node=%s", bootstrap->context->config->cluster, bootstrap->context->name);
+    for (uint64_t id = 1; id <= (uint64_t)bootstrap->context->config->n_peers; id++) {
+        if (peers_is_connected(members_peers(bootstrap->deps.members), id)) {
+            raft_node_peer_connected(bootstrap->deps.raft, id);
+        }
     }
 }
 
-static void try_to_found(struct daemon *d)
+static void try_to_found(struct bootstrap *bootstrap)
 {
-    uint64_t voters = (uint64_t)founding_voters(d->config);
+    uint64_t voters = (uint64_t)founding_voters(bootstrap->context->config);
     bool were_asked = true;
 
     for (uint64_t id = 1; id <= voters; id++) {
-        were_asked &= id == d->self || peers_was_asked(d->peers, id);
+        were_asked &= id == bootstrap->context->self || peers_was_asked(members_peers(bootstrap->deps.members), id);
     }
-    bool are_enough = !d->founded && !d->stopping && (d->self <= voters) + (uint64_t)__builtin_popcountll(d->fresh) > voters / 2;
-    d->found_soon = are_enough && !were_asked;
+    bool are_enough = !storage_is_member(bootstrap->deps.storage) && !context_is_stopping(bootstrap->context) && (bootstrap->context->self <= voters) + (uint64_t)__builtin_popcountll(bootstrap->fresh) > voters / 2;
+    bootstrap->found_soon = are_enough && !were_asked;
     if (are_enough && were_asked) {
-        write_founding(d);
+        write_founding(bootstrap);
     }
 }
 
-void founding_poll(struct daemon *d)
+void bootstrap_poll(struct bootstrap *bootstrap)
 {
-    if (d->found_soon) {
-        try_to_found(d);
+    if (bootstrap->found_soon) {
+        try_to_found(bootstrap);
     }
 }
 
-void founding_met(struct daemon *d, const struct hello *hello)
+void bootstrap_peer_connected(struct bootstrap *bootstrap, const struct hello *hello)
 {
-    if (d->founded || hello->from > NODES_MAX) {
+    if (storage_is_member(bootstrap->deps.storage) || hello->from > NODES_MAX) {
         return;
     }
     if (hello->founded) {
-        write_founding(d); /* the identity was checked by both sides */
+        write_founding(bootstrap); /* the identity was checked by both sides */
         return;
     }
-    if (hello->from <= (uint64_t)founding_voters(d->config)) {
-        d->fresh |= 1ull << (hello->from - 1);
+    if (hello->from <= (uint64_t)founding_voters(bootstrap->context->config)) {
+        bootstrap->fresh |= 1ull << (hello->from - 1);
     }
-    try_to_found(d);
+    try_to_found(bootstrap);
 }
 
-void founding_heard(struct daemon *d, uint64_t id)
+void bootstrap_raft_message_received(struct bootstrap *bootstrap, uint64_t id)
 {
-    if (!d->founded && id <= NODES_MAX && (d->fresh >> (id - 1) & 1)) {
-        write_founding(d);
+    if (!storage_is_member(bootstrap->deps.storage) && id <= NODES_MAX && (bootstrap->fresh >> (id - 1) & 1)) {
+        write_founding(bootstrap);
     }
 }
 
-void founding_begin(struct daemon *d)
+void bootstrap_begin(struct bootstrap *bootstrap)
 {
-    if (founding_voters(d->config) > 1) {
-        log_write(LOG_FOUNDING, "cluster=%s peers=%d", d->config->cluster, d->config->n_peers);
+    if (founding_voters(bootstrap->context->config) > 1) {
+        log_write(LOG_FOUNDING, "cluster=%s peers=%d", bootstrap->context->config->cluster, bootstrap->context->config->n_peers);
     }
-    try_to_found(d);
+    try_to_found(bootstrap);
 }
 
-void founding_propose(struct daemon *d)
+void bootstrap_propose(struct bootstrap *bootstrap)
 {
-    if (!d->consensus || d->table->cluster_id || d->found_proposed || !consensus_is_leader(d->consensus) || d->table->applied < consensus_barrier(d->consensus)) {
+    if (bootstrap->context->table->cluster_id || bootstrap->found_proposed || !raft_node_is_leader(bootstrap->deps.raft) ||
+        bootstrap->context->table->applied < consensus_barrier(raft_node_consensus(bootstrap->deps.raft))) {
         return;
     }
     struct found_node nodes[NODES_MAX] = {0};
@@ -102,57 +152,62 @@ void founding_propose(struct daemon *d)
         .type = COMMAND_FOUND,
         .format = FORMAT_LAST,
         .at_ms = daemon_wall_ms(),
-        .found = {.cluster_id = daemon_random(), .timing = d->config->timing, .settings = table_settings_default(), .n_nodes = (uint8_t)d->config->n_peers, .nodes = nodes}};
-    size_t len;
-    uint64_t index;
+        .found = {.cluster_id = daemon_random(), .timing = bootstrap->context->config->timing, .settings = table_settings_default(), .n_nodes = (uint8_t)bootstrap->context->config->n_peers, .nodes = nodes}};
 
-    for (int i = 0; i < d->config->n_peers; i++) {
-        nodes[i] = (struct found_node){.id = (uint64_t)i + 1, .at = d->config->peers[i].at, .role = i < VOTERS_MAX ? ROLE_VOTER : ROLE_STANDBY};
-        TEXT_COPY(nodes[i].name, d->config->peers[i].name);
-        if (peers_is_connected(d->peers, nodes[i].id)) { /* the highest that all of them read: one that is older and comes later is told to be upgraded */
-            command.format = MIN(peers_protocol(d->peers, nodes[i].id), command.format);
+    for (int i = 0; i < bootstrap->context->config->n_peers; i++) {
+        nodes[i] = (struct found_node){.id = (uint64_t)i + 1, .at = bootstrap->context->config->peers[i].at, .role = i < VOTERS_MAX ? ROLE_VOTER : ROLE_STANDBY};
+        TEXT_COPY(nodes[i].name, bootstrap->context->config->peers[i].name);
+        if (peers_is_connected(members_peers(bootstrap->deps.members), nodes[i].id)) { /* the highest that all of them read: one that is older and comes later is told to be upgraded */
+            command.format = MIN(peers_protocol(members_peers(bootstrap->deps.members), nodes[i].id), command.format);
         }
     }
-    TEXT_COPY(command.found.cluster, d->config->cluster);
-    command.found.settings.range = d->config->range;
-    d->found_proposed = true;
-    if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &len) || consensus_submit(d->consensus, d->command_bytes, len, daemon_now_ms(), &index)) {
-        d->found_proposed = false; /* tried again by the next turn of the pump */
+    TEXT_COPY(command.found.cluster, bootstrap->context->config->cluster);
+    command.found.settings.range = bootstrap->context->config->range;
+    bootstrap->found_proposed = true;
+    if (raft_node_propose_as_is(bootstrap->deps.raft, &command) == 0) {
+        bootstrap->found_proposed = false; /* tried again by the next turn of the pump */
     }
+}
+
+void bootstrap_leadership_lost(struct bootstrap *bootstrap)
+{
+    bootstrap->found_proposed = false;
 }
 
 /* ----------------------------------------------------------------
  * What a node without a table waits for. */
 
-const char *founding_waits(const struct daemon *d, char *ret, size_t size)
+const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret, size_t size)
 {
     struct buffer text = buffer_of(ret, size);
-    int voters = founding_voters(d->config);
+    int voters = founding_voters(bootstrap->context->config);
 
-    if (d->config->n_join > 0 && !d->founded) {
+    if (bootstrap->context->config->n_join > 0 && !storage_is_member(bootstrap->deps.storage)) {
         buffer_print(&text, "this node has not joined yet: it asks the members that its file names; on one of them, vipctl node add %s %s --credential %s makes it one",
-                     d->name, ENDPOINT_TEXT(&d->config->listen), CREDENTIAL_TEXT(d->credential));
-    } else if (d->config->n_join > 0) {
+                     bootstrap->context->name, ENDPOINT_TEXT(&bootstrap->context->config->listen), CREDENTIAL_TEXT(credentials_own(bootstrap->deps.credentials)));
+    } else if (bootstrap->context->config->n_join > 0) {
         buffer_print(&text, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, tells whether they have that address",
-                     ENDPOINT_TEXT(&d->config->listen));
-    } else if (d->founded) {
+                     ENDPOINT_TEXT(&bootstrap->context->config->listen));
+    } else if (storage_is_member(bootstrap->deps.storage)) {
         buffer_put(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
-        if (d->metrics.sync_ms >= API_SLOW_SYNC_MS || storage_writing_since(d) != 0) {
+        if (bootstrap->context->metrics->sync_ms >= API_SLOW_SYNC_MS || storage_writing_since(bootstrap->deps.storage, raft_node_writing_since_ms(bootstrap->deps.raft)) != 0) {
             buffer_put(&text, "; it is waiting for its disk, which delays an election");
         }
     } else {
         const char *comma = "";
         buffer_print(&text, "the cluster is not founded yet: %d of its %d voters must have met, and this node waits for", voters / 2 + 1, voters);
         for (int i = 0; i < voters; i++) {
-            if ((uint64_t)i + 1 != d->self && !has_bit(d->fresh, i)) {
-                buffer_print(&text, "%s %s", comma, d->config->peers[i].name);
+            if ((uint64_t)i + 1 != bootstrap->context->self && !has_bit(bootstrap->fresh, i)) {
+                buffer_print(&text, "%s %s", comma, bootstrap->context->config->peers[i].name);
                 comma = ",";
             }
         }
     }
-    FOR_FIRST(id, d->unlisted, d->n_unlisted) {
-        if (members_refusal(d, *id)) { /* one is enough: most often it is the same with all */
-            buffer_print(&text, "; %s is not connected: %s", members_name(d, *id), members_refusal(d, *id));
+    size_t n_unlisted;
+    const uint64_t *unlisted = members_unlisted(bootstrap->deps.members, &n_unlisted);
+    FOR_FIRST(id, unlisted, n_unlisted) {
+        if (members_refusal(bootstrap->deps.members, *id)) { /* one is enough: most often it is the same with all */
+            buffer_print(&text, "; %s is not connected: %s", context_node_name(bootstrap->context, *id), members_refusal(bootstrap->deps.members, *id));
             break;
         }
     }

@@ -1,134 +1,199 @@
-/* The credential of a host that is to be added. The host makes it before that, because the log entry that adds the node contains the public
- * key (docs/design/identities.md). It is in a file of the data directory until vipd starts there for the first time, and so are those of the
- * voters, which the answer to an invitation has.
- *
- * Failure modes: an earlier attempt to join failed: its file still exists, and is used again. */
-
-#include "base/heap.h"
 #include "daemon/cluster/credential_file.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/heap.h"
 #include "io/store/store.h"
 
-#define NAME "credential"
-#define VOTERS "voters"
+#define CREDENTIAL_FILE "credential"
+#define VOTERS_FILE "voters"
+#define EXIT_STORE_IN_USE 3
 
-/* Of a file in the data directory, which lives as long as the caller's block. */
-#define PATH_OF(dir, name) path_of(dir, name, (char[PATH_MAX]){0})
+/* Makes the path of a file in the data directory. The string lives as long as the caller's block. */
+#define DATA_PATH(dir, name) join_path(dir, name, (char[PATH_MAX]){0})
 
-static const char *path_of(const char *dir, const char *name, char ret[PATH_MAX])
+/* Returns `ret`, or "" if the path is too long. */
+static const char *join_path(const char *dir, const char *name, char ret[PATH_MAX])
 {
-    return snprintf(ret, PATH_MAX, "%s/%s", dir, name) < PATH_MAX ? ret : "";
+    int len = snprintf(ret, PATH_MAX, "%s/%s", dir, name);
+
+    return len < PATH_MAX ? ret : "";
 }
 
-static int read_file(const char *path, void *ret, size_t size, size_t *ret_len)
+static int read_small_file(const char *path, void *ret, size_t size, size_t *ret_len)
 {
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    ssize_t n = fd < 0 ? -1 : read(fd, ret, size);
-
-    *ret_len = (size_t)MAX(n, 0);
-    return n < 0 ? -errno : 0;
+    if (fd < 0) {
+        return -errno;
+    }
+    ssize_t len = read(fd, ret, size);
+    if (len < 0) {
+        return -errno;
+    }
+    *ret_len = (size_t)len;
+    return 0;
 }
 
-/* In the place of what an earlier attempt left. It belongs to whom the directory belongs to: vipd's user, or root until the unit gives him all of it. */
-static int write_file(const char *dir, const char *name, const void *bytes, size_t len)
+/* The file gets the directory's owner: vipd's user, or root until systemd hands the directory over. */
+static int create_private_file(const char *dir, const char *path, const void *bytes, size_t len)
 {
-    const char *path = PATH_OF(dir, name);
-    struct stat owner;
+    struct stat directory;
 
-    unlink(path);
     AUTO_CLOSE int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd >= 0 && stat(dir, &owner) == 0 && fchown(fd, owner.st_uid, owner.st_gid) == 0 && write(fd, bytes, len) == (ssize_t)len && fsync(fd) == 0) {
-        return 0;
+    if (fd < 0) {
+        return -errno;
     }
-    int rv = errno ? -errno : -EIO;
+    if (stat(dir, &directory) < 0) {
+        return -errno;
+    }
+    if (fchown(fd, directory.st_uid, directory.st_gid) < 0) {
+        return -errno;
+    }
+    ssize_t n_written = write(fd, bytes, len);
+    if (n_written != (ssize_t)len) {
+        return n_written < 0 ? -errno : -EIO;
+    }
+    if (fsync(fd) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+/* Replaces the file of an earlier attempt to join. After an error, no file is left. */
+static int replace_private_file(const char *dir, const char *name, const void *bytes, size_t len)
+{
+    const char *path = DATA_PATH(dir, name);
+
     unlink(path);
-    return rv;
-}
-
-int credential_file_make(const char *dir, struct credential **ret)
-{
-    uint8_t own[CREDENTIAL_PRIVATE_MAX];
-    size_t len = 0;
-    int rv = mkdir(dir, 0700) < 0 && errno != EEXIST ? -errno : read_file(PATH_OF(dir, NAME), own, sizeof own, &len);
-
-    rv = rv ? rv : credential_open(ret, own, len);
-    if (rv == -ENOENT || rv == -EBADMSG) { /* or the power went while it was written: it was told to nobody */
-        rv = credential_make(own, &len);
-        rv = rv ? rv : write_file(dir, NAME, own, len);
-        rv = rv ? rv : credential_open(ret, own, len);
+    int err = create_private_file(dir, path, bytes, len);
+    if (err < 0) {
+        unlink(path);
     }
-    explicit_bzero(own, sizeof own);
-    return rv;
+    return err;
 }
 
-int credential_file_introduce(const char *dir, const struct member_credential voters[VOTERS_MAX])
-{
-    return write_file(dir, VOTERS, voters, VOTERS_MAX * sizeof *voters);
-}
-
-int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len, struct member_credential ret_voters[VOTERS_MAX])
+/* Uses `key_pair` as a buffer, which the caller wipes. */
+static int load_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX], struct credential **ret)
 {
     size_t len = 0;
 
-    if (read_file(PATH_OF(dir, VOTERS), ret_voters, VOTERS_MAX * sizeof *ret_voters, &len) || len != VOTERS_MAX * sizeof *ret_voters) {
-        memset(ret_voters, 0, VOTERS_MAX * sizeof *ret_voters); /* it joins without an invitation */
+    if (mkdir(dir, 0700) < 0 && errno != EEXIST) {
+        return -errno;
     }
-    return read_file(PATH_OF(dir, NAME), ret, CREDENTIAL_PRIVATE_MAX, ret_len);
+    int err = read_small_file(DATA_PATH(dir, CREDENTIAL_FILE), key_pair, CREDENTIAL_PRIVATE_MAX, &len);
+    if (err != 0) {
+        return err;
+    }
+    return credential_open(ret, key_pair, len);
+}
+
+/* Uses `key_pair` as a buffer, which the caller wipes. */
+static int create_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX],
+                             struct credential **ret)
+{
+    size_t len = 0;
+
+    int err = credential_make(key_pair, &len);
+    if (err != 0) {
+        return err;
+    }
+    err = replace_private_file(dir, CREDENTIAL_FILE, key_pair, len);
+    if (err != 0) {
+        return err;
+    }
+    return credential_open(ret, key_pair, len);
+}
+
+int credential_file_open(const char *dir, struct credential **ret)
+{
+    uint8_t key_pair[CREDENTIAL_PRIVATE_MAX];
+    int err = load_credential(dir, key_pair, ret);
+
+    /* A damaged file comes from a power loss during the write, so no member knows that key yet. */
+    if (err == -ENOENT || err == -EBADMSG) {
+        err = create_credential(dir, key_pair, ret);
+    }
+    explicit_bzero(key_pair, sizeof key_pair);
+    return err;
+}
+
+int credential_file_write_voters(const char *dir, const struct member_credential voters[VOTERS_MAX])
+{
+    return replace_private_file(dir, VOTERS_FILE, voters, VOTERS_MAX * sizeof *voters);
+}
+
+int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
+                         struct member_credential ret_voters[VOTERS_MAX])
+{
+    size_t voters_size = VOTERS_MAX * sizeof *ret_voters;
+    size_t len = 0;
+
+    int err = read_small_file(DATA_PATH(dir, VOTERS_FILE), ret_voters, voters_size, &len);
+    if (err != 0 || len != voters_size) {
+        memset(ret_voters, 0, voters_size); /* The node joins without an invitation. */
+    }
+    return read_small_file(DATA_PATH(dir, CREDENTIAL_FILE), ret, CREDENTIAL_PRIVATE_MAX, ret_len);
 }
 
 void credential_file_remove(const char *dir)
 {
-    unlink(PATH_OF(dir, VOTERS)); /* one that stays is read by nobody */
-    unlink(PATH_OF(dir, NAME));
+    /* Errors do not matter, because the files are not read once the store has the key pair. */
+    unlink(DATA_PATH(dir, VOTERS_FILE));
+    unlink(DATA_PATH(dir, CREDENTIAL_FILE));
 }
 
-/* ----------------------------------------------------------------
- * vipd --credential: what `vipctl node add --credential` wants, so that nobody else can take the new node's place (docs/design/identities.md).
- *
- * Happy path: vipd was never started here, and the credential is made in its file; or it is in the data directory. Failure modes: the daemon
- * runs, and has the directory to itself: its log says the credential, and so does `vipctl status` until the node has joined. */
-
-/* That of a node which was started before. STORE_ABSENT: it was not, or by a version that had none. */
-static int read_store(const struct config *config, struct credential **ret, char text[STORE_TEXT_SIZE])
+/* Reads the credential of a node that has been started before. Returns 0, a negative errno, or STORE_ABSENT
+ * if there is no store or if a version without credentials wrote it. */
+static int read_stored_credential(const struct config *config, struct credential **ret,
+                                  char ret_error[STORE_TEXT_SIZE])
 {
     struct store_options options = {.path = config->data, .cluster = config->cluster, .node = config->node};
-    uint8_t own[CREDENTIAL_PRIVATE_MAX];
+    uint8_t key_pair[CREDENTIAL_PRIVATE_MAX];
     struct store *store = NULL;
     size_t len = 0;
-    if (access(PATH_OF(config->data, "vipd.db"), F_OK) < 0) {
+
+    if (access(DATA_PATH(config->data, "vipd.db"), F_OK) < 0) {
         return STORE_ABSENT;
     }
-    int rv = store_open(&options, &store, text);
-    if (rv) {
-        return rv;
+    int err = store_open(&options, &store, ret_error);
+    if (err != 0) {
+        return err;
     }
-    rv = store_get(store, CREDENTIAL_KEPT, own, sizeof own, &len);
-    if (rv < 0) {
-        snprintf(text, STORE_TEXT_SIZE, "%s", store_error(store));
+    err = store_get(store, CREDENTIAL_STORE_KEY, key_pair, sizeof key_pair, &len);
+    if (err < 0) {
+        snprintf(ret_error, STORE_TEXT_SIZE, "%s", store_error(store));
+    } else if (err == 0) {
+        err = credential_open(ret, key_pair, len);
     }
-    rv = rv ? rv : credential_open(ret, own, len);
-    explicit_bzero(own, sizeof own);
+    explicit_bzero(key_pair, sizeof key_pair);
     store_close(store);
-    return rv;
+    return err;
 }
 
-int credential_show(const struct config *config)
+int credential_file_print(const struct config *config)
 {
     char error[STORE_TEXT_SIZE] = "";
     struct credential *credential = NULL;
-    int rv = read_store(config, &credential, error);
-    if (rv == STORE_ABSENT) {
-        rv = credential_file_make(config->data, &credential);
+
+    int err = read_stored_credential(config, &credential, error);
+    if (err == STORE_ABSENT) {
+        err = credential_file_open(config->data, &credential);
     }
-    if (rv) {
-        fprintf(stderr, "vipd: %s: %s%s\n", config->data, error[0] ? error : strerror(-rv),
-                rv == -EBUSY ? "; its log has the credential" : "");
-        return rv == -EBUSY ? 3 : 1;
+    if (err != 0) {
+        fprintf(stderr, "vipd: %s: %s%s\n", config->data, error[0] != '\0' ? error : strerror(-err),
+                err == -EBUSY ? "; its log has the credential" : "");
+        return err == -EBUSY ? EXIT_STORE_IN_USE : 1;
     }
-    const char *text = CREDENTIAL_TEXT(credential);
+    int n_printed = printf("%s\n", CREDENTIAL_TEXT(credential));
     credential_close(credential);
-    return printf("%s\n", text) < 0 || fflush(stdout) ? 1 : 0;
+    if (n_printed < 0 || fflush(stdout) != 0) {
+        return 1;
+    }
+    return 0;
 }

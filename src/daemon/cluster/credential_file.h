@@ -1,27 +1,43 @@
-#ifndef VIPD_DAEMON_CREDENTIAL_FILE_H
-#define VIPD_DAEMON_CREDENTIAL_FILE_H
+#ifndef VIPD_DAEMON_CLUSTER_CREDENTIAL_FILE_H
+#define VIPD_DAEMON_CLUSTER_CREDENTIAL_FILE_H
 
-/* The files with the credential of a host that was never a node, and those of the voters, until vipd starts there; and the credential as people see it. */
+/* The credential of a host on which vipd has never run (docs/design/identities.md).
+ *
+ * The log entry that adds a node contains its public key, so the host creates its key pair before it joins.
+ * The pair stays in a file of the data directory until the first start moves it into the store. So do the
+ * voters' public keys, which come with the reply to an invitation. */
 
 #include "base/buffer.h"
 #include "document/config.h"
 #include "io/peers/credential.h"
 #include "wire/hello.h"
 
-#define CREDENTIAL_KEPT "credential" /* what the data directory calls it once vipd was started */
+#define CREDENTIAL_STORE_KEY "credential" /* the name of the key pair in the store */
 #define CREDENTIAL_TEXT_SIZE (2 * CREDENTIAL_SIZE + 1)
 
-/* Reads the credential, or makes one, with the directory if necessary. -errno of the file; -EBADMSG: it is no credential. */
-NODISCARD int credential_file_make(const char *dir, struct credential **ret);
-/* Whom it may believe until it has a table. -errno of the file. */
-NODISCARD int credential_file_introduce(const char *dir, const struct member_credential voters[VOTERS_MAX]);
-/* The bytes of the file. -ENOENT: there is none. *ret_voters: zero where they are not known. */
-NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len, struct member_credential ret_voters[VOTERS_MAX]);
+/* Formats the public key in hexadecimal digits. The string lives as long as the caller's block. */
+#define CREDENTIAL_TEXT(credential)                                                                          \
+    hex_format(credential_public(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
+
+/* Reads the credential from its file. If the file is missing or damaged, creates a new credential, and the
+ * directory if necessary. Returns 0 or a negative errno. The caller closes `*ret` with credential_close(). */
+NODISCARD int credential_file_open(const char *dir, struct credential **ret);
+
+/* Stores the voters' public keys, which the node trusts until it has a table. Returns 0 or a negative errno.
+ */
+NODISCARD int credential_file_write_voters(const char *dir,
+                                           const struct member_credential voters[VOTERS_MAX]);
+
+/* Reads the encoded key pair and the voters' public keys. `ret_voters` is zeroed if they were not stored.
+ * Returns 0, -ENOENT if there is no key pair, or another negative errno. */
+NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
+                                   struct member_credential ret_voters[VOTERS_MAX]);
+
+/* Deletes both files. */
 void credential_file_remove(const char *dir);
 
-/* The public half, in hexadecimal digits. */
-#define CREDENTIAL_TEXT(credential) hex_format(credential_public(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
-/* vipd --credential; its exit status. */
-NODISCARD int credential_show(const struct config *config);
+/* Runs `vipd --credential`: prints the public key that `vipctl node add --credential` needs. This fails while
+ * the daemon runs, whose log then has the key. Returns the exit status. */
+NODISCARD int credential_file_print(const struct config *config);
 
 #endif

@@ -1,191 +1,278 @@
-/* Which member speaks (docs/design/identities.md): this node's own credential, and those of the others.
- *
- * Happy path: the first start makes the credential; the node's report brings its public half into the table, as soon as the cluster's
- * format has a place for it; from then on nobody is heard as that node without it. Failure modes: a node's table is older than
- * its data directory, as after every start: so what it knew is kept on disk, too. A member is not in the table yet: it is taken
- * without a proof only where this node hears no leader that it knows, since it could not learn of that member otherwise. */
+#include "daemon/cluster/credentials.h"
 
-#include "daemon/cluster/credential_file.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/big_endian.h"
-#include "daemon/daemon.h"
+#include "daemon/cluster/credential_file.h"
 
-#define KEPT "credentials" /* in the data directory: of the others */
+#define MEMBER_KEYS_STORE_KEY "credentials"
 
-int credentials_open(struct daemon *d)
+struct credentials
 {
-    uint8_t own[CREDENTIAL_PRIVATE_MAX];
-    size_t len = 0, n = 0;
-    int rv = store_get(d->store, CREDENTIAL_KEPT, own, sizeof own, &len);
-    bool stored = rv != STORE_ABSENT;
-    if (!stored) {
-        rv = credential_file_read(d->config->data, own, &len, d->credentials); /* it joins by an invitation */
-        rv = rv == -ENOENT ? credential_make(own, &len) : rv;
-    }
-    rv = rv ? rv : credential_open(&d->credential, own, len);
-    rv = rv || stored ? rv : store_set(d->store, KEPT, d->credentials, sizeof d->credentials);
-    rv = rv || stored ? rv : store_set(d->store, CREDENTIAL_KEPT, own, len);
-    explicit_bzero(own, sizeof own);
-    if (!rv) {
-        credential_file_remove(d->config->data);
-    }
-    if (!rv && (store_get(d->store, KEPT, d->credentials, sizeof d->credentials, &n) || n != sizeof d->credentials)) {
-        memset(d->credentials, 0, sizeof d->credentials); /* none yet */
-    }
-    return rv;
+    const struct context *context;
+    struct storage *storage;
+    struct credential *own;
+    struct member_credential members[NODES_MAX]; /* as they are in the store; the id 0 marks a free element */
+};
+
+struct credentials *credentials_new(const struct context *context, struct storage *storage)
+{
+    struct credentials *credentials = daemon_alloc(sizeof *credentials);
+
+    credentials->context = context;
+    credentials->storage = storage;
+    return credentials;
 }
 
-/* id 0: a free place. NULL: there is none. */
-static struct member_credential *kept_of(struct daemon *d, uint64_t id)
+void credentials_free(struct credentials *credentials)
 {
-    FOR_ALL(credential, d->credentials) {
-        if (credential->id == id) {
-            return credential;
+    free(credentials);
+}
+
+static int store_member_keys(struct credentials *credentials)
+{
+    return store_set(storage_store(credentials->storage), MEMBER_KEYS_STORE_KEY, credentials->members,
+                     sizeof credentials->members);
+}
+
+/* Moves the key pair of a joining host into the store, or creates one. Uses `key_pair` as a buffer. */
+static int create_own_credential(struct credentials *credentials, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX])
+{
+    size_t len = 0;
+
+    int err = credential_file_read(credentials->context->config->data, key_pair, &len, credentials->members);
+    if (err == -ENOENT) {
+        err = credential_make(key_pair, &len);
+    }
+    if (err != 0) {
+        return err;
+    }
+    err = credential_open(&credentials->own, key_pair, len);
+    if (err != 0) {
+        return err;
+    }
+    err = store_member_keys(credentials);
+    if (err != 0) {
+        return err;
+    }
+    return store_set(storage_store(credentials->storage), CREDENTIAL_STORE_KEY, key_pair, len);
+}
+
+int credentials_open(struct credentials *credentials)
+{
+    struct store *store = storage_store(credentials->storage);
+    uint8_t key_pair[CREDENTIAL_PRIVATE_MAX];
+    size_t len = 0;
+
+    int err = store_get(store, CREDENTIAL_STORE_KEY, key_pair, sizeof key_pair, &len);
+    if (err == STORE_ABSENT) {
+        err = create_own_credential(credentials, key_pair);
+    } else if (err == 0) {
+        err = credential_open(&credentials->own, key_pair, len);
+    }
+    explicit_bzero(key_pair, sizeof key_pair);
+    if (err != 0) {
+        const char *error = store_error(store)[0] != '\0' ? store_error(store) : strerror(-err);
+        log_write(LOG_FATAL, "what=\"this node's credential in the data directory: %s\"", error);
+        return err;
+    }
+    credential_file_remove(credentials->context->config->data);
+
+    err = store_get(store, MEMBER_KEYS_STORE_KEY, credentials->members, sizeof credentials->members, &len);
+    if (err != 0 || len != sizeof credentials->members) {
+        memset(credentials->members, 0, sizeof credentials->members); /* No member's key is known yet. */
+    }
+    return 0;
+}
+
+void credentials_close(struct credentials *credentials)
+{
+    credential_close(credentials->own);
+    credentials->own = NULL;
+}
+
+const struct credential *credentials_own(const struct credentials *credentials)
+{
+    return credentials->own;
+}
+
+/* Returns the index of that id in credentials->members, or -1. The id 0 finds a free element. */
+static int find_stored_key(const struct credentials *credentials, uint64_t id)
+{
+    for (int i = 0; i < NODES_MAX; i++) {
+        if (credentials->members[i].id == id) {
+            return i;
         }
     }
-    return NULL;
+    return -1;
 }
 
-/* On record for a node; NULL: none. */
-static const uint8_t *credential_of(struct daemon *d, uint64_t id)
+/* Returns the node's public key from the table or the store, or NULL. */
+static const uint8_t *find_public_key(const struct credentials *credentials, uint64_t id)
 {
-    const struct node *node = member_of(d, id);
-    const struct member_credential *kept = id ? kept_of(d, id) : NULL;
+    const struct node *node = context_find_node(credentials->context, id);
 
-    return node && node_has_credential(node) ? node->credential : kept ? kept->credential : NULL;
-}
-
-bool credentials_prove(struct daemon *d, const struct hello *hello)
-{
-    const uint8_t *known = credential_of(d, hello->from);
-    return !known || memcmp(known, hello->credential, CREDENTIAL_SIZE) == 0;
-}
-
-bool credentials_at_home(struct daemon *d, const struct hello *hello, const struct addr *from, struct endpoint *ret_at)
-{
-    struct peer_info info;
-    uint32_t format = own_format(d);
-    if (format == 1 /* no node has one */ || credential_of(d, hello->from) || peers_info(d->peers, hello->from, &info) || !info.at.port) {
-        return true;
+    if (node && node_has_credential(node)) {
+        return node->credential;
     }
-    *ret_at = info.at;
-    return addr_equal(&info.at.addr, from);
-}
-
-bool credentials_is_strange(struct daemon *d, uint64_t id)
-{
-    bool any = false;
-    FOR_ALL(kept, d->credentials) {
-        any |= kept->id != 0;
+    int index = find_stored_key(credentials, id);
+    if (id == 0 || index < 0) {
+        return NULL;
     }
-    return any && !credential_of(d, id);
+    return credentials->members[index].credential;
 }
 
-bool credentials_trust(struct daemon *d, const struct hello *hello)
+bool credentials_has_key_of(const struct credentials *credentials, uint64_t id)
 {
-    return credentials_prove(d, hello) && !credentials_is_strange(d, hello->from);
+    return find_public_key(credentials, id) != NULL;
 }
 
-/* Of all, or of none: a voter that is not among them would not be believed. */
-void credentials_introduce(const struct daemon *d, struct hello *answer)
+bool credentials_match_hello(const struct credentials *credentials, const struct hello *hello)
 {
-    int n = 0;
-    FOR_BITS(slot, d->table->voters) {
-        const struct node *node = &d->table->nodes[slot];
-        if (n == VOTERS_MAX) {
+    const uint8_t *key = find_public_key(credentials, hello->from);
+
+    return !key || memcmp(key, hello->credential, CREDENTIAL_SIZE) == 0;
+}
+
+bool credentials_is_unknown_peer(const struct credentials *credentials, uint64_t id)
+{
+    FOR_ALL(member, credentials->members) {
+        if (member->id != 0) {
+            return !credentials_has_key_of(credentials, id);
+        }
+    }
+    return false;
+}
+
+bool credentials_trust_hello(const struct credentials *credentials, const struct hello *hello)
+{
+    return credentials_match_hello(credentials, hello) &&
+           !credentials_is_unknown_peer(credentials, hello->from);
+}
+
+void credentials_list_voters(const struct credentials *credentials, struct hello *reply)
+{
+    const struct table *table = credentials->context->table;
+    int n_voters = 0;
+
+    FOR_BITS(slot, table->voters) {
+        const struct node *node = &table->nodes[slot];
+        if (n_voters == VOTERS_MAX) {
             break;
         }
         if (!node_has_credential(node)) {
             return;
         }
-        answer->voters[n].id = node->id;
-        memcpy(answer->voters[n++].credential, node->credential, CREDENTIAL_SIZE);
+        reply->voters[n_voters].id = node->id;
+        memcpy(reply->voters[n_voters].credential, node->credential, CREDENTIAL_SIZE);
+        n_voters++;
     }
-    answer->n_voters = (uint8_t)n;
+    reply->n_voters = (uint8_t)n_voters;
 }
 
-int credentials_learn(struct daemon *d, const struct hello *answer)
+int credentials_store_voters(struct credentials *credentials, const struct hello *reply)
 {
-    memset(d->credentials, 0, sizeof d->credentials);
-    memcpy(d->credentials, answer->voters, answer->n_voters * sizeof *answer->voters);
-    return store_set(d->store, KEPT, d->credentials, sizeof d->credentials);
+    memset(credentials->members, 0, sizeof credentials->members);
+    memcpy(credentials->members, reply->voters, reply->n_voters * sizeof *reply->voters);
+    return store_member_keys(credentials);
 }
 
-bool credentials_would_know(const struct daemon *d)
+void credentials_table_changed(struct credentials *credentials, struct peers *peers)
 {
-    uint64_t leader = leader_by_raft(d);
-    return d->table->format >= 2 && d->replica.caught_up && member_of(d, leader);
-}
+    const struct context *context = credentials->context;
+    bool has_changed = false;
 
-bool credentials_report(const struct daemon *d, const struct report *report)
-{
-    struct peer_info info;
-    return peers_info(d->peers, report->node, &info) == 0 && info.hello &&
-           memcmp(info.hello->credential, report->credential, CREDENTIAL_SIZE) == 0;
-}
-
-void credentials_table_changed(struct daemon *d)
-{
-    bool changed = false;
-    FOR_ALL(credential, d->credentials) {
-        if (credential->id && !table_may_have(d->table, credential->id)) {
-            memset(credential, 0, sizeof *credential); /* its id is nobody's any more */
-            changed = true;
+    FOR_ALL(member, credentials->members) {
+        if (member->id != 0 && !table_may_have(context->table, member->id)) {
+            memset(member, 0, sizeof *member);
+            has_changed = true;
         }
     }
-    FOR_OTHERS(slot, node, d) {
-        if (!node_has_credential(node) || kept_of(d, node->id)) {
+    FOR_OTHERS(slot, node, context) {
+        if (!node_has_credential(node) || find_stored_key(credentials, node->id) >= 0) {
             continue;
         }
-        struct member_credential *place = kept_of(d, 0);
-        if (place) {
-            place->id = node->id;
-            memcpy(place->credential, node->credential, CREDENTIAL_SIZE);
-            changed = true;
+        int free_index = find_stored_key(credentials, 0);
+        if (free_index >= 0) {
+            credentials->members[free_index].id = node->id;
+            memcpy(credentials->members[free_index].credential, node->credential, CREDENTIAL_SIZE);
+            has_changed = true;
         }
-        peers_expect(d->peers, node->id, node->credential);
+        peers_expect(peers, node->id, node->credential);
     }
-    storage_check(d, changed ? store_set(d->store, KEPT, d->credentials, sizeof d->credentials) : 0);
+    if (has_changed) {
+        storage_check(credentials->storage, store_member_keys(credentials));
+    }
 }
 
-/* ---------------------------------------------------------------- invitations */
+/* ---------------------------------------------------------------- Invitations */
 
-#define PURPOSE "vipd 1 invitation" /* the credential signs other things, too */
+#define INVITATION_PURPOSE                                                                                   \
+    "vipd 1 invitation"          /* This prefix separates it from all else that the key signs. */
+#define REMOVALS_SIGNED_FORMAT 3 /* From this format on, the signature covers `removals`. */
 
+/* The bytes that an invitation's signature covers. The numbers are big endian. */
 struct signed_invitation
 {
-    char purpose[sizeof PURPOSE];
-    uint8_t numbers[24]; /* its end, the cluster's id, and from format 3 on what each removal of a node changes, big endian */
+    char purpose[sizeof INVITATION_PURPOSE];
+    uint8_t until_s[8];
+    uint8_t cluster_id[8];
+    uint8_t removals[8];
 };
 
-/* Who controlled a node may have the invitations of others: a removal ends all that were made before. An added node takes the next id, so only
- * removals change how many ids have no node. */
-static size_t signed_of(const struct daemon *d, const struct invitation *invitation, struct signed_invitation *ret)
+/* Fills in the bytes to be signed, and returns their number.
+ *
+ * Whoever controlled a removed node may have other members' invitations, so a removal must invalidate all of
+ * them. The number of ids without a node does that: it changes with each removal, and not with an addition.
+ */
+static size_t encode_signed_invitation(const struct table *table, const struct invitation *invitation,
+                                       struct signed_invitation *ret)
 {
-    uint64_t gone = d->table->next_id;
-    FOR_ALL(node, d->table->nodes) {
-        gone -= node->used && !node->removing;
+    uint64_t n_ids_without_node = table->next_id;
+
+    FOR_ALL(node, table->nodes) {
+        if (node->used && !node->removing) {
+            n_ids_without_node--;
+        }
     }
-    *ret = (struct signed_invitation){.purpose = PURPOSE};
-    big_endian_put(big_endian_put(big_endian_put(ret->numbers, invitation->until_s, 8), d->table->cluster_id, 8), gone, 8);
-    return sizeof *ret - (d->table->format < 3 ? 8 : 0);
+    *ret = (struct signed_invitation){.purpose = INVITATION_PURPOSE};
+    big_endian_put(ret->until_s, invitation->until_s, sizeof ret->until_s);
+    big_endian_put(ret->cluster_id, table->cluster_id, sizeof ret->cluster_id);
+    big_endian_put(ret->removals, n_ids_without_node, sizeof ret->removals);
+    if (table->format < REMOVALS_SIGNED_FORMAT) {
+        return offsetof(struct signed_invitation, removals);
+    }
+    return sizeof *ret;
 }
 
-int credentials_invite(const struct daemon *d, struct invitation *invitation)
+int credentials_sign_invitation(const struct credentials *credentials, struct invitation *invitation)
 {
-    struct signed_invitation what;
-    size_t len = 0, n = signed_of(d, invitation, &what);
-    int rv = credential_sign(d->credential, &what, n, invitation->proof, &len);
-    invitation->by = rv ? 0 : d->self;
-    invitation->proof_len = (uint8_t)len;
-    return rv;
+    struct signed_invitation bytes;
+    size_t n_bytes = encode_signed_invitation(credentials->context->table, invitation, &bytes);
+    size_t proof_len = 0;
+
+    int err = credential_sign(credentials->own, &bytes, n_bytes, invitation->proof, &proof_len);
+    if (err != 0) {
+        return err;
+    }
+    invitation->by = credentials->context->self;
+    invitation->proof_len = (uint8_t)proof_len;
+    return 0;
 }
 
-bool credentials_invited(const struct daemon *d, const struct invitation *invitation)
+bool credentials_verify_invitation(const struct credentials *credentials, const struct invitation *invitation)
 {
-    struct signed_invitation what;
-    size_t n = signed_of(d, invitation, &what);
-    const struct node *by = member_of(d, invitation->by);
+    const struct context *context = credentials->context;
+    const struct node *signer = context_find_node(context, invitation->by);
+    struct signed_invitation bytes;
 
-    return by && !by->removing &&
-           credential_signed(by->id == d->self ? credential_public(d->credential) : by->credential, &what, n, invitation->proof, invitation->proof_len);
+    if (!signer || signer->removing) {
+        return false;
+    }
+    size_t n_bytes = encode_signed_invitation(context->table, invitation, &bytes);
+    const uint8_t *key =
+        signer->id == context->self ? credential_public(credentials->own) : signer->credential;
+    return credential_signed(key, &bytes, n_bytes, invitation->proof, invitation->proof_len);
 }

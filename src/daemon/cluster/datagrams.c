@@ -1,63 +1,60 @@
-/* What this node tells other members: heartbeats, answers and flows of services as datagrams, sealed for the pair; reports to the leader. */
+/* What this node tells other members: heartbeats, answers and flows of services as datagrams, sealed for the pair. */
 
-#include "daemon/services/services.h"
-#include "wire/report.h"
+#include "daemon/cluster/datagrams.h"
+
+#include <stdlib.h>
+
+#include "base/throttle.h"
+#include "wire/flows.h"
+#include "wire/heartbeat.h"
+
+struct datagrams
+{
+    const struct context *context;
+    struct members *members;
+    const struct raft_node *raft;
+    const struct datagrams_ops *ops;
+    void *ud;
+    struct datagram *datagram;
+    struct throttle drops; /* of messages about dropped datagrams: one a minute */
+    uint64_t drops_told;   /* how many the kernel had dropped at the last such message */
+};
 
 /* Nothing is sent to a node before there is a connection to it (EV_REACHED then). */
-static void send_to(struct daemon *d, uint64_t to, const uint8_t *bytes, size_t len)
+static void send_to(struct datagrams *datagrams, uint64_t to, const uint8_t *bytes, size_t len)
 {
     uint8_t sealed[DATAGRAM_MAX + SEAL_OVERHEAD];
-    const struct node *node = member_of(d, to);
+    const struct node *node = context_find_node(datagrams->context, to);
 
-    if (node && d->datagram && peers_seal(d->peers, to, bytes, len, sealed) == 0) {
-        (void)datagram_send(d->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
+    if (node && datagrams->datagram && peers_seal(members_peers(datagrams->members), to, bytes, len, sealed) == 0) {
+        (void)datagram_send(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
     }
 }
 
-void members_tell_flows(struct daemon *d, int node, const uint8_t *bytes, size_t len)
+void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *bytes, size_t len)
 {
-    if (peers_protocol(d->peers, d->table->nodes[node].id) >= 2) {
-        send_to(d, d->table->nodes[node].id, bytes, len);
+    if (peers_protocol(members_peers(datagrams->members), datagrams->context->table->nodes[node].id) >= 2) {
+        send_to(datagrams, datagrams->context->table->nodes[node].id, bytes, len);
     }
 }
 
 /* Every member reads the cluster's format, known or not what else it reads: an ack has to say for how long it is good (N1). */
-static uint32_t datagram_format(const struct daemon *d, uint64_t to)
+static uint32_t datagram_format(const struct datagrams *datagrams, uint64_t to)
 {
-    return MAX(peers_protocol(d->peers, to), d->table->format);
+    return MAX(peers_protocol(members_peers(datagrams->members), to), datagrams->context->table->format);
 }
 
-void members_heartbeat(struct daemon *d, uint64_t to, const struct heartbeat *heartbeat)
+void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const struct heartbeat *heartbeat)
 {
     uint8_t bytes[DATAGRAM_MAX];
-    send_to(d, to, bytes, heartbeat_encode(heartbeat, datagram_format(d, to), d->table->cluster_id, bytes));
-    neighbours_sent_to(d, to, heartbeat->rests);
+    send_to(datagrams, to, bytes, heartbeat_encode(heartbeat, datagram_format(datagrams, to), datagrams->context->table->cluster_id, bytes));
+    members_heartbeat_sent(datagrams->members, to, heartbeat->rests);
 }
 
-void members_answer(struct daemon *d, uint64_t to, const struct answer *answer)
+void datagrams_send_answer(struct datagrams *datagrams, uint64_t to, const struct answer *answer)
 {
     uint8_t bytes[DATAGRAM_MAX];
-    send_to(d, to, bytes, answer_encode(answer, datagram_format(d, to), d->table->cluster_id, bytes));
-}
-
-/* Errors are ignored here, because the core repeats the report until the table has it. */
-void members_report(struct daemon *d, uint64_t leader)
-{
-    const struct report *report = core_report(d->core);
-    uint32_t format = peers_protocol(d->peers, leader);
-    size_t len;
-
-    if (report_encode(report, format, NULL, 0, &len) < 0) {
-        return;
-    }
-    AUTO_FREE uint8_t *bytes = malloc(len);
-    if (!bytes) {
-        return;
-    }
-    if (report_encode(report, format, bytes, len, &len) < 0) {
-        return;
-    }
-    (void)!peers_send(d->peers, leader, CHANNEL_REPORT, bytes, len);
+    send_to(datagrams, to, bytes, answer_encode(answer, datagram_format(datagrams, to), datagrams->context->table->cluster_id, bytes));
 }
 
 /* ----------------------------------------------------------------
@@ -70,88 +67,130 @@ _Static_assert(DATAGRAM_MAX + SEAL_OVERHEAD == PACKET_MAX && PEERS_SESSIONS_MAX 
 
 /* Somebody sends what no node of this cluster sent now. A few datagrams of a session that is over are no news: a node that
  * restarts leaves them. */
-static void tell_dropped(struct daemon *d)
+static void tell_dropped(struct datagrams *datagrams)
 {
-    const struct peers_counters *peers = peers_counters(d->peers);
-    uint64_t kernel = datagram_counters(d->datagram)->dropped;
+    const struct peers_counters *peers = peers_counters(members_peers(datagrams->members));
+    uint64_t kernel = datagram_counters(datagrams->datagram)->dropped;
 
-    if (throttle_pass(&d->drops, (int64_t)daemon_now_ms(), 1, DROPS_TOLD_EVERY_MS)) {
-        d->drops_told = kernel;
+    if (throttle_pass(&datagrams->drops, (int64_t)daemon_now_ms(), 1, DROPS_TOLD_EVERY_MS)) {
+        datagrams->drops_told = kernel;
         log_write(LOG_DROPPED, "kernel=%ju sessionless=%ju unsealed=%ju forged=%ju replayed=%ju", kernel, peers->sessionless, peers->unsealed, peers->forged, peers->replayed);
     }
 }
 
-static void take_flows(struct daemon *d, int node, const void *bytes, size_t len)
+static void count_undecoded(struct drop_counters *counters, int result)
 {
-    struct flow_copy flows[FLOWS_MAX];
-    struct flows_mark mark;
-    size_t n;
-
-    if (flows_decode_mark(bytes, len, d->table->cluster_id, &mark) == 0) {
-        copies_heard(d, node, &mark);
-    } else if (flows_decode(bytes, len, d->table->cluster_id, flows, &n) == 0) {
-        flows_learn(d, node, flows, n);
-    } else {
-        d->counters.malformed++;
+    if (result < 0) {
+        counters->malformed++;
+        return;
+    }
+    switch ((enum heartbeat_outcome)result) {
+    case HEARTBEAT_OTHER_CLUSTER:
+        counters->other_cluster++;
+        break;
+    case HEARTBEAT_OTHER_VERSION:
+        counters->other_version++;
+        break;
     }
 }
 
-static void take_message(struct daemon *d, uint64_t id, const void *bytes, size_t len)
+static void take_message(struct datagrams *datagrams, uint64_t id, const void *bytes, size_t len)
 {
     struct datagram_message message;
-    int rv = heartbeat_decode(bytes, len, d->table->cluster_id, &message);
+    int rv = heartbeat_decode(bytes, len, datagrams->context->table->cluster_id, &message);
 
     if (rv) {
-        ++*(rv == HEARTBEAT_OTHER_CLUSTER ? &d->counters.other_cluster : rv == HEARTBEAT_OTHER_VERSION ? &d->counters.other_version : &d->counters.malformed);
+        count_undecoded(datagrams->context->counters, rv);
         return;
     }
     bool beats = message.type == DATAGRAM_HEARTBEAT;
     if ((beats ? message.heartbeat.from : message.answer.from) != id) {
-        d->counters.strangers++; /* a member that speaks for another */
+        datagrams->context->counters->wrong_sender++; /* a member that speaks for another */
         return;
     }
-    peers_hint(d->peers, id);
-    if (beats && d->consensus) {
-        consensus_heard(d->consensus, id, message.heartbeat.leader, daemon_now_ms());
+    peers_hint(members_peers(datagrams->members), id);
+    switch (message.type) {
+    case DATAGRAM_HEARTBEAT:
+        if (raft_node_consensus(datagrams->raft)) {
+            consensus_heard(raft_node_consensus(datagrams->raft), id, message.heartbeat.leader, daemon_now_ms());
+        }
+        POST_EVENT(datagrams->context, EV_HEARTBEAT, .heartbeat = &message.heartbeat);
+        break;
+    case DATAGRAM_ANSWER:
+        POST_EVENT(datagrams->context, EV_ANSWER, .answer = &message.answer);
+        break;
     }
-    daemon_event(d, beats ? &(struct event){.type = EV_HEARTBEAT, .heartbeat = &message.heartbeat} : &(struct event){.type = EV_ANSWER, .answer = &message.answer});
 }
 
 /* The session says whose it is. */
-void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len)
+static void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len)
 {
-    struct daemon *d = ud;
+    struct datagrams *datagrams = ud;
     _Alignas(8) uint8_t plain[PACKET_MAX];
     uint64_t id;
 
-    if (!d->table->cluster_id) {
+    if (!datagrams->context->table->cluster_id) {
         return;
     }
-    int rv = peers_open(d->peers, data, len, plain, &len, &id);
-    if ((rv && rv != -ENOKEY) || datagram_counters(d->datagram)->dropped - d->drops_told >= DROPS_NEWS) {
-        tell_dropped(d);
+    int rv = peers_open(members_peers(datagrams->members), data, len, plain, &len, &id);
+    if ((rv && rv != -ENOKEY) || datagram_counters(datagrams->datagram)->dropped - datagrams->drops_told >= DROPS_NEWS) {
+        tell_dropped(datagrams);
     }
     if (!rv && !flows_are(plain, len)) {
-        take_message(d, id, plain, len);
-    } else if (!rv && member_of(d, id)) {
-        take_flows(d, table_node_by_id(d->table, id), plain, len);
+        take_message(datagrams, id, plain, len);
+    } else if (!rv && context_find_node(datagrams->context, id)) {
+        datagrams->ops->flows_received(datagrams->ud, table_node_by_id(datagrams->context->table, id), plain, len);
     }
 }
 
 /* The kernel drops what has none of the sessions that there are. */
-void datagrams_allow(void *ud)
+void datagrams_update_filter(struct datagrams *datagrams)
 {
-    struct daemon *d = ud;
     uint64_t ids[PEERS_SESSIONS_MAX];
     uint32_t words[PEERS_SESSIONS_MAX];
-    size_t n = peers_sessions(d->peers, ids);
-    if (!d->datagram) {
+    if (!datagrams->datagram || !members_peers(datagrams->members)) {
         return;
     }
+    size_t n = peers_sessions(members_peers(datagrams->members), ids);
     for (size_t i = 0; i < n; i++) {
         words[i] = (uint32_t)ids[i];
     }
-    if (log_error(LOG_FATAL, "filtering datagrams", datagram_allow(d->datagram, SEAL_ID_LOW, words, n))) {
-        daemon_stop(d, 1); /* the new session would be cut off */
+    if (log_error(LOG_FATAL, "filtering datagrams", datagram_allow(datagrams->datagram, SEAL_ID_LOW, words, n))) {
+        context_stop(datagrams->context, 1); /* the new session would be cut off */
     }
+}
+
+/* ---------------------------------------------------------------- start and stop */
+
+struct datagrams *datagrams_new(const struct context *context, struct members *members, const struct raft_node *raft,
+                                const struct datagrams_ops *ops, void *ud)
+{
+    struct datagrams *datagrams = daemon_alloc(sizeof *datagrams);
+
+    datagrams->context = context;
+    datagrams->members = members;
+    datagrams->raft = raft;
+    datagrams->ops = ops;
+    datagrams->ud = ud;
+    return datagrams;
+}
+
+void datagrams_free(struct datagrams *datagrams)
+{
+    free(datagrams);
+}
+
+int datagrams_open(struct datagrams *datagrams)
+{
+    return datagram_init(&datagrams->datagram, datagrams->context->loop, &datagrams->context->config->listen, datagrams_received, datagrams);
+}
+
+void datagrams_close(struct datagrams *datagrams)
+{
+    datagram_close(datagrams->datagram);
+}
+
+const struct datagram_counters *datagrams_counters(const struct datagrams *datagrams)
+{
+    return datagram_counters(datagrams->datagram);
 }

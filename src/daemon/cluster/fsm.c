@@ -1,9 +1,33 @@
 /* Raft's commands become the table's changes: what the log commits is decoded and applied, and the core is told. */
 
-#include "daemon/vip/kernel.h"
-#include "daemon/services/services.h"
+#include "daemon/cluster/fsm.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/throttle.h"
+#include "daemon/timer.h"
 #include "io/process/pages.h"
 #include "io/process/resident.h"
+#include "table/history.h"
+#include "wire/command.h"
+
+struct fsm
+{
+    const struct context *context;
+    struct storage *storage;
+    struct raft_node *raft;
+    const struct fsm_ops *ops;
+    void *ud;
+    struct table *table;
+    struct replica replica;
+    void *scratch; /* COMMAND_SCRATCH_BYTES */
+    struct timer room_timer; /* scratch is made ready from `room` to `room_end` */
+    size_t room, room_end;
+    bool halted; /* an entry was met that this version does not read: no later one may be applied */
+    uint64_t led_term; /* the last one in which this node led; 0 = none */
+    struct throttle unsound; /* of messages about entries of a leader that cannot be applied: one a minute */
+};
 
 /* ----------------------------------------------------------------
  * Memory for what the log brings, taken at once instead of page by page. */
@@ -14,9 +38,13 @@
 #define KEEP_MS 5000       /* for an entry that is expected */
 
 /* While the log of before this run is applied, nothing is held that a delay could cost, and each page less makes the start shorter. */
-static void take_pages(const struct daemon *d, void *memory, size_t size)
+static void take_pages(const struct fsm *fsm, void *memory, size_t size)
 {
-    d->replica.caught_up ? pages_take(memory, size) : pages_take_large(memory, size);
+    if (fsm->replica.caught_up) {
+        pages_take(memory, size);
+    } else {
+        pages_take_large(memory, size);
+    }
 }
 
 /* The places in the table for so many more VIPs: they are zeros, as none has them. */
@@ -26,25 +54,16 @@ static size_t places_bytes(const struct table *table, size_t n)
 }
 
 /* VIPs that come into memory that nobody has touched yet: what they need is taken at once. */
-static void fsm_take_room(const struct daemon *d, struct table *table, size_t len)
+static void fsm_take_room(const struct fsm *fsm, struct table *table, size_t len)
 {
     if (len > MANY) {
-        take_pages(d, &table->vips[table->vips_end], places_bytes(table, len / VIP_BYTES_LEAST));
+        take_pages(fsm, &table->vips[table->vips_end], places_bytes(table, len / VIP_BYTES_LEAST));
     }
 }
 
-#define MANY_HELD 1024
-
-/* An earlier run held many VIPs: the log brings at least those, in entries of any size. */
-static void fsm_take_room_for_earlier(const struct daemon *d, const struct consensus_state *state)
+void fsm_reserve_vips(struct fsm *fsm, uint32_t n_vips)
 {
-    if (d->n_earlier < MANY_HELD) {
-        return;
-    }
-    pages_take_large(d->core, core_size());
-    if (!state->snapshot) { /* else the table is replaced: on_restore() */
-        pages_take_large(d->table->vips, d->n_earlier * sizeof d->table->vips[0]);
-    }
+    pages_take_large(fsm->table->vips, n_vips * sizeof fsm->table->vips[0]);
 }
 
 /* What the items of a command of so many bytes take at most, but for a few of them. */
@@ -60,256 +79,180 @@ static void take_and_touch(void *memory, size_t size)
     memset(memory, 0, size);
 }
 
-static void on_room(struct daemon *d)
+static void on_room(void *ud)
 {
-    size_t left = d->room_end - d->room, n = MIN(left, PORTION);
+    struct fsm *fsm = ud;
+    size_t left = fsm->room_end - fsm->room, n = MIN(left, PORTION);
 
-    if (d->room == 0) {
-        take_and_touch(&d->table->vips[d->table->vips_end], places_bytes(d->table, d->room_end / sizeof(struct vip_item)));
+    if (fsm->room == 0) {
+        take_and_touch(&fsm->table->vips[fsm->table->vips_end], places_bytes(fsm->table, fsm->room_end / sizeof(struct vip_item)));
     }
     if (n == 0) { /* no such entry was committed */
-        pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
+        pages_give_back(fsm->scratch, COMMAND_SCRATCH_BYTES);
         return;
     }
-    take_and_touch((char *)d->scratch + d->room, n);
-    d->room += n;
-    timer_start(d, &d->room_timer, on_room, n < left ? 1 : KEEP_MS);
+    take_and_touch((char *)fsm->scratch + fsm->room, n);
+    fsm->room += n;
+    timer_start(&fsm->room_timer, on_room, n < left ? 1 : KEEP_MS);
 }
 
-void fsm_expect(struct daemon *d, size_t len)
+void fsm_expect(struct fsm *fsm, size_t len)
 {
-    if (len > MANY && d->replica.caught_up) {
-        d->room = 0;
-        d->room_end = items_bytes(len);
-        timer_start(d, &d->room_timer, on_room, 0);
+    if (len > MANY && fsm->replica.caught_up) {
+        fsm->room = 0;
+        fsm->room_end = items_bytes(len);
+        timer_start(&fsm->room_timer, on_room, 0);
     }
 }
 
-int fsm_decode(struct daemon *d, const void *bytes, size_t len, struct command *ret)
+int fsm_decode(struct fsm *fsm, const void *bytes, size_t len, struct command *ret)
 {
     if (len > MANY) {
-        take_pages(d, d->scratch, items_bytes(len));
+        take_pages(fsm, fsm->scratch, items_bytes(len));
     }
-    return command_decode(bytes, len, d->scratch, COMMAND_SCRATCH_BYTES, ret);
+    return command_decode(bytes, len, fsm->scratch, COMMAND_SCRATCH_BYTES, ret);
 }
 
 /* ---------------------------------------------------------------- entries and snapshots */
 
 #define UNSOUND_TOLD_EVERY_MS 60000
 
-static daemon_fn fsm_progress;
+static void fsm_progress(struct fsm *fsm);
 
-static void table_moved(struct daemon *d)
+static bool is_halted(const struct fsm *fsm)
 {
-    int rv = replica_follow_timing(&d->replica, d->table, d->consensus);
+    return fsm->halted || storage_is_outdated(fsm->storage);
+}
 
-    raft_check(d, rv, "timing");
+static void table_moved(struct fsm *fsm)
+{
+    struct consensus *consensus = raft_node_consensus(fsm->raft);
+    int rv = replica_follow_timing(&fsm->replica, fsm->table, consensus);
+
+    raft_node_check(fsm->raft, rv, "timing");
     if (rv > 0) {
-        raft_arm(d);
+        raft_node_arm_timer(fsm->raft);
     }
-    if (d->consensus) {
-        consensus_set_reads(d->consensus, d->table->format >= 2);
+    if (consensus) {
+        consensus_set_reads(consensus, fsm->table->format >= 2);
     }
-    if (d->table->cluster_id && d->cluster_id != d->table->cluster_id) { /* on disk: it is known before a leader says what of the log is committed */
-        d->cluster_id = d->table->cluster_id;
-        storage_check(d, store_set_u64(d->store, "cluster-id", d->cluster_id));
-    }
-    format_table_changed(d);
-    members_table_changed(d);
-    admission_table_changed(d);
-    if (d->replica.caught_up) { /* entries of before this run: once for all of them, by fsm_progress(), since each look goes over every VIP */
-        kernel_table_changed(d);
-    }
-    fsm_progress(d);
-    if (!d->applied_queued) {
-        d->applied_queued = true;
-        TELL_CORE(d, EV_APPLIED);
-    }
-}
-
-#define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_VMAC | VIP_SET_BGP)
-
-/* VIPs that are there already get another interface, other routes or rules: before a heartbeat says that the entry is applied. */
-static void follow_settings(struct daemon *d, const struct command *command)
-{
-    bool changed = command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0;
-
-    FOR_FIRST(item, command->apply.vips, command->type == COMMAND_APPLY ? command->apply.n_vips : 0) {
-        changed |= (item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0;
-    }
-    if (changed && d->replica.caught_up && !d->stopping) {
-        kernel_table_changed(d); /* the fence first */
-        brought_repair(d);
-    }
-}
-/* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
-static bool is_of_decisions(const struct command *command)
-{
-    return command->type == COMMAND_VIP_SET && !(command->vip_set.set & (IN_KERNEL | VIP_SET_ENABLED | VIP_SET_LEN | VIP_SET_TRACK));
-}
-
-/* Whether the command says nothing of the members. */
-static bool is_of_vips(const struct command *command)
-{
-    return command->type == COMMAND_VIP_SET || command->type == COMMAND_VIP_ADD || command->type == COMMAND_VIP_DELETE ||
-           command->type == COMMAND_VIP_PURGE || command->type == COMMAND_MOVE;
+    storage_table_changed(fsm->storage);
+    fsm->ops->table_changed(fsm->ud);
+    fsm_progress(fsm);
+    POST_EVENT(fsm->context, EV_APPLIED);
 }
 
 #define LARGE 4096 /* bytes of a command, above which its decoding leaves memory behind that is not needed every day */
 
 /* The cluster calls this node otherwise than its file: from here on it does so itself, and its data directory belongs to that name. */
-static void rename_self(struct daemon *d)
+static void rename_self(struct fsm *fsm)
 {
-    const struct node *self = member_of(d, d->self);
+    const struct node *self = context_find_node(fsm->context, fsm->context->self);
 
-    if (self && !streq(self->name, d->name)) {
-        log_write(LOG_RENAMED, "node=%s name=%s", d->name, self->name);
-        TEXT_COPY(d->name, self->name);
-        storage_check(d, store_set(d->store, "node", d->name, strlen(d->name)));
+    if (self && !streq(self->name, fsm->context->name)) {
+        log_write(LOG_RENAMED, "node=%s name=%s", fsm->context->name, self->name);
+        fsm->ops->renamed(fsm->ud, self->name);
+        storage_check(fsm->storage, store_set(storage_store(fsm->storage), "node", fsm->context->name, strlen(fsm->context->name)));
     }
 }
 
-static void give_back(struct daemon *d)
+static void give_back(struct fsm *fsm)
 {
-    timer_stop(&d->room_timer);
-    pages_give_back(d->scratch, COMMAND_SCRATCH_BYTES);
+    timer_stop(&fsm->room_timer);
+    pages_give_back(fsm->scratch, COMMAND_SCRATCH_BYTES);
     resident_trim_heap(); /* what the request and its entry took: glibc would keep it for good */
-}
-
-/* members_table_changed() and kernel_table_changed() go over all members and VIPs if the table has changed since their last look. After a command
- * that changes nothing for them, this marks the table as looked at. */
-static void apply_command(struct daemon *d, uint64_t index, const struct command *command, struct outcome *ret)
-{
-    bool members_looked = d->peers_changed == d->table->changed, kernel_looked = d->fenced_changed == d->table->changed;
-    table_apply(d->table, index, command, ret);
-    if (members_looked && is_of_vips(command)) {
-        d->peers_changed = d->table->changed;
-    }
-    if (kernel_looked && is_of_decisions(command)) {
-        d->fenced_changed = d->table->changed;
-    }
-}
-
-/* What a command that was done means for this node besides that. */
-static void follow_command(struct daemon *d, const struct command *command)
-{
-    follow_settings(d, command);
-    if (links_tracked_differ(d, command)) {
-        links_changed(d);
-    }
-    if (command->type == COMMAND_NODE_SET) {
-        rename_self(d);
-    }
-    for (uint32_t i = 0; command->type == COMMAND_REACHED && i < command->reached.n_items; i++) {
-        const struct reached_item *item = &command->reached.items[i];
-        if (item->silence == 0 && item->vip < VIPS_MAX && may_hold(d, item->vip)) {
-            addresses_announce(d, item->vip); /* what was announced before nobody heard, as where a switch's port does not forward at once */
-        }
-    }
 }
 
 static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, size_t len)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
     struct command command;
     struct outcome outcome = {.code = OUTCOME_FAILED, .index = index};
-    if (d->halted) {
+    if (is_halted(fsm)) {
         return;
     }
-    fsm_take_room(d, d->table, len);
-    int rv = fsm_decode(d, data, len, &command);
+    fsm_take_room(fsm, fsm->table, len);
+    int rv = fsm_decode(fsm, data, len, &command);
     if (rv == -EPROTONOSUPPORT) {
-        format_stop(d, command_format(data, len));
+        storage_stop_for_format(fsm->storage, command_format(data, len));
         return;
     }
     if (rv) { /* it must not guess what that means, and can apply no later one without it */
         char what[160];
         TEXT_PRINT(what, "the log holds a command that vipd %s does not know, at index %ju; install the version that the leader runs", VIPD_VERSION, index);
-        d->halted = true;
-        daemon_fatal(d, what);
+        fsm->halted = true;
+        context_fail(fsm->context, what);
         return;
     }
-    uint64_t before = history_end(d->table);
-    apply_command(d, index, &command, &outcome);
-    if (d->replica.caught_up) { /* else it happened before this run */
-        api_metrics_history(&d->metrics, d->table, before, own_slot(d), term == d->led_term);
+    uint64_t before = history_end(fsm->table);
+    uint64_t changed_before = fsm->table->changed;
+    table_apply(fsm->table, index, &command, &outcome);
+    if (fsm->replica.caught_up) { /* else it happened before this run */
+        api_metrics_history(fsm->context->metrics, fsm->table, before, context_own_slot(fsm->context), term == fsm->led_term);
     }
-    if (outcome.code == OUTCOME_DONE) {
-        follow_command(d, &command);
+    fsm->ops->command_applied(fsm->ud, &command, &outcome, changed_before);
+    if (outcome.code == OUTCOME_DONE && command.type == COMMAND_NODE_SET) {
+        rename_self(fsm);
     }
-    if (len > LARGE && d->replica.caught_up) { /* before that, the next command will need the memory at once */
-        give_back(d);
+    if (len > LARGE && fsm->replica.caught_up) { /* before that, the next command will need the memory at once */
+        give_back(fsm);
     }
-    requests_applied(d, index, command.request, &outcome);
-    consensus_tell(d->consensus); /* after the client, who waits for the answer, and before table_moved(), which may take long */
-    table_moved(d);
+    fsm->ops->entry_done(fsm->ud, index, command.request, &outcome);
+    consensus_tell(raft_node_consensus(fsm->raft)); /* after the client, who waits for the answer, and before table_moved(), which may take long */
+    table_moved(fsm);
 }
 
 static void on_skip(void *ud, uint64_t index, uint64_t term)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
 
-    if (!d->halted) {
-        table_skip(d->table, index);
-        table_moved(d);
+    if (!is_halted(fsm)) {
+        table_skip(fsm->table, index);
+        table_moved(fsm);
     }
 }
 
 static void on_configured(void *ud, uint64_t index, uint64_t term, const struct consensus_server *servers, unsigned n)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
 
-    if (!d->halted) {
-        replica_configured(d->table, index, servers, n);
-        table_moved(d);
+    if (!is_halted(fsm)) {
+        replica_configured(fsm->table, index, servers, n);
+        table_moved(fsm);
     }
-}
-
-void fsm_configure(struct daemon *d, uint64_t id, enum configure_role role)
-{
-    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
-    struct event event = {.type = EV_PROPOSED};
-    unsigned n = replica_servers(d->consensus, id, members_name(d, id), role, servers);
-    if (consensus_configure(d->consensus, servers, n, daemon_now_ms(), &event.proposed.index)) {
-        event.proposed.index = 0; /* busy, behind, or no leader any more: the core asks again */
-    }
-    daemon_result(d, &event);
 }
 
 static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
     struct table *table = calloc(1, sizeof *table); /* a running table is replaced by a whole one, never decoded over */
     if (!table) {
         return -ENOMEM;
     }
-    fsm_take_room(d, table, len);
+    fsm_take_room(fsm, table, len);
     int rv = replica_restore(index, data, len, table);
     if (rv == -EPROTONOSUPPORT) {
-        daemon_fatal(d, "the leader's snapshot is in a format that vipd " VIPD_VERSION
+        context_fail(fsm->context, "the leader's snapshot is in a format that vipd " VIPD_VERSION
                         " does not read; install the version that the leader runs");
     }
     if (rv) {
         free(table);
         return rv;
     }
-    free(d->table);
-    d->table = table;
-    core_replace_table(d->core, table);
-    kernel_table_changed(d);
-    table_moved(d);
-    if (links_tracked_differ(d, NULL)) {
-        links_changed(d);
-    }
-    rename_self(d);
+    free(fsm->table);
+    fsm->table = table;
+    fsm->ops->table_replaced(fsm->ud, table);
+    table_moved(fsm);
+    fsm->ops->snapshot_installed(fsm->ud);
+    rename_self(fsm);
     return 0;
 }
 
 /* A leader sent what no vipd that it may have would write. It is lost, and the leader sends it again. */
-static bool unsound(struct daemon *d, uint64_t index)
+static bool unsound(struct fsm *fsm, uint64_t index)
 {
-    if (throttle_pass(&d->unsound, (int64_t)daemon_now_ms(), 1, UNSOUND_TOLD_EVERY_MS)) {
-        log_write(LOG_UNSOUND, "by=%s index=%ju", members_name(d, leader_by_raft(d)), index);
+    if (throttle_pass(&fsm->unsound, (int64_t)daemon_now_ms(), 1, UNSOUND_TOLD_EVERY_MS)) {
+        log_write(LOG_UNSOUND, "by=%s index=%ju", context_node_name(fsm->context, raft_node_leader(fsm->raft)), index);
     }
     return false;
 }
@@ -325,86 +268,92 @@ static bool on_sound_command(void *ud, uint64_t index, const void *data, size_t 
 
 static bool on_sound_snapshot(void *ud, uint64_t index, const void *data, size_t len)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
     AUTO_FREE struct table *table = HEAP_NEW(struct table, 1);
     bool sound = table && replica_restore(index, data, len, table) == 0;
-    return sound || unsound(d, index);
+    return sound || unsound(fsm, index);
 }
 
 static int on_snapshot(void *ud, void **ret_data, size_t *ret_len)
 {
-    struct daemon *d = ud;
-    return d->halted ? -EPROTONOSUPPORT : replica_snapshot(d->table, ret_data, ret_len);
+    struct fsm *fsm = ud;
+    if (is_halted(fsm)) {
+        return -EPROTONOSUPPORT;
+    }
+    return replica_snapshot(fsm->table, ret_data, ret_len);
 }
 
 static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
     struct event event = replica_role_event(leader, term, leader_id);
-    if (!leader) {
-        d->found_proposed = false;
-    } else if (term != d->led_term) {
-        d->led_term = term;
-        d->metrics.elections++;
+    if (leader && term != fsm->led_term) {
+        fsm->led_term = term;
+        fsm->context->metrics->elections++;
     }
-    members_quiet(d);
-    requests_role(d);
-    backends_tell_anew(d, 0);
-    daemon_event(d, &event);
+    fsm->ops->role_changed(fsm->ud, leader);
+    context_post_event(fsm->context, &event);
 }
 
-static void disk_event(struct daemon *d)
+static void disk_event(struct fsm *fsm)
 {
-    struct event event = replica_disk_event(&d->replica);
-    daemon_event(d, &event);
+    struct event event = replica_disk_event(&fsm->replica);
+    context_post_event(fsm->context, &event);
 }
 
 /* Has V2's target been reached? */
-static void fsm_progress(struct daemon *d)
+static void fsm_progress(struct fsm *fsm)
 {
-    if (replica_arrives(&d->replica, d->table)) {
-        kernel_table_changed(d);
-        give_back(d);
-        d->replica.caught_up = true; /* V2, N2 */
-        kernel_caught_up(d);
-        disk_event(d);
+    if (replica_arrives(&fsm->replica, fsm->table)) {
+        give_back(fsm);
+        fsm->replica.caught_up = true; /* V2, N2 */
+        fsm->ops->caught_up(fsm->ud);
+        disk_event(fsm);
     }
 }
 
 static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
 {
-    struct daemon *d = ud;
-    replica_disk(&d->replica, last_term, last_index);
-    fsm_progress(d);
-    disk_event(d);
+    struct fsm *fsm = ud;
+    replica_disk(&fsm->replica, last_term, last_index);
+    fsm_progress(fsm);
+    disk_event(fsm);
 }
 
-static void on_persist(void *d, struct consensus_job *job)
+static void on_persist(void *ud, struct consensus_job *job)
 {
-    store_thread_write(((struct daemon *)d)->writer, job);
+    struct fsm *fsm = ud;
+    storage_write(fsm->storage, job);
+}
+
+static void on_confirmed(void *ud, uint64_t round)
+{
+    struct fsm *fsm = ud;
+    fsm->ops->read_confirmed(fsm->ud, round);
 }
 
 static bool on_send(void *ud, uint64_t to, const void *frame, size_t len)
 {
-    struct daemon *d = ud;
-    if (d->store && store_pin_is_pending(d->store, to)) {
+    struct fsm *fsm = ud;
+    struct store *store = storage_store(fsm->storage);
+    if (store && store_pin_is_pending(store, to)) {
         return true; /* The message is lost: no vote or entry may rest on a peer that this node could forget. */
     }
-    return d->peers && peers_send(d->peers, to, CHANNEL_RAFT, frame, len) != -ENOTCONN; /* whatever is lost, Raft repeats */
+    return fsm->ops->send(fsm->ud, to, frame, len); /* whatever is lost, Raft repeats */
 }
 
 /* A leader that was added later than this node's table knows is a leader. */
 static bool on_known(void *ud, uint64_t id)
 {
-    const struct daemon *d = ud;
-    return table_may_have(d->table, id);
+    const struct fsm *fsm = ud;
+    return table_may_have(fsm->table, id);
 }
 
 static void on_fatal(void *ud, int error, const char *what)
 {
-    struct daemon *d = ud;
+    struct fsm *fsm = ud;
     (void)log_error(LOG_STORE, what, error);
-    daemon_fatal(d, what);
+    context_fail(fsm->context, what);
 }
 
 static const struct consensus_ops FSM_OPS = {
@@ -420,24 +369,48 @@ static const struct consensus_ops FSM_OPS = {
     .known = on_known,
     .sound_command = on_sound_command,
     .sound_snapshot = on_sound_snapshot,
-    .confirmed = requests_confirmed,
+    .confirmed = on_confirmed,
     .fatal = on_fatal,
 };
 
-int fsm_start(struct daemon *d, const struct consensus_state *state)
+int fsm_start(struct fsm *fsm, const struct consensus_state *state)
 {
-    const struct timing *timing = &d->config->timing;
-    struct consensus_options options = {
-        .id = d->self,
-        .address = d->name,
-        .seed = (unsigned)daemon_random(),
-        .election_ms = timing->election_ms,
-        .heartbeat_ms = timing->interval_ms,
-    };
-    replica_start(&d->replica, state, timing);
-    fsm_take_room_for_earlier(d, state);
-    int rv = consensus_new(&options, &FSM_OPS, d, &d->consensus);
-    rv = rv ? rv : consensus_start(d->consensus, state, daemon_now_ms());
-    raft_arm(d);
-    return rv;
+    replica_start(&fsm->replica, state, &fsm->context->config->timing);
+    return raft_node_start(fsm->raft, state, &FSM_OPS, fsm);
+}
+
+struct fsm *fsm_new(const struct context *context, struct storage *storage, struct raft_node *raft, const struct fsm_ops *ops, void *ud)
+{
+    struct fsm *fsm = daemon_alloc(sizeof *fsm);
+
+    fsm->context = context;
+    fsm->storage = storage;
+    fsm->raft = raft;
+    fsm->ops = ops;
+    fsm->ud = ud;
+    fsm->table = HEAP_NEW(struct table, 1);
+    if (!fsm->table) {
+        daemon_exit_without_memory();
+    }
+    fsm->scratch = daemon_alloc(COMMAND_SCRATCH_BYTES);
+    fsm->replica.target = UINT64_MAX;
+    timer_init(&fsm->room_timer, context, fsm);
+    return fsm;
+}
+
+void fsm_free(struct fsm *fsm)
+{
+    free(fsm->table);
+    free(fsm->scratch);
+    free(fsm);
+}
+
+const struct table *fsm_table(const struct fsm *fsm)
+{
+    return fsm->table;
+}
+
+const struct replica *fsm_replica(const struct fsm *fsm)
+{
+    return &fsm->replica;
 }

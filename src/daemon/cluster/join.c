@@ -7,8 +7,36 @@
  * (yet): it keeps asking. Its name was joined by another data directory: the members say so, and it keeps asking until a
  * person has removed that node and added it anew. */
 
+#include "daemon/cluster/join.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "daemon/cluster/credential_file.h"
-#include "daemon/daemon.h"
+
+struct join
+{
+    const struct context *context;
+    struct join_deps deps;
+    const struct join_ops *ops;
+    void *ud;
+};
+
+struct join *join_new(const struct context *context, const struct join_deps *deps, const struct join_ops *ops, void *ud)
+{
+    struct join *join = daemon_alloc(sizeof *join);
+
+    join->context = context;
+    join->deps = *deps;
+    join->ops = ops;
+    join->ud = ud;
+    return join;
+}
+
+void join_free(struct join *join)
+{
+    free(join);
+}
 
 static uint64_t place_of(int i)
 {
@@ -17,72 +45,73 @@ static uint64_t place_of(int i)
 
 static void on_closed(void *ud)
 {
-    struct daemon *d = ud;
-    if (!d->stopping) {
-        daemon_begin(d);
+    struct join *join = ud;
+    if (!context_is_stopping(join->context)) {
+        join->ops->finished(join->ud);
     }
 }
 
-/* There is nothing else to tell yet. */
-static void on_request(void *ud, struct control_call *call, const void *bytes, size_t len, uid_t uid)
+static int store_membership(struct join *join, const struct hello *answer)
 {
-    char why[512];
-    const struct control_reply reply = {.code = CONTROL_NO_QUORUM, .error = founding_waits(ud, why, sizeof why), .hint = "what they answer is in this node's log"};
-    AUTO_FREE void *frame = NULL;
-
-    (void)!control_reply_encode(&reply, &frame, &len); /* without memory there is none */
-    control_reply(call, frame, len);
+    int err = credentials_store_voters(join->deps.credentials, answer);
+    if (err != 0) {
+        return err;
+    }
+    err = store_set_u64(storage_store(join->deps.storage), "cluster-id", answer->cluster_id);
+    if (err != 0) {
+        return err;
+    }
+    return store_set_u64(storage_store(join->deps.storage), "node-id", answer->to);
 }
 
 static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
 {
-    struct daemon *d = ud;
-    if (format_outgrown(d, answer)) {
+    struct join *join = ud;
+    if (admission_handle_newer_format(join->deps.admission, answer)) {
         return;
     }
-    if (!dialled || answer->to == 0 || answer->to >= place_of(NODES_MAX) || !answer->cluster_id || d->self || d->stopping) {
+    if (!dialled || answer->to == 0 || answer->to >= place_of(NODES_MAX) || !answer->cluster_id || join->context->self || context_is_stopping(join->context)) {
         return;
     }
-    if (!credentials_trust(d, answer)) {
+    if (!credentials_trust_hello(join->deps.credentials, answer)) {
         log_write(LOG_REFUSED, "who=\"%s\" reason=\"it has the key, but is none of the voters that the invitation's member named\" times=1", answer->name);
         return;
     }
-    if (credentials_learn(d, answer) || store_set_u64(d->store, "cluster-id", answer->cluster_id) || store_set_u64(d->store, "node-id", answer->to)) {
-        daemon_fatal(d, store_error(d->store));
+    if (store_membership(join, answer) != 0) {
+        context_fail(join->context, store_error(storage_store(join->deps.storage)));
         return;
     }
-    d->self = answer->to;
-    d->cluster_id = answer->cluster_id;
-    d->founded = true;
-    d->joined_ms = (int64_t)daemon_now_ms();
-    log_write(LOG_JOINED, "cluster=%s node=%s id=%ju by=%s", d->config->cluster, d->name,
-              d->self, answer->name);
-    control_close(d->control); /* requests.c takes its place */
-    d->control = NULL;
-    struct peers *peers = d->peers;
-    d->peers = NULL;
-    peers_close(peers, on_closed, d);
+    storage_set_member(join->deps.storage, answer->cluster_id);
+    admission_note_joined(join->deps.admission);
+    join->ops->joined(join->ud, answer->to);
+    log_write(LOG_JOINED, "cluster=%s node=%s id=%ju by=%s", join->context->config->cluster, join->context->name,
+              join->context->self, answer->name);
+    members_close(join->deps.members, on_closed, join);
 }
 
 static int on_admit(void *ud, const struct hello *hello, const struct addr *from, char reason[HELLO_REASON_SIZE])
 {
-    const struct daemon *d = ud;
-    snprintf(reason, HELLO_REASON_SIZE, "node %.40s has yet to join, and does not know its id", d->name);
+    const struct join *join = ud;
+    snprintf(reason, HELLO_REASON_SIZE, "node %.40s has yet to join, and does not know its id", join->context->name);
     return -EAGAIN;
 }
 
-int join_begin(struct daemon *d)
+static void on_refused(void *ud, const char *who, const char *reason, uint32_t times)
 {
-    static const struct peers_ops OPS = {.admit = on_admit, .refused = admission_refused, .turned_away = on_turned_away};
-    static const struct control_ops CLIENTS = {.request = on_request};
-    int rv = members_listen(d, HELLO_JOINING, &OPS);
+    admission_log_refusal(who, reason, times);
+}
 
-    for (int i = 0; !rv && i < d->config->n_join; i++) {
-        rv = peers_set(d->peers, place_of(i), &d->config->join[i]);
+int join_begin(struct join *join)
+{
+    static const struct peers_ops OPS = {.admit = on_admit, .refused = on_refused, .turned_away = on_turned_away};
+    int rv = members_listen(join->deps.members, HELLO_JOINING, keys_get(join->deps.keys), &OPS, join);
+
+    for (int i = 0; !rv && i < join->context->config->n_join; i++) {
+        rv = peers_set(members_peers(join->deps.members), place_of(i), &join->context->config->join[i]);
     }
     if (log_error(LOG_FATAL, "joining", rv)) {
         return rv;
     }
-    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", d->config->cluster, d->name, CREDENTIAL_TEXT(d->credential));
-    return requests_listen(d, &CLIENTS);
+    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", join->context->config->cluster, join->context->name, CREDENTIAL_TEXT(credentials_own(join->deps.credentials)));
+    return 0;
 }

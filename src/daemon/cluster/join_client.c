@@ -1,38 +1,50 @@
-/* A host asks to be let into a cluster, with an invitation (wire/invitation.h) and no key.
- *
- * Happy path: of the members that the invitation names the first that answers is asked; the address by which this host
- * reaches it is the one to listen at, unless the caller names another; what comes back is printed for the caller, who writes the node's
- * files. Failure modes: the port cannot be had here: said before anybody is asked. No member answers: said for each, with what to
- * look at. The cluster refuses: its own words. All is over within a time. */
+#include "daemon/cluster/join_client.h"
 
-#include <linux/in6.h>
+#include <errno.h>
 #include <poll.h>
-#include <sys/random.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "daemon/cluster/credential_file.h"
-#include "daemon/daemon.h"
+#include "daemon/context.h"
+#include "io/net/sockaddr.h"
 #include "io/peers/openssl.h"
+#include "io/peers/tls.h"
+#include "wire/control.h"
+#include "wire/frame.h"
+#include "wire/invitation.h"
 
-#define PORT 7400
-#define CONNECT_MS 3000
-#define TRIES 5
-#define ANSWER_MS 20000 /* the member has to ask the cluster */
+#include <linux/in6.h> /* This header must follow those of libc. */
 
-struct guest
+#define DEFAULT_PORT 7400
+#define CONNECT_TIMEOUT_MS 3000
+#define ATTEMPTS_MAX 5         /* per member, if it closes the connection */
+#define REPLY_TIMEOUT_MS 20000 /* The member has to wait for the leader. */
+#define REPLY_MARGIN_MS 2000   /* The member gives up this much earlier, so that its reason arrives in time. \
+                                */
+#define INPUT_SIZE 4096
+#define FAILURES_SIZE 512
+
+struct join_client
 {
     char name[NAME_SIZE];
-    struct endpoint listen; /* no address: by which the member is reached */
+    struct endpoint listen; /* has no address until the first connection shows one, unless the user gave it */
     struct invitation invitation;
-    const char *data; /* the node's directory, or NULL */
-    const struct credential *credential; /* that it will have as a node; NULL: it is made at the first start */
-    uint64_t id; /* of the request: the same whoever is asked */
-    char tried[512]; /* members that did not answer, and why */
-    bool silent;     /* one of them did not answer at all */
-    bool no_route;   /* this host has none to one of them */
-    uint64_t unsure_ms; /* until when it is repeated, as it may have been done; 0: no answer has said so */
+    const char *data_dir;                /* may be NULL */
+    const struct credential *credential; /* NULL without `data_dir` */
+    uint64_t request_id;                 /* is the same for all attempts, so the node is added only once */
+    uint64_t retry_until_ms; /* is set by a reply that leaves it open whether the node was added */
+
+    /* These describe the members that could not be asked. */
+    char failures[FAILURES_SIZE];
+    bool has_unknown_invitation;
+    bool has_timeout;
+    bool has_no_route;
 };
 
-static int PRINTF(3, 4) refuse(enum control_code code, const char *hint, const char *format, ...)
+/* Prints an error and an optional hint. Returns `code` as the exit status. */
+static int PRINTF(3, 4) print_error(enum control_code code, const char *hint, const char *format, ...)
 {
     va_list args;
 
@@ -40,128 +52,228 @@ static int PRINTF(3, 4) refuse(enum control_code code, const char *hint, const c
     printf("error ");
     vprintf(format, args);
     va_end(args);
-    printf(hint ? "\nhint %s\n" : "\n", hint);
+    printf("\n");
+    if (hint) {
+        printf("hint %s\n", hint);
+    }
     return (int)code;
 }
 
-/* ---------------------------------------------------------------- what the caller says */
+/* ---------------------------------------------------------------- Input */
 
 static int read_invitation(struct invitation *ret)
 {
-    char text[4096];
-    text[fread(text, 1, sizeof text - 1, stdin)] = '\0';
-    int rv = invitation_find(text, ret);
-    explicit_bzero(text, sizeof text);
-    return rv;
+    char input[INPUT_SIZE];
+    size_t len = fread(input, 1, sizeof input - 1, stdin);
+
+    input[len] = '\0';
+    int err = invitation_find(input, ret);
+    explicit_bzero(input, sizeof input);
+    return err;
 }
 
-/* "b", "b=10.1.0.2", "b=10.1.0.2:7400", "b=[2001:db8::2]:7400" */
-static bool read_whom(const char *whom, struct guest *guest)
+/* Parses "b", "b=10.1.0.2", "b=10.1.0.2:7400" or "b=[2001:db8::2]:7400". Returns whether the argument is
+ * valid. */
+static bool parse_node_argument(const char *node, struct join_client *client)
 {
-    const char *equals = strchr(whom, '=');
-    size_t len = equals ? (size_t)(equals - whom) : strlen(whom);
-    if (len >= sizeof guest->name) {
+    size_t name_len = strcspn(node, "=");
+
+    if (name_len >= sizeof client->name) {
         return false;
     }
-    memcpy(guest->name, whom, len);
-    guest->listen.port = PORT;
-    return !equals || addr_parse(equals + 1, &guest->listen.addr) == 0 || endpoint_parse(equals + 1, &guest->listen) == 0;
+    memcpy(client->name, node, name_len);
+    client->listen.port = DEFAULT_PORT;
+    if (node[name_len] == '\0') {
+        return true;
+    }
+    const char *address = node + name_len + 1;
+    if (addr_parse(address, &client->listen.addr) == 0) {
+        return true;
+    }
+    return endpoint_parse(address, &client->listen) == 0;
 }
 
-/* ---------------------------------------------------------------- one member */
+/* ---------------------------------------------------------------- The connection to one member */
 
-static bool wait_for(int fd, short events, uint64_t until_ms)
+/* Returns false if the deadline passes first. */
+static bool wait_for_socket(int fd, short events, uint64_t deadline_ms)
 {
-    uint64_t now = daemon_now_ms();
-    return now < until_ms && poll(&(struct pollfd){.fd = fd, .events = events}, 1, (int)(until_ms - now)) != 0;
+    struct pollfd entry = {.fd = fd, .events = events};
+    uint64_t now_ms = daemon_now_ms();
+
+    if (now_ms >= deadline_ms) {
+        return false;
+    }
+    return poll(&entry, 1, (int)(deadline_ms - now_ms)) != 0;
 }
 
-/* A connection, or -errno. */
-static int dial(const struct endpoint *to)
+/* Returns a connected socket, or a negative errno. */
+static int connect_to_member(const struct endpoint *member)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(to, &address);
-    AUTO_CLOSE int fd = socket_open(address.ss_family, SOCK_STREAM, 0);
+    socklen_t len = sockaddr_from(member, &address);
 
-    (void)!socket_set(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, IPV6_PREFER_SRC_PUBLIC); /* the node keeps its address: not one that changes every day (RFC 8981) */
-    int err = fd >= 0 && connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS ? -errno : socket_await(fd, CONNECT_MS);
-    return err ? err : fd_take(&fd);
+    AUTO_CLOSE int fd = socket_open(address.ss_family, SOCK_STREAM, 0);
+    if (fd < 0) {
+        return fd;
+    }
+    /* The source becomes the node's address, so it must not be a temporary one (RFC 8981). With IPv4 this
+     * fails. */
+    (void)!socket_set(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, IPV6_PREFER_SRC_PUBLIC);
+    if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS) {
+        return -errno;
+    }
+    int err = socket_await(fd, CONNECT_TIMEOUT_MS);
+    if (err != 0) {
+        return err;
+    }
+    return fd_take(&fd);
 }
 
-/* What the session has to say. */
-static int flush(int fd, struct tls_session *session, uint64_t until_ms)
+static int send_all_bytes(int fd, const uint8_t *bytes, size_t len, uint64_t deadline_ms)
 {
-    uint8_t bytes[4096];
-    size_t len;
-    while ((len = tls_session_take(session, bytes, sizeof bytes)) > 0) {
-        for (size_t done = 0; done < len;) {
-            ssize_t n = send(fd, bytes + done, len - done, MSG_NOSIGNAL);
-            if (n > 0) {
-                done += (size_t)n;
-            } else if (errno != EINTR && (errno != EAGAIN || !wait_for(fd, POLLOUT, until_ms))) {
-                return -errno;
-            }
+    for (size_t n_sent = 0; n_sent < len;) {
+        ssize_t n = send(fd, bytes + n_sent, len - n_sent, MSG_NOSIGNAL);
+        if (n > 0) {
+            n_sent += (size_t)n;
+            continue;
+        }
+        if (errno == EINTR) {
+            continue;
+        }
+        if (errno != EAGAIN || !wait_for_socket(fd, POLLOUT, deadline_ms)) {
+            return -errno;
         }
     }
     return 0;
 }
 
-/* The answer's frame, in the decoder's memory. -EKEYREJECTED: the member does not know the invitation. */
-static int exchange(int fd, struct tls_session *session, const void *question, size_t len, struct frame_decoder *decoder,
-                    struct frame *ret)
+/* Sends everything that the TLS session has queued. */
+static int flush_tls_output(int fd, struct tls_session *session, uint64_t deadline_ms)
 {
-    uint64_t until_ms = daemon_now_ms() + ANSWER_MS;
-    static uint8_t bytes[TLS_RECORD_MAX], plain[TLS_RECORD_MAX];
-    bool asked = false;
+    uint8_t bytes[INPUT_SIZE];
+
     for (;;) {
-        size_t n = 1, taken;
-        int rv = 0;
-        while (!rv && n > 0) {
-            rv = tls_session_read(session, plain, sizeof plain, &n);
-            for (size_t at = 0; !rv && at < n; at += taken) {
-                int got = frame_decoder_feed(decoder, plain + at, n - at, &taken, ret);
-                if (got != FRAME_MORE) {
-                    return got == FRAME_READY ? 0 : got;
-                }
-            }
+        size_t len = tls_session_take(session, bytes, sizeof bytes);
+        if (len == 0) {
+            return 0;
         }
-        if (!rv && !asked && tls_session_secured(session)) {
-            uint8_t head[FRAME_HEADER];
-            frame_header(CHANNEL_FORWARD, len, head);
-            asked = true;
-            rv = tls_session_write(session, head, sizeof head);
-            rv = rv ? rv : tls_session_write(session, question, len);
-        }
-        int sent = flush(fd, session, until_ms);
-        if (rv || sent) {
-            return rv < 0 ? rv : sent ? sent : -ECONNRESET;
-        }
-        if (!wait_for(fd, POLLIN, until_ms)) {
-            return -ETIMEDOUT;
-        }
-        ssize_t got = recv(fd, bytes, sizeof bytes, 0);
-        if (got <= 0 && !(got < 0 && (errno == EINTR || errno == EAGAIN))) {
-            return got == 0 ? -ECONNRESET : -errno;
-        }
-        rv = got > 0 ? tls_session_feed(session, bytes, (size_t)got) : 0;
-        if (rv) {
-            return rv;
+        int err = send_all_bytes(fd, bytes, len, deadline_ms);
+        if (err != 0) {
+            return err;
         }
     }
 }
 
-static int show(const struct guest *guest, const struct control_reply *reply)
+/* Waits for bytes from the socket, and gives them to the TLS session. */
+static int receive_tls_input(int fd, struct tls_session *session, uint64_t deadline_ms)
 {
-    const char *between = "";
+    static uint8_t bytes[TLS_RECORD_MAX];
+
+    if (!wait_for_socket(fd, POLLIN, deadline_ms)) {
+        return -ETIMEDOUT;
+    }
+    ssize_t len = recv(fd, bytes, sizeof bytes, 0);
+    if (len == 0) {
+        return -ECONNRESET;
+    }
+    if (len < 0) {
+        return errno == EINTR || errno == EAGAIN ? 0 : -errno;
+    }
+    return tls_session_feed(session, bytes, (size_t)len);
+}
+
+/* Gives the session's plaintext to the decoder, and sets `*ret_is_complete` when `ret` has a whole frame.
+ * Returns 0 or a negative errno. */
+static int decode_plaintext(struct tls_session *session, struct frame_decoder *decoder, struct frame *ret,
+                            bool *ret_is_complete)
+{
+    static uint8_t plaintext[TLS_RECORD_MAX];
+    size_t len;
+
+    do {
+        int err = tls_session_read(session, plaintext, sizeof plaintext, &len);
+        if (err != 0) {
+            return err < 0 ? err : -ECONNRESET;
+        }
+        size_t n_used;
+        for (size_t offset = 0; offset < len; offset += n_used) {
+            int result = frame_decoder_feed(decoder, plaintext + offset, len - offset, &n_used, ret);
+            if (result == FRAME_READY) {
+                *ret_is_complete = true;
+                return 0;
+            }
+            if (result != FRAME_MORE) {
+                return result;
+            }
+        }
+    } while (len > 0);
+    return 0;
+}
+
+static int write_request_frame(struct tls_session *session, const void *request, size_t len)
+{
+    uint8_t header[FRAME_HEADER];
+
+    frame_header(CHANNEL_FORWARD, len, header);
+    int err = tls_session_write(session, header, sizeof header);
+    if (err != 0) {
+        return err;
+    }
+    return tls_session_write(session, request, len);
+}
+
+/* Completes the TLS handshake, sends the request, and receives the reply into the decoder's memory.
+ * Returns 0, -EKEYREJECTED if the member does not know the invitation, or another negative errno. */
+static int exchange_frames(int fd, struct tls_session *session, const void *request, size_t len,
+                           struct frame_decoder *decoder, struct frame *ret)
+{
+    uint64_t deadline_ms = daemon_now_ms() + REPLY_TIMEOUT_MS;
+    bool has_sent_request = false;
+    bool is_complete = false;
+
+    for (;;) {
+        int err = decode_plaintext(session, decoder, ret, &is_complete);
+        if (is_complete) {
+            return 0;
+        }
+        if (err == 0 && !has_sent_request && tls_session_secured(session)) {
+            has_sent_request = true;
+            err = write_request_frame(session, request, len);
+        }
+        int flush_err =
+            flush_tls_output(fd, session, deadline_ms); /* After an error this sends the TLS alert. */
+        if (err != 0) {
+            return err < 0 ? err : -ECONNRESET;
+        }
+        if (flush_err != 0) {
+            return flush_err;
+        }
+        err = receive_tls_input(fd, session, deadline_ms);
+        if (err != 0) {
+            return err;
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- The request and its reply */
+
+/* Prints the member's reply. Returns the exit status. */
+static int print_reply(const struct join_client *client, const struct control_reply *reply)
+{
+    const char *separator = "";
 
     if (reply->code != CONTROL_DONE) {
-        return refuse(reply->code, reply->hint, "%s", reply->error ? reply->error : "refused");
+        return print_error(reply->code, reply->hint, "%s", reply->error ? reply->error : "refused");
     }
-    printf("cluster %s\nby %s\nat %jd\nlisten %s\nmembers ", value_get_string(reply->result, "cluster", "?"), value_get_string(reply->result, "node", "?"),
-           value_get_int(reply->result, "at_ms", 0), ENDPOINT_TEXT(&guest->listen));
+    printf("cluster %s\n", value_get_string(reply->result, "cluster", "?"));
+    printf("by %s\n", value_get_string(reply->result, "node", "?"));
+    printf("at %jd\n", value_get_int(reply->result, "at_ms", 0));
+    printf("listen %s\n", ENDPOINT_TEXT(&client->listen));
+    printf("members ");
     FOR_ITEMS(item, value_get(reply->result, "members")) {
-        printf("%s%s", between, value_as_string(item, "?"));
-        between = ", ";
+        printf("%s%s", separator, value_as_string(item, "?"));
+        separator = ", ";
     }
     printf("\n");
     FOR_ITEMS(item, value_get(reply->result, "keys")) {
@@ -170,167 +282,311 @@ static int show(const struct guest *guest, const struct control_reply *reply)
     return 0;
 }
 
-/* Who has the text of the invitation could answer as well, but not as the member with that print. -EACCES: it did. */
-static int judge(const struct guest *guest, const uint8_t *print, struct tls_session *session, const struct control_reply *reply)
+/* Anybody who has the invitation could reply, so a success must prove the public key whose fingerprint the
+ * invitation names. Stores the voters' keys from the reply. Returns 0, -EACCES without that proof, or another
+ * negative errno. */
+static int authenticate_reply(const struct join_client *client, const uint8_t *fingerprint,
+                              struct tls_session *session, const struct control_reply *reply)
 {
     struct hello hello;
-    if (!guest->invitation.proves || reply->code != CONTROL_DONE) {
+
+    if (!client->invitation.proves || reply->code != CONTROL_DONE) {
         return 0;
     }
-    if (hello_read(value_get(reply->result, "hello"), &hello) || !tls_session_proves(session, false, &hello) ||
-        memcmp(hello.credential + 1, print, INVITATION_PRINT_SIZE) != 0) {
+    if (hello_read(value_get(reply->result, "hello"), &hello) != 0) {
         return -EACCES;
     }
-    return guest->data ? credential_file_introduce(guest->data, hello.voters) : 0;
+    if (!tls_session_proves(session, false, &hello)) {
+        return -EACCES;
+    }
+    if (memcmp(hello.credential + 1, fingerprint, INVITATION_PRINT_SIZE) != 0) {
+        return -EACCES;
+    }
+    if (!client->data_dir) {
+        return 0;
+    }
+    return credential_file_write_voters(client->data_dir, hello.voters);
 }
 
-/* The exit status; or -errno, and another member may answer. -EAGAIN: it is to be asked again. */
-static int ask(struct guest *guest, const uint8_t *print, int fd, struct tls_session *session)
+/* Encodes the request "join" into a frame that the caller frees. */
+static int encode_join_request(const struct join_client *client, struct value_arena *arena, void **ret_frame,
+                               size_t *ret_len)
+{
+    const struct invitation *invitation = &client->invitation;
+    struct value *args = value_row(arena, "node %s, address %s, by %ju?", client->name,
+                                   ENDPOINT_TEXT(&client->listen), invitation->by);
+
+    if (invitation->by != 0) {
+        value_put_bytes(arena, args, "proof", invitation->proof, invitation->proof_len);
+    }
+    if (client->credential) {
+        value_put_bytes(arena, args, "credential", credential_public(client->credential), CREDENTIAL_SIZE);
+    }
+    const struct control_request request = {.id = client->request_id,
+                                            .op = "join",
+                                            .args = args,
+                                            .timeout_ms = REPLY_TIMEOUT_MS - REPLY_MARGIN_MS};
+    return control_request_encode(&request, ret_frame, ret_len);
+}
+
+/* Sends the request on a connected socket, and prints the reply. Returns the exit status, -EAGAIN if the
+ * request must be repeated, or another negative errno after which another member may be asked. */
+static int request_join(struct join_client *client, const uint8_t *fingerprint, int fd,
+                        struct tls_session *session)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
-    struct value *args = value_row(&arena, "node %s, address %s, by %ju?", guest->name, ENDPOINT_TEXT(&guest->listen), guest->invitation.by);
     CLEANUP(frame_decoder_close) struct frame_decoder decoder;
+    AUTO_FREE void *request = NULL;
     struct control_reply reply;
     struct frame frame;
-    AUTO_FREE void *request = NULL;
     size_t len = 0;
 
     frame_decoder_init(&decoder, CHANNEL_BIT(CHANNEL_FORWARD_REPLY));
-    if (guest->invitation.by) {
-        value_put_bytes(&arena, args, "proof", guest->invitation.proof, guest->invitation.proof_len);
+    int err = encode_join_request(client, &arena, &request, &len);
+    if (err != 0) {
+        return err;
     }
-    if (guest->credential) {
-        value_put_bytes(&arena, args, "credential", credential_public(guest->credential), CREDENTIAL_SIZE);
+    err = exchange_frames(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE,
+                          len - CONTROL_FRAME_SIZE, &decoder, &frame);
+    if (err != 0) {
+        return err;
     }
-    int rv = control_request_encode(&(struct control_request){.id = guest->id, .op = "join", .args = args, .timeout_ms = ANSWER_MS - 2000}, &request, &len);
-    rv = rv ? rv : exchange(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE, &decoder, &frame);
-    if (rv || control_reply_decode_frame(&arena, frame.data, frame.len, &reply)) {
-        return rv ? rv : -EPROTO;
+    if (control_reply_decode_frame(&arena, frame.data, frame.len, &reply) != 0) {
+        return -EPROTO;
     }
-    guest->unsure_ms = reply.unknown && !guest->unsure_ms ? daemon_now_ms() + ANSWER_MS : guest->unsure_ms;
-    rv = reply.retry && daemon_now_ms() < guest->unsure_ms ? -EAGAIN : judge(guest, print, session, &reply);
-    return rv ? rv : show(guest, &reply);
+    if (reply.unknown && client->retry_until_ms == 0) {
+        client->retry_until_ms = daemon_now_ms() + REPLY_TIMEOUT_MS;
+    }
+    if (reply.retry && daemon_now_ms() < client->retry_until_ms) {
+        return -EAGAIN;
+    }
+    err = authenticate_reply(client, fingerprint, session, &reply);
+    if (err != 0) {
+        return err;
+    }
+    return print_reply(client, &reply);
 }
 
-/* ---------------------------------------------------------------- all of them */
+/* ---------------------------------------------------------------- The node's own address */
 
-/* Whether this host can listen where the node shall: 0 or -errno. */
-static int try_port(const struct endpoint *at)
+/* Returns 0 if this host can listen at the endpoint with TCP and UDP, or a negative errno. */
+static int try_listening(const struct endpoint *at)
 {
-    AUTO_CLOSE int tcp = sockaddr_bound(at, SOCK_STREAM), udp = sockaddr_bound(at, SOCK_DGRAM);
-    return tcp < 0 ? tcp : listen(tcp, 1) < 0 ? -errno : udp < 0 ? udp : sockaddr_is_local(&at->addr) ? 0 : -EADDRNOTAVAIL;
-}
-
-static int refuse_port(const struct endpoint *at, int error)
-{
-    if (error == -EADDRINUSE) {
-        return refuse(CONTROL_CONFLICT, "if that is a vipd, this host is a node already; --address ADDRESS:PORT takes another port",
-                      "%s is in use on this host, TCP or UDP", ENDPOINT_TEXT(at));
+    AUTO_CLOSE int tcp = sockaddr_bound(at, SOCK_STREAM);
+    if (tcp < 0) {
+        return tcp;
     }
-    return refuse(CONTROL_USAGE, "ip address shows what it has; --address ADDRESS names one",
-                  error == -EADDRNOTAVAIL ? "this host has no address %s" : "this host cannot listen at %s", ENDPOINT_TEXT(at));
-}
-
-static void note_failure(struct guest *guest, const struct endpoint *at, int error)
-{
-    size_t len = strlen(guest->tried);
-    guest->silent |= error == -ETIMEDOUT || error == -EHOSTUNREACH;
-    guest->no_route |= error == -ENETUNREACH;
-    snprintf(guest->tried + len, sizeof guest->tried - len, "%s%s: %s", len ? "; " : "", ENDPOINT_TEXT(at),
-             error == -ECONNREFUSED   ? "no vipd listens there"
-             : error == -EKEYREJECTED ? "it does not know this invitation"
-             : error == -EACCES       ? "it is not that member, and not to be trusted: another host has its address"
-             : error == -ECONNRESET   ? "it ended the connection"
-             : error == -EPROTO       ? "what listens there is no vipd of this version"
-             : error == -ETIMEDOUT    ? "no answer"
-                                      : strerror(-error));
-}
-
-/* The session is made first: a member gives a stranger a second for the handshake, and a slow host needs that for its keys. */
-static int ask_member(struct guest *guest, struct tls *tls, unsigned number)
-{
-    const struct endpoint *member = &guest->invitation.members[number];
-    struct endpoint own;
-    struct tls_session *session = NULL;
-    int rv = tls_session_init(&session, tls, true);
-    AUTO_CLOSE int fd = rv ? rv : dial(member);
-
-    if (fd >= 0 && !guest->listen.addr.family && !sockaddr_own(fd, &own)) {
-        guest->listen.addr = own.addr;
+    if (listen(tcp, 1) < 0) {
+        return -errno;
     }
+    AUTO_CLOSE int udp = sockaddr_bound(at, SOCK_DGRAM);
+    if (udp < 0) {
+        return udp;
+    }
+    return sockaddr_is_local(&at->addr) ? 0 : -EADDRNOTAVAIL;
+}
+
+/* Returns 0 if the node can use its address, or else the exit status after it has printed why not. */
+static int validate_listen_address(const struct endpoint *at, const struct endpoint *member)
+{
+    static const char ADDRESS_HINT[] = "ip address shows what it has; --address ADDRESS names one";
+    int err = try_listening(at);
+
+    if (err == -EADDRINUSE) {
+        return print_error(
+            CONTROL_CONFLICT,
+            "if that is a vipd, this host is a node already; --address ADDRESS:PORT takes another port",
+            "%s is in use on this host, TCP or UDP", ENDPOINT_TEXT(at));
+    }
+    if (err == -EADDRNOTAVAIL) {
+        return print_error(CONTROL_USAGE, ADDRESS_HINT, "this host has no address %s", ENDPOINT_TEXT(at));
+    }
+    if (err != 0) {
+        return print_error(CONTROL_USAGE, ADDRESS_HINT, "this host cannot listen at %s", ENDPOINT_TEXT(at));
+    }
+    /* A loopback address works only in a cluster whose members all have one. */
+    if (addr_is_unicast(&member->addr) && !addr_is_unicast(&at->addr)) {
+        return print_error(CONTROL_USAGE, "--address ADDRESS names another one; without, it is found out",
+                           "the nodes of the cluster do not reach this host at %s", ENDPOINT_TEXT(at));
+    }
+    return 0;
+}
+
+/* ---------------------------------------------------------------- All members of the invitation */
+
+/* Returns what request_join() returns. */
+static int connect_and_request(struct join_client *client, struct tls_session *session, unsigned index)
+{
+    const struct endpoint *member = &client->invitation.members[index];
+    struct endpoint source;
+
+    AUTO_CLOSE int fd = connect_to_member(member);
     if (fd < 0) {
-        rv = fd;
-    } else if ((rv = try_port(&guest->listen))) {
-        rv = refuse_port(&guest->listen, rv);
-    } else if (addr_is_unicast(&member->addr) && !addr_is_unicast(&guest->listen.addr)) { /* a loopback address, where the members have others */
-        rv = refuse(CONTROL_USAGE, "--address ADDRESS names another one; without, it is found out", "the nodes of the cluster do not reach this host at %s",
-                    ENDPOINT_TEXT(&guest->listen));
-    } else {
-        rv = ask(guest, guest->invitation.prints[number], fd, session);
+        return fd;
+    }
+    if (client->listen.addr.family == 0 && sockaddr_own(fd, &source) == 0) {
+        client->listen.addr = source.addr;
+    }
+    int status = validate_listen_address(&client->listen, member);
+    if (status != 0) {
+        return status;
+    }
+    return request_join(client, client->invitation.prints[index], fd, session);
+}
+
+/* Makes one attempt with one member. Returns what request_join() returns. */
+static int try_member(struct join_client *client, struct tls *tls, unsigned index)
+{
+    struct tls_session *session = NULL;
+
+    /* The session comes before the connection: a member allows one second for the handshake, and a slow host
+     * needs that long for its keys. */
+    int result = tls_session_init(&session, tls, true);
+    if (result == 0) {
+        result = connect_and_request(client, session, index);
     }
     tls_session_free(session);
-    return rv;
+    return result;
 }
 
-static int ask_all(struct guest *guest, struct tls *tls)
+static const char *describe_failure(int err)
 {
-    bool known = false;
-    for (unsigned i = 0; i < guest->invitation.n; i++) {
-        const struct endpoint *member = &guest->invitation.members[i];
-        int rv = -ECONNRESET;
-        for (int tries = 0; rv == -EAGAIN || (rv == -ECONNRESET && tries < TRIES); tries++) { /* it has a busy moment: the request's id makes it one */
-            rv = ask_member(guest, tls, i);
-        }
-        if (rv >= 0) {
-            return rv;
-        }
-        known = known || rv == -EKEYREJECTED;
-        note_failure(guest, member, rv);
+    switch (-err) {
+    case ECONNREFUSED:
+        return "no vipd listens there";
+    case EKEYREJECTED:
+        return "it does not know this invitation";
+    case EACCES:
+        return "it is not that member, and not to be trusted: another host has its address";
+    case ECONNRESET:
+        return "it ended the connection";
+    case EPROTO:
+        return "what listens there is no vipd of this version";
+    case ETIMEDOUT:
+        return "no answer";
+    default:
+        return strerror(-err);
     }
-    return refuse(CONTROL_FAILED,
-                  known             ? "the cluster's key was changed since: on a member, vipctl invite prints a new one"
-                  : guest->silent   ? "a firewall may be between: nodes need this port of each other, TCP and UDP"
-                  : guest->no_route ? "this host has no route there, or no address of that kind, IPv4 or IPv6: ip address and ip route show what it has"
-                                    : "on a member, vipctl status tells whether it runs, and vipctl invite prints a new invitation",
-                  "no member of cluster %s lets this host in: %s", guest->invitation.cluster, guest->tried);
 }
 
-int guest_run(const char *whom, const char *data)
+static void record_failure(struct join_client *client, const struct endpoint *member, int err)
 {
-    struct guest guest = {0};
-    int rv = read_invitation(&guest.invitation);
-    if (rv) {
-        return refuse(CONTROL_USAGE, "copy all of the line that vipctl init or vipctl invite printed",
-                      rv == -EINVAL ? "this is no invitation: one begins with " INVITATION_PREFIX : "the invitation is incomplete, or was changed");
+    size_t len = strlen(client->failures);
+
+    client->has_unknown_invitation |= err == -EKEYREJECTED;
+    client->has_timeout |= err == -ETIMEDOUT || err == -EHOSTUNREACH;
+    client->has_no_route |= err == -ENETUNREACH;
+    snprintf(client->failures + len, sizeof client->failures - len, "%s%s: %s", len > 0 ? "; " : "",
+             ENDPOINT_TEXT(member), describe_failure(err));
+}
+
+static const char *choose_failure_hint(const struct join_client *client)
+{
+    if (client->has_unknown_invitation) {
+        return "the cluster's key was changed since: on a member, vipctl invite prints a new one";
     }
-    if (!read_whom(whom, &guest)) {
-        return refuse(CONTROL_USAGE, "ADDRESS or ADDRESS:PORT, like 10.1.0.2 or [2001:db8::2]:7400", "this is no address for a node");
+    if (client->has_timeout) {
+        return "a firewall may be between: nodes need this port of each other, TCP and UDP";
     }
-    if (!config_is_name(guest.name)) {
-        return refuse(CONTROL_USAGE, "--name NAME gives another one", "the name of a node has letters, digits, '.', '_' and '-', the first a letter or digit");
+    if (client->has_no_route) {
+        return "this host has no route there, or no address of that kind, IPv4 or IPv6: ip address and ip "
+               "route show "
+               "what it has";
     }
-    guest.id = daemon_random();
-    const char *lacking = openssl_lacks();
-    if (lacking) {
-        return refuse(CONTROL_FAILED, "openssl list -providers, and this host's openssl.cnf (docs/operations.md)", "OpenSSL, as this host configures it, has no %s", lacking);
+    return "on a member, vipctl status tells whether it runs, and vipctl invite prints a new invitation";
+}
+
+/* Returns the exit status. */
+static int try_all_members(struct join_client *client, struct tls *tls)
+{
+    for (unsigned i = 0; i < client->invitation.n; i++) {
+        int n_attempts = 0;
+        int result;
+
+        /* A busy member closes connections. Repeating the request is safe, because it keeps its id. */
+        do {
+            result = try_member(client, tls, i);
+            n_attempts++;
+        } while (result == -EAGAIN || (result == -ECONNRESET && n_attempts < ATTEMPTS_MAX));
+        if (result >= 0) {
+            return result;
+        }
+        record_failure(client, &client->invitation.members[i], result);
     }
-    struct tls *tls = NULL;
+    return print_error(CONTROL_FAILED, choose_failure_hint(client),
+                       "no member of cluster %s lets this host in: %s", client->invitation.cluster,
+                       client->failures);
+}
+
+/* Returns 0 if the input is valid, or else the exit status after it has printed what is wrong. */
+static int read_input(const char *node, struct join_client *client)
+{
+    int err = read_invitation(&client->invitation);
+
+    if (err != 0) {
+        const char *error = err == -EINVAL ? "this is no invitation: one begins with " INVITATION_PREFIX
+                                           : "the invitation is incomplete, or was changed";
+        return print_error(CONTROL_USAGE, "copy all of the line that vipctl init or vipctl invite printed",
+                           "%s", error);
+    }
+    if (!parse_node_argument(node, client)) {
+        return print_error(CONTROL_USAGE, "ADDRESS or ADDRESS:PORT, like 10.1.0.2 or [2001:db8::2]:7400",
+                           "this is no address for a node");
+    }
+    if (!config_is_name(client->name)) {
+        return print_error(
+            CONTROL_USAGE, "--name NAME gives another one",
+            "the name of a node has letters, digits, '.', '_' and '-', the first a letter or digit");
+    }
+    return 0;
+}
+
+/* Returns the exit status. */
+static int join_cluster(struct join_client *client)
+{
+    const char *missing_algorithm = openssl_lacks();
     struct credential *credential = NULL;
-    rv = data ? credential_file_make(data, &credential) : 0;
-    if (rv) {
-        return refuse(CONTROL_FAILED, "look at that directory; what is in it can be removed while this host is no node",
-                      "this node's credential cannot be kept in %.500s: %s", data, rv == -EBADMSG ? "the one there is damaged" : strerror(-rv));
+    struct tls *tls = NULL;
+    int status;
+
+    if (missing_algorithm) {
+        return print_error(CONTROL_FAILED,
+                           "openssl list -providers, and this host's openssl.cnf (docs/operations.md)",
+                           "OpenSSL, as this host configures it, has no %s", missing_algorithm);
     }
-    guest.data = data;
-    guest.credential = credential;
-    if (tls_init(&tls, guest.invitation.cluster)) {
-        rv = refuse(CONTROL_FAILED, NULL, "out of memory");
+    if (client->data_dir) {
+        int err = credential_file_open(client->data_dir, &credential);
+        if (err != 0) {
+            return print_error(
+                CONTROL_FAILED,
+                "look at that directory; what is in it can be removed while this host is no node",
+                "this node's credential cannot be kept in %.500s: %s", client->data_dir,
+                err == -EBADMSG ? "the one there is damaged" : strerror(-err));
+        }
+    }
+    client->credential = credential;
+    if (tls_init(&tls, client->invitation.cluster) != 0) {
+        status = print_error(CONTROL_FAILED, NULL, "out of memory");
     } else {
-        tls_set_invitation(tls, &guest.invitation);
-        rv = ask_all(&guest, tls);
+        tls_set_invitation(tls, &client->invitation);
+        status = try_all_members(client, tls);
     }
     tls_free(tls);
     credential_close(credential);
-    explicit_bzero(&guest, sizeof guest);
-    return fflush(stdout) ? CONTROL_FAILED : rv;
+    return status;
+}
+
+int join_client_run(const char *node, const char *data_dir)
+{
+    struct join_client client = {.data_dir = data_dir, .request_id = daemon_random()};
+
+    int status = read_input(node, &client);
+    if (status == 0) {
+        status = join_cluster(&client);
+    }
+    explicit_bzero(&client, sizeof client);
+    if (fflush(stdout) != 0) {
+        return CONTROL_FAILED;
+    }
+    return status;
 }

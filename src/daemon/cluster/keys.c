@@ -5,7 +5,43 @@
  * cannot be read, or holds what is no key: all stays as it was, and that is said. The file has two keys, and the node uses
  * a third: refused, since nobody could say which is to go. */
 
-#include "daemon/daemon.h"
+#include "daemon/cluster/keys.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct keys
+{
+    const struct context *context;
+    const struct members *members;
+    struct config_keys keys; /* the one in use first */
+};
+
+struct keys *keys_new(const struct context *context, const struct members *members)
+{
+    struct keys *self = daemon_alloc(sizeof *self);
+
+    self->context = context;
+    self->members = members;
+    self->keys = context->config->keys;
+    return self;
+}
+
+void keys_free(struct keys *self)
+{
+    free(self);
+}
+
+void keys_close(struct keys *self)
+{
+    explicit_bzero(&self->keys, sizeof self->keys);
+}
+
+const struct config_keys *keys_get(const struct keys *self)
+{
+    return &self->keys;
+}
 
 /* Of a variable with keys. */
 #define WIPED CLEANUP(wipe)
@@ -16,36 +52,36 @@ static void wipe(struct config_keys *keys)
 }
 
 /* Takes effect, and is told. */
-static void take(struct daemon *d, const struct config_keys *keys)
+static void take(struct keys *self, const struct config_keys *keys)
 {
     char other[32] = "none";
-    if (keys->n == d->keys.n && memcmp(keys->key, d->keys.key, sizeof keys->key[0] * keys->n) == 0) {
+    if (keys->n == self->keys.n && memcmp(keys->key, self->keys.key, sizeof keys->key[0] * keys->n) == 0) {
         return;
     }
-    d->keys = *keys;
-    peers_set_keys(d->peers, d->keys.key, d->keys.n);
+    self->keys = *keys;
+    peers_set_keys(members_peers(self->members), self->keys.key, self->keys.n);
     if (keys->n > 1) {
         TEXT_PRINT(other, "%016jx", tls_key_id(keys->key[1]));
     }
     log_write(LOG_KEYS, "uses=%016jx accepts_too=%s", tls_key_id(keys->key[0]), other);
 }
 
-void keys_reload(struct daemon *d)
+void keys_reload(struct keys *self)
 {
     WIPED struct config_keys keys;
     char error[CONFIG_ERROR_SIZE];
 
-    if (config_load_keys(d->config->key_file, &keys, error)) {
+    if (config_load_keys(self->context->config->key_file, &keys, error)) {
         log_write(LOG_KEYS_BAD, "what=\"%s\"", error);
         return;
     }
-    take(d, &keys);
-    peers_renew(d->peers);
+    take(self, &keys);
+    peers_renew(members_peers(self->members));
 }
 
-int keys_accept(struct daemon *d, const struct config_keys *file, char error[CONFIG_ERROR_SIZE])
+int keys_accept(struct keys *self, const struct config_keys *file, char error[CONFIG_ERROR_SIZE])
 {
-    WIPED struct config_keys keys = d->keys;
+    WIPED struct config_keys keys = self->keys;
 
     keys.n = 1;
     FOR_FIRST(key, file->key, file->n) {
@@ -53,35 +89,35 @@ int keys_accept(struct daemon *d, const struct config_keys *file, char error[CON
             continue;
         }
         if (keys.n == CONFIG_KEYS_MAX) {
-            snprintf(error, CONFIG_ERROR_SIZE, "key file %.200s holds two keys, and this node uses a third", d->config->key_file);
+            snprintf(error, CONFIG_ERROR_SIZE, "key file %.200s holds two keys, and this node uses a third", self->context->config->key_file);
             return -EINVAL;
         }
         memcpy(keys.key[keys.n++], key, sizeof *key);
     }
     explicit_bzero(keys.key + keys.n, (CONFIG_KEYS_MAX - keys.n) * sizeof *keys.key);
-    take(d, &keys);
+    take(self, &keys);
     return 0;
 }
 
-int keys_use(struct daemon *d, uint64_t id)
+int keys_use(struct keys *self, uint64_t id)
 {
-    WIPED struct config_keys keys = d->keys;
+    WIPED struct config_keys keys = self->keys;
 
     for (unsigned i = 0; i < keys.n; i++) {
         if (tls_key_id(keys.key[i]) == id) {
-            memcpy(keys.key[0], d->keys.key[i], sizeof keys.key[0]);
-            memcpy(keys.key[i], d->keys.key[0], sizeof keys.key[0]);
-            take(d, &keys);
+            memcpy(keys.key[0], self->keys.key[i], sizeof keys.key[0]);
+            memcpy(keys.key[i], self->keys.key[0], sizeof keys.key[0]);
+            take(self, &keys);
             return 0;
         }
     }
     return -ENOENT;
 }
 
-void keys_drop(struct daemon *d)
+void keys_drop(struct keys *self)
 {
     WIPED struct config_keys keys = {.n = 1};
 
-    memcpy(keys.key[0], d->keys.key[0], sizeof keys.key[0]);
-    take(d, &keys);
+    memcpy(keys.key[0], self->keys.key[0], sizeof keys.key[0]);
+    take(self, &keys);
 }

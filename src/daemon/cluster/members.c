@@ -3,37 +3,88 @@
  * Happy path: every node of the table has a connection; before the founding, every one of the configuration. What the table says is kept on
  * disk, because after a start a node has to call somebody before it has a table. */
 
-#include "daemon/daemon.h"
+#include "daemon/cluster/members.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/cluster/admission_rules.h"
 #include "io/net/neighbours.h"
+#include "io/process/host.h"
+
+/* A member's address, as this node's disk has it. */
+struct kept_member
+{
+    uint64_t id;
+    struct endpoint at;
+};
+
+/* Makes the kernel resolve the MAC addresses of silent members again. */
+struct resolve_job
+{
+    struct job job;
+    struct addr silent[NODES_MAX];
+    unsigned n_silent;
+};
+
+struct members
+{
+    const struct context *context;
+    struct members_deps deps;
+    uint64_t host;
+    uint64_t founders; /* config_founding_digest() of the node's file */
+    struct peers *peers;
+    uint64_t peers_changed;
+    uint64_t peer_ids[NODES_MAX]; /* the members that `peers` was given, by slot of the table */
+    struct kept_member kept_members[NODES_MAX]; /* as they are on disk */
+    size_t n_unlisted;
+    uint64_t unlisted[NODES_MAX]; /* members that the table does not have yet: known from the disk, or because they said so */
+    struct resolve_job resolve;
+    uint64_t asked_ms; /* when that job was last queued */
+};
 
 /* ----------------------------------------------------------------
  * What is on record of the members, and what this node tells them of itself. */
 
-const char *members_name(const struct daemon *d, uint64_t id)
+uint64_t members_identity(const struct members *members, uint64_t id)
 {
-    const struct node *node = member_of(d, id);
-    return node ? node->name : id >= 1 && id <= (uint64_t)d->config->n_peers ? d->config->peers[id - 1].name : "?";
-}
-
-uint64_t members_identity(const struct daemon *d, uint64_t id)
-{
-    const struct node *node = member_of(d, id);
+    const struct node *node = context_find_node(members->context, id);
     uint64_t pinned = 0;
 
-    return node && node->identity ? node->identity : store_pinned(d->store, id, &pinned) ? 0 : pinned;
+    if (node && node->identity) {
+        return node->identity;
+    }
+    if (store_pinned(storage_store(members->deps.storage), id, &pinned) != 0) {
+        return 0;
+    }
+    return pinned;
 }
 
-void members_hello(const struct daemon *d, struct hello *ret)
+int members_pin_identity(struct members *members, uint64_t id, uint64_t identity)
 {
-    *ret = (struct hello){.cluster_id = d->table->cluster_id ? d->table->cluster_id : d->cluster_id,
-                          .identity = d->identity,
-                          .run = d->run,
-                          .host = d->host,
-                          .founded = d->founded,
-                          .founders = d->founders,
-                          .last_index = d->replica.last_index,
+    int err = store_pin(storage_store(members->deps.storage), id, identity);
+
+    if (err < 0) {
+        return err;
+    }
+    if (raft_node_consensus(members->deps.raft)) {
+        return 0;
+    }
+    /* A founder decides on the founding by whom it has met, and has no lease that the wait could cost. */
+    return storage_flush(members->deps.storage);
+}
+
+void members_make_hello(const struct members *members, struct hello *ret)
+{
+    *ret = (struct hello){.cluster_id = members->context->table->cluster_id ? members->context->table->cluster_id : storage_cluster_id(members->deps.storage),
+                          .identity = members->context->identity,
+                          .run = members->context->incarnation,
+                          .host = members->host,
+                          .founded = storage_is_member(members->deps.storage),
+                          .founders = members->founders,
+                          .last_index = fsm_replica(members->deps.fsm)->last_index,
                           .version = VIPD_VERSION,
-                          .format = own_format(d)};
+                          .format = storage_format(members->deps.storage)};
 }
 
 bool members_refusal_passes(const char *reason)
@@ -41,20 +92,22 @@ bool members_refusal_passes(const char *reason)
     return strstr(reason, JOIN_WELCOME) || strstr(reason, JOIN_NOT_YET);
 }
 
-const char *members_refusal(const struct daemon *d, uint64_t id)
+const char *members_refusal(const struct members *members, uint64_t id)
 {
-    const char *reason = peers_refusal(d->peers, id);
+    const char *reason = peers_refusal(members->peers, id);
     return reason[0] && !members_refusal_passes(reason) ? reason : NULL;
 }
 
 /* ---------------------------------------------------------------- connections */
 
-static void keep_connected(struct daemon *d, uint64_t id, const struct endpoint *at)
+static void keep_connected(struct members *members, uint64_t id, const struct endpoint *at)
 {
-    int rv = id == d->self ? 0 : peers_set(d->peers, id, at);
-
+    if (id == members->context->self) {
+        return;
+    }
+    int rv = peers_set(members->peers, id, at);
     if (rv) {
-        log_write(LOG_REFUSED, "who=%s reason=\"%s\"", members_name(d, id), strerror(-rv));
+        log_write(LOG_REFUSED, "who=%s reason=\"%s\"", context_node_name(members->context, id), strerror(-rv));
     }
 }
 
@@ -62,153 +115,188 @@ static void keep_connected(struct daemon *d, uint64_t id, const struct endpoint 
 
 /* Members as the data directory keeps them: after a start the table stands where a leader says, and a node that nobody
  * calls any more (it was removed) has to call somebody to hear so. */
-void members_note_unlisted(struct daemon *d, uint64_t id)
+void members_note_unlisted(struct members *members, uint64_t id)
 {
     size_t at = 0;
 
-    while (at < d->n_unlisted && d->unlisted[at] != id) {
+    while (at < members->n_unlisted && members->unlisted[at] != id) {
         at++;
     }
-    if (at == d->n_unlisted && at < NODES_MAX) {
-        d->unlisted[d->n_unlisted++] = id;
+    if (at == members->n_unlisted && at < NODES_MAX) {
+        members->unlisted[members->n_unlisted++] = id;
     }
 }
 
-static void keep_members(struct daemon *d)
+const uint64_t *members_unlisted(const struct members *members, size_t *ret_n)
+{
+    *ret_n = members->n_unlisted;
+    return members->unlisted;
+}
+
+static void keep_members(struct members *members)
 {
     struct kept_member kept[NODES_MAX];
     size_t n = 0;
 
     memset(kept, 0, sizeof kept);
-    FOR_OTHERS(slot, node, d) {
+    FOR_OTHERS(slot, node, members->context) {
         kept[n].id = node->id;
         kept[n++].at = node->at;
     }
-    if (n && memcmp(kept, d->kept_members, sizeof kept) != 0) {
-        memcpy(d->kept_members, kept, sizeof kept);
-        storage_check(d, store_set(d->store, "members", kept, n * sizeof kept[0]));
+    if (n && memcmp(kept, members->kept_members, sizeof kept) != 0) {
+        memcpy(members->kept_members, kept, sizeof kept);
+        storage_check(members->deps.storage, store_set(storage_store(members->deps.storage), "members", kept, n * sizeof kept[0]));
     }
 }
 
 /* The table knows better, where it is not older than the node. */
-static void forget_unlisted(struct daemon *d)
+static void forget_unlisted(struct members *members)
 {
     size_t kept = 0;
 
-    FOR_FIRST(id, d->unlisted, d->n_unlisted) {
-        if (!table_may_have(d->table, *id)) {
-            peers_unset(d->peers, *id);
-        } else if (!member_of(d, *id)) {
-            d->unlisted[kept++] = *id;
+    FOR_FIRST(id, members->unlisted, members->n_unlisted) {
+        if (!table_may_have(members->context->table, *id)) {
+            peers_unset(members->peers, *id);
+        } else if (!context_find_node(members->context, *id)) {
+            members->unlisted[kept++] = *id;
         }
     }
-    d->n_unlisted = kept;
+    members->n_unlisted = kept;
 }
 
-uint64_t members_close(const struct daemon *d)
+uint64_t members_busy_connections(const struct members *members)
 {
-    uint64_t leader = leader_by_raft(d);
-    int self = own_slot(d), lead = table_node_by_id(d->table, leader);
-    bool votes = self != SLOT_NONE && (d->table->voters >> self & 1);
-    return leader == d->self ? UINT64_MAX : (votes ? d->table->voters : 0) | (lead == SLOT_NONE ? 0 : 1ull << lead);
+    uint64_t leader = raft_node_leader(members->deps.raft);
+    int self = context_own_slot(members->context), lead = table_node_by_id(members->context->table, leader);
+    bool votes = self != SLOT_NONE && (members->context->table->voters >> self & 1);
+    if (leader == members->context->self) {
+        return UINT64_MAX;
+    }
+    return (votes ? members->context->table->voters : 0) | (lead == SLOT_NONE ? 0 : 1ull << lead);
 }
 
-uint64_t members_unconnected_voters(const struct daemon *d)
+uint64_t members_unconnected_voters(const struct members *members)
 {
     uint64_t voters = 0;
 
-    if (!d->peers || d->closed) {
+    if (!members->peers || context_is_closed(members->context)) {
         return 0;
     }
-    FOR_BITS(slot, d->table->voters) {
-        uint64_t id = d->table->nodes[slot].id;
-        if (id != d->self && !peers_is_connected(d->peers, id)) {
+    FOR_BITS(slot, members->context->table->voters) {
+        uint64_t id = members->context->table->nodes[slot].id;
+        if (id != members->context->self && !peers_is_connected(members->peers, id)) {
             voters |= 1ull << slot;
         }
     }
     return voters;
 }
 
-void members_quiet(struct daemon *d)
+void members_update_idle_connections(struct members *members)
 {
-    uint64_t close = members_close(d);
+    uint64_t close = members_busy_connections(members);
 
-    FOR_OTHERS(slot, node, d) {
-        if (d->peers && !d->closed) {
-            peers_set_quiet(d->peers, node->id, !has_bit(close, slot));
+    FOR_OTHERS(slot, node, members->context) {
+        if (members->peers && !context_is_closed(members->context)) {
+            peers_set_quiet(members->peers, node->id, !has_bit(close, slot));
         }
     }
 }
 
-void members_table_changed(struct daemon *d)
+/* Whether the command says nothing of the members. */
+static bool is_of_vips(const struct command *command)
 {
-    if (!d->peers || d->peers_changed == d->table->changed || !d->table->cluster_id) {
+    return command->type == COMMAND_VIP_SET || command->type == COMMAND_VIP_ADD || command->type == COMMAND_VIP_DELETE ||
+           command->type == COMMAND_VIP_PURGE || command->type == COMMAND_MOVE;
+}
+
+void members_skip_command(struct members *members, const struct command *command, uint64_t changed_before)
+{
+    if (members->peers_changed == changed_before && is_of_vips(command)) {
+        members->peers_changed = members->context->table->changed;
+    }
+}
+
+void members_table_changed(struct members *members)
+{
+    if (!members->peers || members->peers_changed == members->context->table->changed || !members->context->table->cluster_id) {
         return;
     }
-    d->peers_changed = d->table->changed;
+    members->peers_changed = members->context->table->changed;
     for (int i = 0; i < NODES_MAX; i++) {
-        uint64_t id = d->table->nodes[i].used ? d->table->nodes[i].id : 0;
-        if (d->peer_ids[i] && d->peer_ids[i] != id) {
-            peers_unset(d->peers, d->peer_ids[i]);
+        uint64_t id = members->context->table->nodes[i].used ? members->context->table->nodes[i].id : 0;
+        if (members->peer_ids[i] && members->peer_ids[i] != id) {
+            peers_unset(members->peers, members->peer_ids[i]);
         }
-        d->peer_ids[i] = id;
+        members->peer_ids[i] = id;
         if (id) {
-            keep_connected(d, id, &d->table->nodes[i].at);
+            keep_connected(members, id, &members->context->table->nodes[i].at);
         }
     }
-    members_quiet(d);
-    credentials_table_changed(d);
-    forget_unlisted(d);
-    keep_members(d);
+    members_update_idle_connections(members);
+    credentials_table_changed(members->deps.credentials, members->peers);
+    forget_unlisted(members);
+    keep_members(members);
     struct hello hello;
-    members_hello(d, &hello);
-    if (peers_set_hello(d->peers, &hello)) {
-        daemon_fatal(d, "hello");
+    members_make_hello(members, &hello);
+    if (peers_set_hello(members->peers, &hello)) {
+        context_fail(members->context, "hello");
     }
 }
 
 /* ---------------------------------------------------------------- begin */
 
-int members_listen(struct daemon *d, uint64_t self, const struct peers_ops *ops)
+int members_listen(struct members *members, uint64_t self, const struct config_keys *keys, const struct peers_ops *ops, void *ud)
 {
-    const struct peers_config config = {.cluster = d->config->cluster,
-                                        .name = d->name,
-                                        .keys = d->keys.key,
-                                        .n_keys = d->keys.n,
-                                        .credential = d->credential,
+    const struct peers_config config = {.cluster = members->context->config->cluster,
+                                        .name = members->context->name,
+                                        .keys = keys->key,
+                                        .n_keys = keys->n,
+                                        .credential = credentials_own(members->deps.credentials),
                                         .self = self,
-                                        .listen = d->config->listen};
+                                        .listen = members->context->config->listen};
     struct hello hello;
 
-    members_hello(d, &hello);
-    return peers_init(&d->peers, &d->loop, &config, &hello, ops, d);
+    members_make_hello(members, &hello);
+    return peers_init(&members->peers, members->context->loop, &config, &hello, ops, ud);
 }
 
-bool members_cut_off(const struct daemon *d)
+struct peers *members_peers(const struct members *members)
+{
+    return members->peers;
+}
+
+bool members_is_cut_off(const struct members *members, uint64_t link_down_ms)
 {
     bool others = false, heard = false;
 
-    FOR_OTHERS(slot, node, d) {
-        others |= has_bit(d->table->voters, slot);
-        heard |= has_bit(d->table->voters, slot) && daemon_now_ms() - peers_silent_ms(d->peers, node->id) > d->cut_ms + d->table->timing.interval_ms;
+    FOR_OTHERS(slot, node, members->context) {
+        others |= has_bit(members->context->table->voters, slot);
+        heard |= has_bit(members->context->table->voters, slot) && daemon_now_ms() - peers_silent_ms(members->peers, node->id) > link_down_ms + members->context->table->timing.interval_ms;
     }
-    return d->cut_ms && others && !heard;
+    return link_down_ms && others && !heard;
 }
 
-void members_begin(struct daemon *d)
+void members_begin(struct members *members)
 {
     struct kept_member kept[NODES_MAX];
     size_t len = 0;
 
-    d->peers_changed = UINT64_MAX;
-    if (d->table->cluster_id) {
-        members_table_changed(d);
+    members->peers_changed = UINT64_MAX;
+    if (members->context->table->cluster_id) {
+        members_table_changed(members);
         return;
     }
-    size_t n = store_get(d->store, "members", kept, sizeof kept, &len) || len % sizeof *kept ? 0 : len / sizeof *kept;
-    for (size_t i = 0; i < (n ? n : (size_t)d->config->n_peers); i++) { /* those on its disk, or else those of its file */
-        keep_connected(d, n ? kept[i].id : i + 1, n ? &kept[i].at : &d->config->peers[i].at);
-        members_note_unlisted(d, n ? kept[i].id : i + 1);
+    int err = store_get(storage_store(members->deps.storage), "members", kept, sizeof kept, &len);
+    if (err == 0 && len > 0 && len % sizeof *kept == 0) {
+        FOR_FIRST(member, kept, len / sizeof *kept) {
+            keep_connected(members, member->id, &member->at);
+            members_note_unlisted(members, member->id);
+        }
+        return;
+    }
+    for (int i = 0; i < members->context->config->n_peers; i++) {
+        keep_connected(members, (uint64_t)i + 1, &members->context->config->peers[i].at);
+        members_note_unlisted(members, (uint64_t)i + 1);
     }
 }
 
@@ -221,26 +309,54 @@ void members_begin(struct daemon *d)
 #define SELDOM 8 /* of the time that a member has been silent */
 #define GIVEN_UP_MS 60000
 
-static void ask(void *ud)
+static void ask(void *data)
 {
-    const struct daemon *d = ud;
-    (void)!neighbours_ask_again(d->silent, d->n_silent); /* the kernel goes on asking by itself */
+    const struct resolve_job *job = data;
+    (void)!neighbours_ask_again(job->silent, job->n_silent); /* the kernel goes on asking by itself */
 }
 
-void neighbours_sent_to(struct daemon *d, uint64_t id, bool rests)
+void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
 {
-    uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * d->table->timing.interval_ms;
-    uint64_t silent = peers_silent_ms(d->peers, id);
-    if (silent < least || silent > GIVEN_UP_MS || now - d->asked_ms < silent / SELDOM || worker_has(d->workers[WORKER_KERNEL], ask)) {
+    uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * members->context->table->timing.interval_ms;
+    uint64_t silent = peers_silent_ms(members->peers, id);
+    if (silent < least || silent > GIVEN_UP_MS || now - members->asked_ms < silent / SELDOM || job_is_pending(&members->resolve.job)) {
         return;
     }
-    d->asked_ms = now;
-    d->n_silent = 0;
-    FOR_OTHERS(slot, node, d) {
-        uint64_t for_ms = peers_silent_ms(d->peers, node->id);
+    members->asked_ms = now;
+    members->resolve.n_silent = 0;
+    FOR_OTHERS(slot, node, members->context) {
+        uint64_t for_ms = peers_silent_ms(members->peers, node->id);
         if (for_ms >= least && for_ms <= GIVEN_UP_MS) {
-            d->silent[d->n_silent++] = node->at.addr;
+            members->resolve.silent[members->resolve.n_silent++] = node->at.addr;
         }
     }
-    worker_run(d->workers[WORKER_KERNEL], ask, NULL, d);
+    worker_queue(members->context->workers[WORKER_KERNEL], &members->resolve.job);
+}
+
+/* ---------------------------------------------------------------- start and stop */
+
+struct members *members_new(const struct context *context, const struct members_deps *deps)
+{
+    struct members *members = daemon_alloc(sizeof *members);
+
+    members->context = context;
+    members->deps = *deps;
+    members->host = host_id();
+    members->founders = config_founding_digest(context->config);
+    members->resolve.job = (struct job){.work = ask, .data = &members->resolve};
+    return members;
+}
+
+void members_free(struct members *members)
+{
+    free(members);
+}
+
+void members_close(struct members *members, void (*closed)(void *ud), void *ud)
+{
+    struct peers *peers = members->peers;
+
+    worker_cancel(members->context->workers[WORKER_KERNEL], &members->resolve.job);
+    members->peers = NULL;
+    peers_close(peers, closed, ud);
 }

@@ -1,25 +1,96 @@
 /* The data directory in the daemon's terms. */
 
-#include "daemon/daemon.h"
+#include "daemon/cluster/storage.h"
 
-void storage_check(struct daemon *d, int result)
+#include <stdlib.h>
+#include <string.h>
+
+#include "table/format.h"
+
+struct storage
+{
+    const struct context *context;
+    const struct storage_ops *ops;
+    void *ud;
+    struct store *store;
+    struct store_thread *writer;
+    const struct consensus_state *loaded; /* the store's, until the start is over */
+    struct store_room disk; /* as last looked at */
+    uint64_t cluster_id; /* of the data directory, where the table does not know it yet; 0 = unknown */
+    uint32_t format; /* of the data directory: the table's, as last kept; 0 = unknown */
+    bool founded;
+    bool is_outdated;
+};
+
+struct storage *storage_new(const struct context *context, const struct storage_ops *ops, void *ud)
+{
+    struct storage *storage = daemon_alloc(sizeof *storage);
+
+    storage->context = context;
+    storage->ops = ops;
+    storage->ud = ud;
+    return storage;
+}
+
+void storage_free(struct storage *storage)
+{
+    free(storage);
+}
+
+struct store *storage_store(const struct storage *storage)
+{
+    return storage->store;
+}
+
+const struct consensus_state *storage_loaded_state(const struct storage *storage)
+{
+    return storage->loaded;
+}
+
+bool storage_is_member(const struct storage *storage)
+{
+    return storage->founded;
+}
+
+void storage_set_member(struct storage *storage, uint64_t cluster_id)
+{
+    storage->founded = true;
+    storage->cluster_id = cluster_id;
+}
+
+uint64_t storage_cluster_id(const struct storage *storage)
+{
+    return storage->cluster_id;
+}
+
+void storage_write(struct storage *storage, struct consensus_job *job)
+{
+    store_thread_write(storage->writer, job);
+}
+
+int storage_flush(struct storage *storage)
+{
+    return store_thread_flush(storage->writer);
+}
+
+void storage_check(struct storage *storage, int result)
 {
     if (result) {
-        daemon_fatal(d, store_error(d->store)); /* not half alive: the VIPs go first */
+        context_fail(storage->context, store_error(storage->store)); /* not half alive: the VIPs go first */
     }
 }
 
 static void on_written(void *ud, struct consensus_job *job, int status)
 {
-    struct daemon *d = ud;
+    struct storage *storage = ud;
     if (job == NULL) {
-        storage_check(d, log_error(LOG_STORE, "a write failed", status));
+        storage_check(storage, log_error(LOG_STORE, "a write failed", status));
         return;
     }
-    storage_check(d, consensus_persisted(d->consensus, job, status, daemon_now_ms()));
+    storage_check(storage, storage->ops->written(storage->ud, job, status));
 }
 
-static bool is_read(uint32_t format)
+bool storage_reads_format(uint32_t format)
 {
     return format >= FORMAT_FIRST && format <= FORMAT_LAST;
 }
@@ -27,82 +98,81 @@ static bool is_read(uint32_t format)
 /* More than most clusters ever need. All nodes write the same, so where a program fills the disks of all, they would end in the same moment. */
 #define ROOM ((size_t)4 << 20)
 
-int storage_open(struct daemon *d)
+int storage_open(struct storage *storage)
 {
-    const struct store_options options = {.path = d->config->data, .cluster = d->config->cluster, .node = d->name, .room = ROOM};
+    const struct store_options options = {.path = storage->context->config->data, .cluster = storage->context->config->cluster, .node = storage->context->name, .room = ROOM};
     char error[STORE_TEXT_SIZE] = "";
-    uint64_t format = 0;
-    int rv = store_open(&options, &d->store, error);
+    int rv = store_open(&options, &storage->store, error);
 
-    rv = rv ? rv : store_load(d->store, &d->loaded, error);
-    if (!rv && (rv = credentials_open(d))) {
-        TEXT_PRINT(error, "this node's credential in the data directory: %s", store_error(d->store)[0] ? store_error(d->store) : strerror(-rv));
+    if (rv == 0) {
+        rv = store_load(storage->store, &storage->loaded, error);
     }
-    if ((rv = rv ? rv : store_thread_start(&d->loop, d->store, on_written, d, &d->writer))) {
+    if (rv != 0) {
         log_write(LOG_FATAL, "what=\"%s\"", error);
-        d->exit_status = rv == -EPERM ? 2 : d->exit_status; /* its file names another node or cluster than the directory */
-        return rv;
     }
-    d->identity = store_identity(d->store);
-    if (store_get_u64(d->store, "node-id", &d->self) == 0) {
-        d->founded = store_get_u64(d->store, "cluster-id", &d->cluster_id) == 0 || d->loaded->term > 0;
+    return rv;
+}
+
+int storage_start(struct storage *storage, uint64_t *ret_self)
+{
+    uint64_t format = 0;
+    int rv = store_thread_start(storage->context->loop, storage->store, on_written, storage, &storage->writer);
+
+    if (rv != 0) {
+        return log_error(LOG_FATAL, "the thread that writes to the data directory", rv);
     }
-    if (store_get_u64(d->store, "format", &format) == 0 && !is_read((uint32_t)format)) {
-        format_stop(d, (uint32_t)format);
+    if (store_get_u64(storage->store, "node-id", ret_self) == 0) {
+        storage->founded = store_get_u64(storage->store, "cluster-id", &storage->cluster_id) == 0 || storage->loaded->term > 0;
+    }
+    if (store_get_u64(storage->store, "format", &format) == 0 && !storage_reads_format((uint32_t)format)) {
+        storage_stop_for_format(storage, (uint32_t)format);
         return -EPROTONOSUPPORT;
     }
-    d->format = (uint32_t)format;
+    storage->format = (uint32_t)format;
     return 0;
 }
 
-void storage_look(struct daemon *d)
+struct core_disk storage_poll_disk(struct storage *storage)
 {
-    store_thread_look(d->writer, core_has_quorum(d->core, daemon_now()), &d->disk);
+    store_thread_look(storage->writer, core_has_quorum(storage->context->core, daemon_now()), &storage->disk);
 
-    struct sync_meter meter = store_thread_meter(d->writer);
-    d->metrics.syncs = meter.histogram;
-    d->metrics.sync_ms = sync_meter_sync_ms(&meter);
-    if (meter.error != 0 && d->metrics.disk_error == 0) {
-        log_write(LOG_DISK_UNWRITABLE, "data=%s error=\"%s\"", d->config->data, strerror(meter.error));
-    } else if (meter.error == 0 && d->metrics.disk_error != 0) {
-        log_write(LOG_DISK_WELL, "node=%s", d->name);
+    struct sync_meter meter = store_thread_meter(storage->writer);
+    storage->context->metrics->syncs = meter.histogram;
+    storage->context->metrics->sync_ms = sync_meter_sync_ms(&meter);
+    if (meter.error != 0 && storage->context->metrics->disk_error == 0) {
+        log_write(LOG_DISK_UNWRITABLE, "data=%s error=\"%s\"", storage->context->config->data, strerror(meter.error));
+    } else if (meter.error == 0 && storage->context->metrics->disk_error != 0) {
+        log_write(LOG_DISK_WELL, "node=%s", storage->context->name);
     }
-    d->metrics.disk_error = (uint16_t)meter.error;
-    core_set_disk(d->core, (struct core_disk){.sync_ms = d->metrics.sync_ms, .error = d->metrics.disk_error});
+    storage->context->metrics->disk_error = (uint16_t)meter.error;
+    return (struct core_disk){.sync_ms = storage->context->metrics->sync_ms, .error = storage->context->metrics->disk_error};
+}
+
+const struct store_room *storage_disk_space(const struct storage *storage)
+{
+    return &storage->disk;
 }
 
 /* A slow test write delays nothing, and is no reason to replace a leader. It counts when it takes longer than any disk
  * that is supported. */
 #define IDLE_WORK_HANGS_MS 6000
 
-time_ns storage_writing_since(const struct daemon *d)
+time_ns storage_writing_since(const struct storage *storage, uint64_t raft_since_ms)
 {
-    uint64_t since_ms = d->consensus ? consensus_writing_since_ms(d->consensus) : 0;
-    uint64_t idle_since_ms = d->writer ? store_thread_idle_work_since_ms(d->writer) : 0;
+    uint64_t idle_since_ms = storage->writer ? store_thread_idle_work_since_ms(storage->writer) : 0;
 
     if (idle_since_ms != 0 && daemon_now_ms() >= idle_since_ms + IDLE_WORK_HANGS_MS) {
         return idle_since_ms * MS;
     }
-    return since_ms * MS;
+    return raft_since_ms * MS;
 }
 
-int storage_pin(struct daemon *d, uint64_t peer, uint64_t identity)
+void storage_close(struct storage *storage)
 {
-    int err = store_pin(d->store, peer, identity);
-
-    if (err < 0) {
-        return err;
-    }
-    /* A founder decides on the founding by whom it has met, and has no lease that the wait could cost. */
-    return d->consensus ? 0 : store_thread_flush(d->writer);
-}
-
-void storage_close(struct daemon *d)
-{
-    store_thread_stop(d->writer);
-    d->writer = NULL;
-    store_close(d->store);
-    d->store = NULL;
+    store_thread_stop(storage->writer);
+    storage->writer = NULL;
+    store_close(storage->store);
+    storage->store = NULL;
 }
 
 /* ----------------------------------------------------------------
@@ -112,52 +182,38 @@ void storage_close(struct daemon *d)
  * the node, the VIPs first, with a sentence that says what to install. What it has on disk stays as it is, and the version that
  * wrote it goes on with it. */
 
-void format_stop(struct daemon *d, uint32_t format)
+void storage_stop_for_format(struct storage *storage, uint32_t format)
 {
-    if (!d->stopping) {
-        log_write(LOG_FORMAT, "node=%s version=%s format=%u reads=%u..%u", d->name, VIPD_VERSION, format, FORMAT_FIRST,
+    if (!context_is_stopping(storage->context)) {
+        log_write(LOG_FORMAT, "node=%s version=%s format=%u reads=%u..%u", storage->context->name, VIPD_VERSION, format, FORMAT_FIRST,
                   FORMAT_LAST);
     }
-    d->halted = true;
-    daemon_stop(d, DAEMON_UNWANTED);
+    storage->is_outdated = true;
+    context_stop(storage->context, DAEMON_UNWANTED);
 }
 
-void format_table_changed(struct daemon *d)
+bool storage_is_outdated(const struct storage *storage)
 {
-    if (!d->table->cluster_id || d->format == d->table->format || !d->store) {
+    return storage->is_outdated;
+}
+
+uint32_t storage_format(const struct storage *storage)
+{
+    return storage->context->table->cluster_id ? storage->context->table->format : storage->format;
+}
+
+void storage_table_changed(struct storage *storage)
+{
+    if (storage->context->table->cluster_id && storage->cluster_id != storage->context->table->cluster_id) { /* on disk: it is known before a leader says what of the log is committed */
+        storage->cluster_id = storage->context->table->cluster_id;
+        storage_check(storage, store_set_u64(storage->store, "cluster-id", storage->cluster_id));
+    }
+    if (!storage->context->table->cluster_id || storage->format == storage->context->table->format || !storage->store) {
         return;
     }
-    d->format = d->table->format;
-    storage_check(d, store_set_u64(d->store, "format", d->format));
-    if (!is_read(d->format)) {
-        format_stop(d, d->format);
+    storage->format = storage->context->table->format;
+    storage_check(storage, store_set_u64(storage->store, "format", storage->format));
+    if (!storage_reads_format(storage->format)) {
+        storage_stop_for_format(storage, storage->format);
     }
-}
-
-bool format_fits(struct daemon *d, const struct hello *hello, char reason[HELLO_REASON_SIZE])
-{
-    uint32_t format = d->table->cluster_id ? d->table->format : 0;
-    if (format && (format < hello->protocol_min || format > hello->protocol_max)) {
-        snprintf(reason, HELLO_REASON_SIZE, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u", format,
-                 hello->version, hello->name, hello->protocol_min, hello->protocol_max);
-        return false;
-    }
-    if (format_outgrown(d, hello)) {
-        snprintf(reason, HELLO_REASON_SIZE, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u", hello->format,
-                 VIPD_VERSION, d->name, FORMAT_FIRST, FORMAT_LAST);
-        return false;
-    }
-    return true;
-}
-
-bool format_outgrown(struct daemon *d, const struct hello *hello)
-{
-    bool ours = hello->cluster_id && (!d->cluster_id || hello->cluster_id == d->cluster_id);
-    if (!ours || !hello->format || is_read(hello->format)) {
-        return false;
-    }
-    if (verdict_stands(d, VERDICT_OLD, hello)) {
-        format_stop(d, hello->format);
-    }
-    return true;
 }

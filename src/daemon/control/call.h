@@ -1,21 +1,19 @@
-#ifndef VIPD_DAEMON_CALL_H
-#define VIPD_DAEMON_CALL_H
+#ifndef VIPD_DAEMON_CONTROL_CALL_H
+#define VIPD_DAEMON_CONTROL_CALL_H
 
-/* Shared by the files that answer clients' requests. A call is one request, of a local client or of a client of another node, from its arrival to
- * its answer. A change is proposed or passed on once: if nobody knows what became of it, the client is told so, and repeats it.
- *
- * requests.c         decides which node answers each call, continues calls that wait, and hears what happens meanwhile
- * call.c             the list of calls; sends one to another node; answers and ends it
- * call_lead.c        answers as the leader: proposes changes, and asks a majority whether this node still leads
- * call_node.c        requests that one node answers itself; invite.c: invitations, and hosts that come with one
- * call_view.c        collects the data from which answers are made, with what nodes say of themselves to the leader
- * call_document.c    has documents parsed by another thread */
+/* The list of calls. A call is one request, of a local client or of a client of another node, from its arrival to
+ * its answer. A change is proposed or passed on once: if nobody knows what became of it, the client is told so, and repeats it. */
 
-#include "io/control/access.h"
-#include "daemon/daemon.h"
+#include "daemon/cluster/members.h"
+#include "daemon/context.h"
+#include "daemon/control/view.h"
+#include "io/control/control.h"
+
+struct calls;
 
 #define CALL_GUEST UINT32_MAX /* the uid of a host that joins by an invitation: no user has it */
 #define CALL_AGAIN_MS 10u
+#define CALL_TIMEOUT_MS 10000u /* when the client does not say */
 #define CALL_READ_PATIENCE_MS 500u /* a reading request waits so long for a leader, or for a leader's majority */
 #define CALL_CHANGE_PATIENCE_MS 250u /* a change waits so long for a leader, or until it is possible; then the client is told, and repeats it or gives up.
                                       * With a longer wait it could be made after the client has given up */
@@ -35,6 +33,7 @@ enum call_state
 
 struct call
 {
+    struct calls *calls; /* the list that has it */
     struct call *next;
     uint64_t token;
     struct control_call *local; /* NULL: from another node */
@@ -65,143 +64,78 @@ struct call
     struct api_note note;
     struct value_arena note_arena; /* of the last attempt */
     unsigned judged_aside;         /* how often a child process has made a command from it */
-    size_t command_len;            /* in that child: of the command, in daemon->command_bytes */
+    size_t command_len;            /* in that child: of the command, in the buffer of call_answerer_new() */
 };
 
-/* Makes the answer to a call, or the command that it asks for (call->command_len). */
-typedef void call_maker(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret);
-/* Gets the reply and the command that a child has made, valid during the call; told NULL: it has made nothing. */
-typedef void call_taker(struct daemon *d, struct call *call, const struct control_reply *told, const void *command, size_t len);
-
-struct requests
+struct calls_ops
 {
-    struct call *calls; /* the newest first */
-    unsigned n;
-    uint64_t tokens;
-    struct access access;
-    uint64_t next[2];   /* tokens of the calls to begin with, of others and of administrators: there was no time for them */
-    uint64_t confirmed; /* rounds of the read index up to this one */
-    uint64_t look_ms;   /* when the calls are looked after next, at the latest */
-    struct timer timer;
-    struct timer rest;               /* until the scratch memory is given back */
-    uint64_t announced_ms[VIPS_MAX]; /* when somebody last asked for it, by VIP slot */
-    struct answering /* an answer that takes longer than a lease may have left: a child makes it (io/process/aside.h) */
-    {
-        struct daemon *daemon;
-        struct call *call;
-        struct api_view view;
-        call_maker *make;
-        call_taker *take;
-        struct aside *aside; /* NULL: none is being made */
-    } answering[2]; /* for readers and for administrators */
-
-    /* call_view.c */
-    struct api_scratch scratch;
-    struct api_survey survey;
-    struct api_daemon daemon;
-    struct api_counter counters[32];
-    char waits[VOTERS_MAX * NAME_SIZE + 192];
-    const char *refusals[NODES_MAX];
-    char own_address[ADDR_TEXT_MAX];
-    struct api_hooks hooks;
-    struct api_services services;
-    struct timer report_timer;
-    uint64_t told_leader, told_ms, told_hash; /* of this node's last report */
-    struct node_report
-    {
-        uint64_t id; /* whose; 0 = nobody's */
-        struct value_arena arena;
-        const struct value *args;
-    } reports[NODES_MAX];
+    /* Some call can go on: the calls must be polled in the loop's next iteration. */
+    void (*wake)(void *ud);
+    /* The call of a host with an invitation has got this framed reply. */
+    void (*guest_answered)(void *ud, const struct call *call, const void *frame, size_t len);
 };
 
-#define FOR_CALLS(each, d) for (struct call *each = (d)->requests->calls; each; (each) = (each)->next) // NOLINT(bugprone-macro-parentheses)
+/* Declares `each`, and loops over the calls from the newest to the oldest. */
+#define FOR_CALLS(each, calls) for (struct call *each = calls_first(calls); each; (each) = (each)->next) // NOLINT(bugprone-macro-parentheses)
 
 static inline bool call_is(const struct call *call, const char *op)
 {
     return streq(call->request.op, op);
 }
 
-/* ---------------------------------------------------------------- call.c: the list */
+/* ---------------------------------------------------------------- the list */
+
+struct calls *calls_new(const struct context *context, const struct members *members, struct view_source *view, const struct calls_ops *ops, void *ud);
+void calls_free(struct calls *calls);
+
+/* Returns the newest call, or NULL. */
+struct call *calls_first(const struct calls *calls);
+/* Has the calls polled in the loop's next iteration. */
+void calls_wake(struct calls *calls);
+/* Takes the calls that are done out of the list, and calls `release` for each before it frees the call. */
+void calls_free_done(struct calls *calls, void (*release)(void *ud, struct call *call), void *ud);
 
 /* The call with that number, or NULL. */
-struct call *call_find(struct daemon *d, uint64_t token);
+struct call *call_find(struct calls *calls, uint64_t token);
 /* A call with a copy of the request; NULL: too many, or no memory. `favoured`: it has the places that are kept for such. */
-struct call *call_new(struct daemon *d, bool favoured, const void *bytes, size_t len);
+struct call *call_new(struct calls *calls, bool favoured, const void *bytes, size_t len);
+/* Gives a new call its number and its default timeout, and enters it in the list. */
+void call_enlist(struct call *call);
 /* Decodes the request, unless that was done; false: others take the room, or it is none (*ret_why, which may be NULL, says so). */
-bool call_open(struct daemon *d, struct call *call, const char **ret_why);
+bool call_open(struct call *call, const char **ret_why);
 
 /* Has it dispatched again after that time. */
 void call_again(struct call *call, uint64_t after_ms);
 /* ... whenever something happens, as often as a look at every VIP can be afforded, and at that time. */
-void call_watch(const struct daemon *d, struct call *call, uint64_t until_ms);
+void call_watch(struct call *call, uint64_t until_ms);
 /* ... as soon as the documents of other requests have been parsed. */
 void call_let_others(struct call *call);
+/* Whether this node has shown that it led when the call came; else that is under way, and the call dispatched anew. */
+bool call_confirm(struct call *call);
 
 /* Whether it may still wait for a leader. */
 bool call_is_patient(const struct call *call);
 /* The node whose client has asked. */
-const char *call_origin(const struct daemon *d, const struct call *call);
+const char *call_origin(const struct call *call);
+/* The data from which answers are made, with the call's document and notes. local: there is no leader to ask, so the answer comes from this node's table. */
+struct api_view call_view(struct call *call, bool local);
 
-/* ---------------------------------------------------------------- call.c: to another node */
+/* ---------------------------------------------------------------- to another node */
 
-#define CALL_FORWARD_HEAD 12       /* u64 number of the call, u32 uid, big endian */
 #define CALL_FAVOURED (1ull << 63) /* in the number: an administrator's. It comes back with the answer */
-#define CALL_REPLY_HEAD 8
 
 /* Passes it on to a node, or asks that node something else in its place (`instead`, or NULL); false: it cannot be reached. */
-bool call_forward(struct daemon *d, struct call *call, uint64_t to, const struct control_request *instead);
+bool call_forward(struct call *call, uint64_t to, const struct control_request *instead);
+/* Does the same with the leader. */
+bool call_forward_to_leader(struct call *call, const struct control_request *instead);
 
-/* ---------------------------------------------------------------- call.c: each answers, and with it ends the call */
+/* ---------------------------------------------------------------- each answers, and with it ends the call */
 
-void call_send(struct daemon *d, struct call *call, const void *frame, size_t len);
-void call_finish(struct daemon *d, struct call *call, const struct control_reply *reply);
-void call_refuse(struct daemon *d, struct call *call, enum control_code code, const char *hint, const char *format, ...) PRINTF(5, 6);
-void call_answer(struct daemon *d, struct call *call, bool local);
-void call_outcome(struct daemon *d, struct call *call, const struct outcome *outcome);
+void call_send(struct call *call, const void *frame, size_t len);
+void call_finish(struct call *call, const struct control_reply *reply);
+void call_refuse(struct call *call, enum control_code code, const char *hint, const char *format, ...) PRINTF(4, 5);
+void call_outcome(struct call *call, const struct outcome *outcome);
 /* There is no leader. A change that was proposed or passed on may still be committed, and is not called undone. */
-void call_no_quorum(struct daemon *d, struct call *call);
-
-/* Has a child make the answer, if the call is about a document or for one node: then, or once there is a child, it is answered, or `take` gets the command.
- * False: it has to be made here. */
-bool call_aside(struct daemon *d, struct call *call, const struct api_view *view, call_maker *make, call_taker *take);
-
-/* ---------------------------------------------------------------- call_view.c */
-
-/* The data from which answers are made. local: there is no leader to ask, so the answer comes from this node's table. */
-struct api_view requests_view(struct daemon *d, bool local);
-/* The same, with the call's document and notes. */
-struct api_view call_view(struct daemon *d, struct call *call, bool local);
-
-daemon_fn reports_begin; /* from now on it looks each second at what this node alone can know of itself */
-daemon_fn reports_tell;  /* the leader, if there is something new */
-void reports_take(struct daemon *d, const struct call *call); /* another node's */
-
-/* ---------------------------------------------------------------- call_lead.c */
-
-/* This node leads: does what the request says. */
-void call_lead(struct daemon *d, struct call *call);
-/* Whether this node has shown that it led when the call came; else that is under way, and the call dispatched anew. */
-bool call_confirm(struct call *call);
-bool call_begin_rounds(struct daemon *d); /* one for all that want one; whether calls can go on at once */
-
-/* ---------------------------------------------------------------- call_document.c */
-
-/* Has the call's document parsed; false: it needs none, or that was done. Else it is under way and the call is dispatched anew, or it was answered. */
-bool call_read_document(struct daemon *d, struct call *call);
-void call_free_document(struct daemon *d, struct document *document); /* on the thread that read it */
-
-/* ---------------------------------------------------------------- call_node.c, invite.c */
-
-void call_key(struct daemon *d, struct call *call);      /* about the cluster's keys, for one node */
-void call_announce(struct daemon *d, struct call *call); /* for the node that holds a VIP */
-void call_no_node(struct daemon *d, struct call *call);  /* the node of either did not answer in time */
-void call_follow(struct daemon *d, struct call *call);   /* op events */
-void call_invite(struct daemon *d, struct call *call);   /* a new invitation, by this node */
-/* Makes the answer to a guest from the reply to its call. */
-void invite_answered(struct daemon *d, const struct call *call, const void *frame, size_t len);
-
-/* requests.c: enters it in the list and looks after it at once. */
-void call_begin(struct daemon *d, struct call *call);
+void call_no_quorum(struct call *call);
 
 #endif

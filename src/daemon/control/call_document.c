@@ -5,13 +5,45 @@
  * call has the tree, or the message that says what is wrong with the text, and is dispatched again. Failure modes: the daemon closes before the thread is
  * through: the work has a life of its own, and what it made is freed. */
 
-#include "daemon/control/call.h"
+#include "daemon/control/call_document.h"
+
+#include <stdlib.h>
+
 #include "io/process/priority.h"
+
+struct document_parser
+{
+    const struct context *context;
+    struct calls *calls;
+    struct view_source *view;
+};
+
+struct document_parser *document_parser_new(const struct context *context, struct calls *calls, struct view_source *view)
+{
+    struct document_parser *parser = daemon_alloc(sizeof *parser);
+
+    parser->context = context;
+    parser->calls = calls;
+    parser->view = view;
+    return parser;
+}
+
+void document_parser_free(struct document_parser *parser)
+{
+    free(parser);
+}
+
+void document_parser_close(struct document_parser *parser)
+{
+    if (parser->context->workers[WORKER_DOCUMENTS]) {
+        (void)worker_await(parser->context->workers[WORKER_DOCUMENTS], -1); /* Without a time limit it cannot fail. */
+    }
+}
 
 struct reading
 {
     struct job job;
-    struct daemon *daemon;
+    struct calls *calls; /* only for the loop, when the job is done */
     uint64_t token; /* of the call; 0: the document is to be freed, which takes long, too */
     char *text;
     size_t len;
@@ -33,13 +65,13 @@ static void on_thread(void *ud)
 static void on_read(void *ud)
 {
     AUTO_FREE struct reading *reading = ud;
-    struct call *call = call_find(reading->daemon, reading->token);
+    struct call *call = call_find(reading->calls, reading->token);
 
     if (call) {
         call->document = reading->document;
         TEXT_COPY(call->document_error, reading->error);
         call_again(call, 0);
-        requests_poll(reading->daemon);
+        calls_wake(reading->calls);
     } else {
         document_free(reading->document);
     }
@@ -47,31 +79,31 @@ static void on_read(void *ud)
 }
 
 /* False: there is no memory. */
-static bool queue_up(struct reading what)
+static bool queue_up(struct document_parser *parser, struct reading what)
 {
     struct reading *reading = HEAP_NEW(struct reading, 1);
 
     if (reading) {
         *reading = what;
-        reading->job = (struct job){.work = on_thread, .done = on_read, .ud = reading};
-        worker_queue(what.daemon->workers[WORKER_DOCUMENTS], &reading->job);
+        reading->job = (struct job){.work = on_thread, .data = reading, .done = on_read, .ud = reading};
+        worker_queue(parser->context->workers[WORKER_DOCUMENTS], &reading->job);
     }
     return reading != NULL;
 }
 
-void call_free_document(struct daemon *d, struct document *document)
+void call_free_document(struct document_parser *parser, struct document *document)
 {
-    if (document && !queue_up((struct reading){.daemon = d, .document = document})) {
+    if (document && !queue_up(parser, (struct reading){.calls = parser->calls, .document = document})) {
         document_free(document);
     }
 }
 
-bool call_read_document(struct daemon *d, struct call *call)
+bool call_read_document(struct document_parser *parser, struct call *call)
 {
     if (!api_has_document(call->request.op) || call->document || call->document_error[0]) {
         return false;
     }
-    FOR_CALLS(other, d) { /* each user has one document at a time in work, so that nobody waits for all that another one asks */
+    FOR_CALLS(other, parser->calls) { /* each user has one document at a time in work, so that nobody waits for all that another one asks */
         if (other->uid == call->uid && (other->state == CALL_WORKING || (other->state <= CALL_CONFIRMING && other->document))) {
             call_let_others(call);
             return true;
@@ -79,17 +111,17 @@ bool call_read_document(struct daemon *d, struct call *call)
     }
     CALL_ARENA(arena);
     struct control_reply reply = {0};
-    struct api_view view = requests_view(d, false);
-    struct reading reading = {.daemon = d, .token = call->token};
+    struct api_view view = view_make(parser->view, false);
+    struct reading reading = {.calls = parser->calls, .token = call->token};
     if (api_document_text(&view, &call->request, &arena, &reading.text, &reading.len, reading.name, &reply)) {
         if (call->kind != API_CHANGE || call_confirm(call)) {
-            call_finish(d, call, &reply);
+            call_finish(call, &reply);
         }
-    } else if (queue_up(reading)) {
+    } else if (queue_up(parser, reading)) {
         call->state = CALL_WORKING;
     } else {
         free(reading.text);
-        call_refuse(d, call, CONTROL_FAILED, NULL, "out of memory");
+        call_refuse(call, CONTROL_FAILED, NULL, "out of memory");
     }
     return true;
 }

@@ -1,115 +1,170 @@
-/* The leader's part of a call: a change becomes a command, is proposed, and is answered when its entry has been applied. */
+#include "daemon/control/call_lead.h"
 
-#include "daemon/control/call.h"
+#include <errno.h>
+#include <stdlib.h>
 
-/* ----------------------------------------------------------------
- * Answers that change nothing: lists, refusals, what is so already. They rest on this node's table, which is an old one when
- * somebody else leads by now, as after this node stood still.
- *
- * Happy path: on the leader a call is put off until a majority of the voters has confirmed that it leads, asked after the call came
- * (io/raft/consensus_read.c); all calls that wait in one turn of the loop share one question. Failure modes: no majority answers, or the
- * leadership goes: the call looks for the new leader, and in the end says that it is this node's own view (`local`). */
+#include "base/buffer.h"
+#include "wire/command.h"
 
-bool call_confirm(struct call *call)
+/* A child makes the command for a document of more than about 700 VIPs, or for any document if the table is
+ * large, because all of its VIPs are compared and saved for a rollback. */
+#define LARGE_REQUEST_BYTES 65536
+#define LARGE_TABLE_VIPS 1000
+#define FORKED_ATTEMPTS_MAX                                                                                  \
+    3 /* If the configuration keeps changing meanwhile, the loop makes the command itself. */
+
+#define FIRST_RESULTS_MS                                                                                     \
+    1000 /* By then a node that has just started has the results of its checks and probes. */
+#define SURVEY_BUDGET_MS 2u /* for one iteration of the loop */
+#define SURVEY_TIMEOUT_MS                                                                                    \
+    1500u /* After this, the answer says that it is unknown which failures are survived. */
+
+struct call_leader
 {
-    if (!call->confirmed) {
-        call->state = CALL_CONFIRMING;
-        call->round = 0; /* begun with all others of this turn */
-        call->latest_ms = call->kind == API_WAIT ? call->until_ms : daemon_now_ms() + (call->kind == API_CHANGE ? CALL_CHANGE_PATIENCE_MS : CALL_READ_PATIENCE_MS);
-    }
-    return call->confirmed;
+    const struct context *context;
+    struct call_leader_deps deps;
+    uint64_t confirmed_round;
+};
+
+struct call_leader *call_leader_new(const struct context *context, const struct call_leader_deps *deps)
+{
+    struct call_leader *leader = daemon_alloc(sizeof *leader);
+
+    leader->context = context;
+    leader->deps = *deps;
+    return leader;
 }
 
-bool call_begin_rounds(struct daemon *d)
+void call_leader_free(struct call_leader *leader)
 {
-    uint64_t round = 0, index = 0;
-    bool asked = false, refused = false;
+    free(leader);
+}
 
-    FOR_CALLS(call, d) {
-        if (call->state != CALL_CONFIRMING || call->round) {
+/* ---------------------------------------------------------------- Read rounds */
+
+static bool needs_read_round(const struct call *call)
+{
+    return call->state == CALL_CONFIRMING && call->round == 0;
+}
+
+static bool any_call_needs_read_round(const struct calls *calls)
+{
+    FOR_CALLS(call, calls) {
+        if (needs_read_round(call)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool call_leader_begin_read_round(struct call_leader *leader)
+{
+    struct consensus *consensus = raft_node_consensus(leader->deps.raft);
+    uint64_t round = 0;
+    uint64_t index = 0;
+
+    if (!any_call_needs_read_round(leader->deps.calls)) {
+        return false;
+    }
+    bool has_begun = consensus && consensus_read(consensus, daemon_now_ms(), &round, &index) == 0;
+    FOR_CALLS(call, leader->deps.calls) {
+        if (!needs_read_round(call)) {
             continue;
         }
-        refused = asked ? refused : !d->consensus || consensus_read(d->consensus, daemon_now_ms(), &round, &index);
-        asked = true;
         call->round = round;
         call->index = index;
-        if (refused) {
-            call_again(call, CALL_AGAIN_MS); /* it leads no more, or not yet */
+        if (!has_begun) {
+            call_again(call,
+                       CALL_AGAIN_MS); /* This node leads no longer, or has not committed an entry yet. */
         }
     }
-    return asked && !refused && d->requests->confirmed >= round; /* it is the only voter */
+    return has_begun && leader->confirmed_round >= round;
 }
 
-/* ---------------------------------------------------------------- changes */
-
-/* What api_command() says, with new notes for the answer. */
-static int command_of(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct command *ret,
-                      struct control_reply *ret_reply)
+void call_leader_confirm_rounds(struct call_leader *leader, uint64_t round)
 {
-    char who[WHO_SIZE], user[16] = "invitation";
+    leader->confirmed_round = round;
+}
+
+bool call_leader_is_confirmed(const struct call_leader *leader, const struct call *call)
+{
+    return call->state == CALL_CONFIRMING && call->round != 0 && call->round <= leader->confirmed_round &&
+           leader->context->table->applied >= call->index;
+}
+
+/* ---------------------------------------------------------------- Changes */
+
+/* Translates the request into a command, and replaces the call's notes for the answer. Returns 0, or another
+ * value if `ret_reply` has the answer instead. */
+static int make_command(struct call *call, const struct api_view *view, struct value_arena *arena,
+                        struct command *ret, struct control_reply *ret_reply)
+{
+    char who[WHO_SIZE];
+    struct buffer who_text = buffer_of(who, sizeof who);
 
     value_arena_close(&call->note_arena);
-    call->note.changes = call->note.wait = NULL;
+    call->note.changes = NULL;
+    call->note.wait = NULL;
     call->note.effects = (struct api_effects){0};
-    if (call->uid != CALL_GUEST) {
-        TEXT_PRINT(user, "uid %u", call->uid);
+    if (call->uid == CALL_GUEST) {
+        buffer_print(&who_text, "invitation on %.15s", call_origin(call));
+    } else {
+        buffer_print(&who_text, "uid %u on %.15s", call->uid, call_origin(call));
     }
-    struct buffer text = buffer_of(who, sizeof who);
-    buffer_print(&text, "%s on %.15s", user, call_origin(d, call));
-    int rv = api_command(view, &call->request, who, arena, ret, ret_reply);
+    int result = api_command(view, &call->request, who, arena, ret, ret_reply);
     ret->at_ms = view->wall_ms;
-    ret->format = d->table->format;
-    return rv;
+    ret->format = view->table->format;
+    return result;
 }
 
-/* A document that is only tried. */
-static void try_change(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
+/* Adds the request's id and the notes for its answer to the command, so that a repeated request gets the same
+ * answer. The caller frees `*ret_notes` after the command's last use. */
+static void add_request_to_command(const struct call *call, struct command *command, void **ret_notes)
+{
+    size_t len;
+
+    command->request = call->request.id;
+    api_pack_note(&call->note, ret_notes, &command->answer_size);
+    command->answer = *ret_notes;
+    if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
+        command->answer_size = 0; /* A repeated request then learns only the outcome. */
+    }
+}
+
+static void submit_command(struct call_leader *leader, struct call *call, const struct command *command)
+{
+    call_again(call, CALL_AGAIN_MS); /* This stays in force only if the core neither proposes nor answers. */
+    POST_EVENT(leader->context, EV_REQUEST,
+               .request = {.token = call->token,
+                           .command = command,
+                           .force = call->request.force,
+                           .dry_run = call->request.dry_run});
+}
+
+/* Answers the dry run of a document. Runs in a forked child. */
+static void answer_dry_run_in_child(void *ud, struct call *call, const struct api_view *view,
+                                    struct value_arena *arena, void *payload, struct control_reply *ret)
 {
     struct command command;
 
-    if (command_of(d, call, view, arena, &command, ret) == 0) {
+    if (make_command(call, view, arena, &command, ret) == 0) {
         call->note.effects = api_trial(view, &command, &call->note_arena, &call->trial);
         api_outcome(view, &call->request, &call->trial, arena, ret);
     }
 }
 
-/* As the log gets it. *ret_answer is the caller's to free, once the command is of no more use. */
-static void complete(const struct call *call, struct command *command, void **ret_answer)
+/* Makes a refusal, or else the encoded command and a reply with the call's notes. Runs in a forked child. */
+static void make_command_in_child(void *ud, struct call *call, const struct api_view *view,
+                                  struct value_arena *arena, void *payload, struct control_reply *ret)
 {
-    size_t len;
-
-    command->request = call->request.id;
-    api_pack_note(&call->note, ret_answer, &command->answer_size);
-    command->answer = *ret_answer;
-    if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
-        command->answer_size = 0; /* who asks again is told no more than what became of it */
-    }
-}
-
-static void request(struct daemon *d, struct call *call, const struct command *command)
-{
-    call_again(call, CALL_AGAIN_MS); /* unless the step below says otherwise */
-    TELL_CORE(d, EV_REQUEST,
-                                    .request = {.token = call->token, .command = command, .force = call->request.force, .dry_run = call->request.dry_run});
-}
-
-/* ---------------------------------------------------------------- large documents */
-
-#define LARGE_BYTES 65536 /* of a request: some 700 VIPs, a few milliseconds */
-#define MANY_VIPS 1000    /* in the table: all of them are compared, and written to be kept */
-#define FIRST_RESULTS_MS 1000 /* by then it is known whether anybody answers a node that has just come */
-#define JUDGED_ASIDE_MAX 3 /* times; where the configuration changes all the while, it is judged by the loop in the end */
-
-/* By a child: the refusal, or the command with what the answer will have. */
-static void judge(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
-{
+    AUTO_FREE void *notes = NULL;
     struct command command;
-    void *answer = NULL;
-    if (command_of(d, call, view, arena, &command, ret)) {
+
+    if (make_command(call, view, arena, &command, ret) != 0) {
         return;
     }
-    complete(call, &command, &answer);
-    if (command_encode(&command, d->command_bytes, COMMAND_BYTES_MAX, &call->command_len)) {
+    add_request_to_command(call, &command, &notes);
+    if (command_encode(&command, payload, COMMAND_BYTES_MAX, &call->command_len) != 0) {
         api_refuse(arena, ret, CONTROL_FAILED, NULL, "the change could not be written");
         return;
     }
@@ -119,125 +174,192 @@ static void judge(struct daemon *d, struct call *call, const struct api_view *vi
     *ret = (struct control_reply){.result = result};
 }
 
-static void take_judged(struct daemon *d, struct call *call, const struct control_reply *told, const void *bytes, size_t len)
+static void submit_command_from_child(void *ud, struct call *call, const struct control_reply *reply,
+                                      const void *payload, size_t len)
 {
-    struct command command; /* no entry is applied before it is written, so the memory for that is free */
-    if (!told || fsm_decode(d, bytes, len, &command)) {
-        call->judged_aside = JUDGED_ASIDE_MAX; /* the loop finds out what is wrong */
-        call_again(call, 0);
-    } else {
-        call->judged_aside++;
-        call->note.changes = (struct value *)value_get(told->result, "changes");
-        call->note.wait = (struct value *)value_get(told->result, "wait");
-        request(d, call, &command); /* it names what it was judged on: if that has changed, it is judged again */
-    }
-}
-
-static void change(struct daemon *d, struct call *call)
-{
-    CALL_ARENA(arena);
-    AUTO_FREE void *answer = NULL;
-    struct control_reply reply = {0};
+    struct call_leader *leader = ud;
     struct command command;
-    bool tried = call->request.dry_run, is_large = call->len > LARGE_BYTES || d->table->vips_end > MANY_VIPS;
-    bool aside = api_has_document(call->request.op) && (tried || (is_large && call->judged_aside < JUDGED_ASIDE_MAX));
 
-    if (call_read_document(d, call) || (aside && !call_confirm(call))) {
+    /* The state machine's memory is free for this, because no entry is applied until the command is in the
+     * log. */
+    if (!reply || fsm_decode(leader->deps.fsm, payload, len, &command) != 0) {
+        call->judged_aside = FORKED_ATTEMPTS_MAX; /* The loop will find out what is wrong. */
+        call_again(call, 0);
         return;
     }
-    struct api_view view = call_view(d, call, false);
-    if (aside && call_aside(d, call, &view, tried ? try_change : judge, tried ? NULL : take_judged)) {
-        fsm_expect(d, tried ? 0 : call->len); /* the pages of a process that forks are shared: not before that */
-        return;
-    }
-    if (command_of(d, call, &view, &arena, &command, &reply)) {
-        if (reply.retry && !tried && call_is_patient(call)) { /* it may be possible in a moment */
-            call_watch(d, call, call->begun_ms + CALL_CHANGE_PATIENCE_MS);
-        } else if (call_confirm(call)) {
-            call_finish(d, call, &reply);
-        }
-        return;
-    }
-    complete(call, &command, &answer);
-    if (tried) { /* the table has a say in a change, too, and has it when the entry is applied */
-        call->note.effects = api_trial(&view, &command, &call->note_arena, &call->trial);
-    }
-    /* The moves that are told are those that the leader would make, so they wait for what it would wait for. */
-    if (call->note.effects.moves && view.scratch->plan.awaits && daemon_now_ms() < call->begun_ms + FIRST_RESULTS_MS) {
-        call_watch(d, call, call->begun_ms + FIRST_RESULTS_MS);
-    } else {
-        request(d, call, &command);
-    }
+    call->judged_aside++;
+    call->note.changes = (struct value *)value_get(reply->result, "changes");
+    call->note.wait = (struct value *)value_get(reply->result, "wait");
+    /* The command names the revision on which it is based. If that has changed, the call starts over. */
+    submit_command(leader, call, &command);
 }
 
-/* Done when this node leads no more; `index` notes that it was asked. An attempt stops changes for an election timeout: they get as long before the next. */
-static void transfer(struct daemon *d, struct call *call)
+static bool needs_child(const struct call_leader *leader, const struct call *call)
 {
-    CALL_ARENA(arena);
-    struct control_reply reply = {0};
-    struct api_view view = requests_view(d, false);
-    uint64_t to = 0;
+    bool is_large = call->len > LARGE_REQUEST_BYTES || leader->context->table->vips_end > LARGE_TABLE_VIPS;
 
-    if (api_transfer(&view, &call->request, &arena, &to, &reply)) {
-        call_finish(d, call, &reply);
-    } else if (call->request.dry_run) {
-        call_outcome(d, call, &(struct outcome){.code = OUTCOME_DONE});
-    } else {
-        int rv = consensus_transfer(d->consensus, to, daemon_now_ms()); /* above 0: not a leader any more, or not ready */
-        call->index |= rv == 0;
-        call_again(call, rv ? CALL_AGAIN_MS : 2 * d->replica.timing.election_ms);
-        raft_check(d, rv, "transfer");
-    }
-}
-
-#define SURVEY_BUDGET_MS 2u     /* of one turn of the loop; planning once may take longer */
-#define SURVEY_PATIENCE_MS 1500u /* then the answer says that it is not known: all changes too fast just now */
-
-/* Goes on with the survey that the call shows; false: it shows none, or this node is through with it. */
-static bool survey(struct daemon *d, const struct call *call)
-{
-    struct api_view view = requests_view(d, false);
-    time_ns until = view.now + SURVEY_BUDGET_MS * MS;
-    if (!api_has_survey(call->request.op) || daemon_now_ms() >= call->begun_ms + SURVEY_PATIENCE_MS) {
+    if (!api_has_document(call->request.op)) {
         return false;
     }
-    while (!api_survey_step(&view, &d->requests->survey)) {
-        if (daemon_now() >= until) {
-            return true;
-        }
-    }
-    return false;
+    return call->request.dry_run || (is_large && call->judged_aside < FORKED_ATTEMPTS_MAX);
 }
 
-/* Op wait. It is answered sooner than the node that passed it on gives up: the reason is here. */
-static void await(struct daemon *d, struct call *call)
+/* Returns false if no child could be forked. */
+static bool fork_for_change(struct call_leader *leader, struct call *call, const struct api_view *view)
 {
-    struct api_view view = requests_view(d, false);
-    uint32_t wait_ms = api_wait_ms(&call->request);
-    bool bad = false;
+    static const struct call_child_ops DRY_RUN = {.make = answer_dry_run_in_child};
+    static const struct call_child_ops CHANGE = {.make = make_command_in_child,
+                                                 .receive = submit_command_from_child};
 
-    if (!call->wait_until_ms) {
-        call->wait_until_ms = MIN(daemon_now_ms() + (call->local ? wait_ms : wait_ms - wait_ms / 4), call->until_ms);
+    if (call->request.dry_run) {
+        return call_fork(leader->deps.answerer, call, view, &DRY_RUN, leader);
     }
-    if (api_settled(&view, &call->request, &bad)) {
-        if (call_confirm(call)) { /* what it has heard may be old, too */
-            call_answer(d, call, false);
+    if (!call_fork(leader->deps.answerer, call, view, &CHANGE, leader)) {
+        return false;
+    }
+    fsm_expect(leader->deps.fsm,
+               call->len); /* Pages that were touched before the fork would be shared again. */
+    return true;
+}
+
+static void make_change_on_loop(struct call_leader *leader, struct call *call, const struct api_view *view)
+{
+    CALL_ARENA(arena);
+    AUTO_FREE void *notes = NULL;
+    struct control_reply reply = {0};
+    struct command command;
+
+    if (make_command(call, view, &arena, &command, &reply) != 0) {
+        if (reply.retry && !call->request.dry_run && call_is_patient(call)) {
+            call_watch(call, call->begun_ms +
+                                 CALL_CHANGE_PATIENCE_MS); /* The change may be possible in a moment. */
+        } else if (call_confirm(call)) {
+            call_finish(call, &reply);
         }
-    } else if (bad || daemon_now_ms() >= call->wait_until_ms) {
-        call_answer(d, call, false);
+        return;
+    }
+    add_request_to_command(call, &command, &notes);
+    if (call->request.dry_run) {
+        /* A real change can still fail when it is applied, so a dry run applies it to a copy of the table. */
+        call->note.effects = api_trial(view, &command, &call->note_arena, &call->trial);
+    }
+    /* A dry run shows the moves that the planner would make, so it waits for the results that the planner
+     * awaits. */
+    if (call->note.effects.moves && view->scratch->plan.awaits &&
+        daemon_now_ms() < call->begun_ms + FIRST_RESULTS_MS) {
+        call_watch(call, call->begun_ms + FIRST_RESULTS_MS);
+    } else {
+        submit_command(leader, call, &command);
+    }
+}
+
+static void handle_change(struct call_leader *leader, struct call *call)
+{
+    bool uses_child = needs_child(leader, call);
+
+    if (call_read_document(leader->deps.parser, call)) {
+        return;
+    }
+    if (uses_child && !call_confirm(call)) {
+        return;
+    }
+    struct api_view view = call_view(call, false);
+    if (uses_child && fork_for_change(leader, call, &view)) {
+        return;
+    }
+    make_change_on_loop(leader, call, &view);
+}
+
+/* ---------------------------------------------------------------- Other operations */
+
+/* Starts a transfer of leadership. control/requests.c answers the call when this node no longer leads. */
+static void handle_transfer(struct call_leader *leader, struct call *call)
+{
+    CALL_ARENA(arena);
+    struct control_reply reply = {0};
+    struct api_view view = view_make(leader->deps.view, false);
+    uint64_t target = 0;
+
+    if (api_transfer(&view, &call->request, &arena, &target, &reply) != 0) {
+        call_finish(call, &reply);
+        return;
+    }
+    if (call->request.dry_run) {
+        call_outcome(call, &(struct outcome){.code = OUTCOME_DONE});
+        return;
+    }
+    int result = consensus_transfer(raft_node_consensus(leader->deps.raft), target, daemon_now_ms());
+    if (result == 0) {
+        call->index |= 1; /* This marks the transfer as begun. */
+        /* An attempt blocks changes for one election timeout. They get as long again before the next attempt.
+         */
+        call_again(call, 2 * fsm_replica(leader->deps.fsm)->timing.election_ms);
+    } else {
+        call_again(call, CALL_AGAIN_MS); /* This node no longer leads, or the target is not ready. */
+    }
+    raft_node_check(leader->deps.raft, result, "transfer");
+}
+
+static void handle_read(struct call_leader *leader, struct call *call)
+{
+    if (api_has_survey(call->request.op) && daemon_now_ms() < call->begun_ms + SURVEY_TIMEOUT_MS) {
+        struct api_view view = view_make(leader->deps.view, false);
+        if (!view_advance_survey(leader->deps.view, &view, SURVEY_BUDGET_MS)) {
+            call_again(call, CALL_AGAIN_MS / 2);
+            return;
+        }
+    }
+    if (call_confirm(call)) {
+        call_answer(leader->deps.answerer, call, false);
+    }
+}
+
+static void handle_wait(struct call_leader *leader, struct call *call)
+{
+    struct api_view view = view_make(leader->deps.view, false);
+    bool is_hopeless = false;
+
+    if (call->wait_until_ms == 0) {
+        uint32_t wait_ms = api_wait_ms(&call->request);
+        if (!call->local) {
+            wait_ms -=
+                wait_ms / 4; /* The reason for a timeout must arrive before the forwarding node gives up. */
+        }
+        call->wait_until_ms = MIN(daemon_now_ms() + wait_ms, call->until_ms);
+    }
+    if (api_settled(&view, &call->request, &is_hopeless)) {
+        if (call_confirm(call)) { /* A deposed leader's heartbeats are as stale as its table. */
+            call_answer(leader->deps.answerer, call, false);
+        }
+    } else if (is_hopeless || daemon_now_ms() >= call->wait_until_ms) {
+        call_answer(leader->deps.answerer, call, false);
     } else {
         call->confirmed = false;
-        call_watch(d, call, call->wait_until_ms);
+        call_watch(call, call->wait_until_ms);
     }
 }
 
-void call_lead(struct daemon *d, struct call *call)
+void call_leader_handle(struct call_leader *leader, struct call *call)
 {
-    if (call->kind != API_READ) {
-        (call->kind == API_WAIT ? await : call->kind == API_CHANGE ? change : transfer)(d, call);
-    } else if (survey(d, call)) {
-        call_again(call, CALL_AGAIN_MS / 2);
-    } else if (call_confirm(call)) {
-        call_answer(d, call, false);
+    switch (call->kind) {
+    case API_READ:
+        handle_read(leader, call);
+        break;
+    case API_WAIT:
+        handle_wait(leader, call);
+        break;
+    case API_CHANGE:
+        handle_change(leader, call);
+        break;
+    case API_DAEMON:
+        handle_transfer(leader, call);
+        break;
+    case API_UNKNOWN:
+    case API_OWN:
+    case API_NODE:
+    case API_EVENTS:
+    case API_HOLDER:
+    case API_REPORT:
+        abort(); /* These kinds are not dispatched to the leader. */
     }
 }

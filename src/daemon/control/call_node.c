@@ -1,8 +1,32 @@
 /* Calls that are not for the leader: for one node, to which any other passes them on, or for this one. */
 
+#include "daemon/control/call_node.h"
+
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/buffer.h"
-#include "daemon/control/call.h"
-#include "daemon/vip/kernel.h"
+
+struct call_node
+{
+    const struct context *context;
+    struct call_node_deps deps;
+    uint64_t announced_ms[VIPS_MAX]; /* when somebody last asked for it, by VIP slot */
+};
+
+struct call_node *call_node_new(const struct context *context, const struct call_node_deps *deps)
+{
+    struct call_node *handler = daemon_alloc(sizeof *handler);
+
+    handler->context = context;
+    handler->deps = *deps;
+    return handler;
+}
+
+void call_node_free(struct call_node *handler)
+{
+    free(handler);
+}
 
 /* ----------------------------------------------------------------
  * Calls about the cluster's keys: each is for one node, which does it, or passes it on to that node. `vipctl key rotate`
@@ -19,13 +43,14 @@ struct key_file
     char error[CONFIG_ERROR_SIZE]; /* "": it was read */
 };
 
-static void read_file(struct daemon *d, struct call *call, const struct api_view *view, struct value_arena *arena, struct control_reply *ret)
+static void read_file(void *ud, struct call *call, const struct api_view *view, struct value_arena *arena, void *payload, struct control_reply *ret)
 {
+    const struct call_node *handler = ud;
     struct key_file file = {0};
-    if (config_load_keys(d->config->key_file, &file.keys, file.error)) {
+    if (config_load_keys(handler->context->config->key_file, &file.keys, file.error)) {
         file.keys.n = 0;
     }
-    memcpy(d->command_bytes, &file, sizeof file);
+    memcpy(payload, &file, sizeof file);
     call->command_len = sizeof file;
 }
 
@@ -34,12 +59,12 @@ static void put_id(struct value_arena *arena, struct value *list, uint64_t id)
     value_push(arena, list, value_string(arena, PHRASE("%016jx", id)));
 }
 
-static void show_keys(struct daemon *d, struct call *call, const struct key_file *file)
+static void show_keys(struct call_node *handler, struct call *call, const struct key_file *file)
 {
     CALL_ARENA(arena);
     struct value *result = value_map(&arena), *keys = value_array(&arena), *in_file = value_array(&arena);
     uint64_t ids[TLS_KEYS_MAX];
-    unsigned n = peers_keys(d->peers, ids), used, other;
+    unsigned n = peers_keys(members_peers(handler->deps.members), ids), used, other;
 
     FOR_FIRST(id, ids, n) {
         put_id(&arena, keys, *id); /* the one in use first */
@@ -47,8 +72,8 @@ static void show_keys(struct daemon *d, struct call *call, const struct key_file
     FOR_FIRST(key, file->keys.key, file->keys.n) {
         put_id(&arena, in_file, tls_key_id(*key));
     }
-    peers_by_key(d->peers, &used, &other);
-    value_put_string(&arena, result, "node", d->name);
+    peers_by_key(members_peers(handler->deps.members), &used, &other);
+    value_put_string(&arena, result, "node", handler->context->name);
     value_put(&arena, result, "keys", keys);
     if (file->error[0]) {
         value_put_string(&arena, result, "file_error", file->error);
@@ -56,11 +81,12 @@ static void show_keys(struct daemon *d, struct call *call, const struct key_file
     value_put(&arena, result, "file", in_file);
     value_put_uint(&arena, result, "connections", used);
     value_put_uint(&arena, result, "connections_other_key", other);
-    call_finish(d, call, &(struct control_reply){.result = result});
+    call_finish(call, &(struct control_reply){.result = result});
 }
 
-static void answer(struct daemon *d, struct call *call, const struct control_reply *told, const void *bytes, size_t len)
+static void answer(void *ud, struct call *call, const struct control_reply *told, const void *bytes, size_t len)
 {
+    struct call_node *handler = ud;
     struct key_file file = {.error = "the key file was not read in time: does its disk answer?"};
     const char *key = value_get_string(call->request.args, "key", "");
 
@@ -68,48 +94,49 @@ static void answer(struct daemon *d, struct call *call, const struct control_rep
         memcpy(&file, bytes, sizeof file);
     }
     if (!call_is(call, "key.show")) {
-        log_write(LOG_KEYS_ASKED, "what=%s who=\"uid %u on %s\"", call->request.op, call->uid, call_origin(d, call));
+        log_write(LOG_KEYS_ASKED, "what=%s who=\"uid %u on %s\"", call->request.op, call->uid, call_origin(call));
     }
     if (call_is(call, "key.renew")) {
-        peers_renew(d->peers);
+        peers_renew(members_peers(handler->deps.members));
     } else if (call_is(call, "key.drop")) {
-        keys_drop(d);
+        keys_drop(handler->deps.keys);
     }
-    if (call_is(call, "key.accept") && (file.error[0] || keys_accept(d, &file.keys, file.error))) {
-        call_refuse(d, call, CONTROL_FAILED, NULL, "node %s: %s", d->name, file.error);
+    if (call_is(call, "key.accept") && (file.error[0] || keys_accept(handler->deps.keys, &file.keys, file.error))) {
+        call_refuse(call, CONTROL_FAILED, NULL, "node %s: %s", handler->context->name, file.error);
     } else if (call_is(call, "key.use") && (strlen(key) != ID_SIZE - 1 || strspn(key, "0123456789abcdef") != ID_SIZE - 1)) {
-        call_refuse(d, call, CONTROL_USAGE, "vipctl key list shows them", "a key is named by 16 hexadecimal digits");
-    } else if (call_is(call, "key.use") && keys_use(d, strtoull(key, NULL, 16))) {
-        call_refuse(d, call, CONTROL_NOT_FOUND, "vipctl key list shows what each node accepts", "node %s does not accept key %s", d->name, key);
+        call_refuse(call, CONTROL_USAGE, "vipctl key list shows them", "a key is named by 16 hexadecimal digits");
+    } else if (call_is(call, "key.use") && keys_use(handler->deps.keys, strtoull(key, NULL, 16))) {
+        call_refuse(call, CONTROL_NOT_FOUND, "vipctl key list shows what each node accepts", "node %s does not accept key %s", handler->context->name, key);
     } else {
-        show_keys(d, call, &file);
+        show_keys(handler, call, &file);
     }
     explicit_bzero(&file, sizeof file);
 }
 
-static void refuse(struct daemon *d, struct call *call, enum control_code code, const char *name, const char *why)
+static void refuse(struct call *call, enum control_code code, const char *name, const char *why)
 {
-    call_refuse(d, call, code, "vipctl node list shows the nodes", "node %.100s cannot be asked: %s", name, why);
+    call_refuse(call, code, "vipctl node list shows the nodes", "node %.100s cannot be asked: %s", name, why);
 }
 
-void call_no_node(struct daemon *d, struct call *call)
+void call_node_time_out(struct call_node *handler, struct call *call)
 {
-    refuse(d, call, CONTROL_TIMEOUT, call->kind == API_HOLDER ? members_name(d, call->leader) : value_get_string(call->request.args, "node", "?"), "it does not answer");
+    refuse(call, CONTROL_TIMEOUT, call->kind == API_HOLDER ? context_node_name(handler->context, call->leader) : value_get_string(call->request.args, "node", "?"), "it does not answer");
 }
 
 /* A connection that is just being made anew is waited for. */
-void call_key(struct daemon *d, struct call *call)
+void call_node_handle_key(struct call_node *handler, struct call *call)
 {
-    const char *name = value_get_string(call->request.args, "node", d->name);
-    int slot = table_node_by_name(d->table, name);
+    static const struct call_child_ops KEY_FILE = {.make = read_file, .receive = answer};
+    const char *name = value_get_string(call->request.args, "node", handler->context->name);
+    int slot = table_node_by_name(handler->context->table, name);
 
     call_again(call, CALL_AGAIN_MS);
-    if (!call->local || streq(name, d->name)) {
-        (void)call_aside(d, call, &(struct api_view){0}, read_file, answer);
+    if (!call->local || streq(name, handler->context->name)) {
+        (void)call_fork(handler->deps.answerer, call, &(struct api_view){0}, &KEY_FILE, handler);
     } else if (slot == SLOT_NONE) {
-        refuse(d, call, CONTROL_NOT_FOUND, name, "there is no such node");
-    } else if (!call_forward(d, call, d->table->nodes[slot].id, NULL) && daemon_now_ms() >= call->begun_ms + KEY_PATIENCE_MS) {
-        refuse(d, call, CONTROL_FAILED, name, "there is no connection to it");
+        refuse(call, CONTROL_NOT_FOUND, name, "there is no such node");
+    } else if (!call_forward(call, handler->context->table->nodes[slot].id, NULL) && daemon_now_ms() >= call->begun_ms + KEY_PATIENCE_MS) {
+        refuse(call, CONTROL_FAILED, name, "there is no connection to it");
     }
 }
 
@@ -123,30 +150,30 @@ void call_key(struct daemon *d, struct call *call)
 #define HOLDER_PATIENCE_MS 500u
 #define ANNOUNCE_AGAIN_MS 1000u /* from one burst that somebody asked for to the next of that VIP */
 
-static void announce(struct daemon *d, struct call *call, const struct api_view *view, uint16_t vip, struct value_arena *arena, struct control_reply *ret)
+static void announce(struct call_node *handler, struct call *call, const struct api_view *view, uint16_t vip, struct value_arena *arena, struct control_reply *ret)
 {
-    uint64_t *at_ms = &d->requests->announced_ms[vip];
+    uint64_t *at_ms = &handler->announced_ms[vip];
     bool due = call->request.dry_run || !*at_ms || daemon_now_ms() - *at_ms >= ANNOUNCE_AGAIN_MS;
 
     if (due && !call->request.dry_run) {
         *at_ms = daemon_now_ms();
-        log_write(LOG_ANNOUNCE_ASKED, "vip=%s who=\"uid %u on %s\"", d->table->vips[vip].name, call->uid, call_origin(d, call));
-        addresses_announce(d, vip);
+        log_write(LOG_ANNOUNCE_ASKED, "vip=%s who=\"uid %u on %s\"", handler->context->table->vips[vip].name, call->uid, call_origin(call));
+        addresses_announce(handler->deps.addresses, vip);
     }
     api_announced(view, &call->request, vip, due, arena, ret);
 }
 
-void call_announce(struct daemon *d, struct call *call)
+void call_node_handle_announce(struct call_node *handler, struct call *call)
 {
     CALL_ARENA(arena);
     struct control_reply reply = {0};
-    struct api_view view = requests_view(d, false);
+    struct api_view view = view_make(handler->deps.view, false);
     uint16_t vip = 0;
     uint64_t node = 0;
     bool patient = daemon_now_ms() < call->begun_ms + MIN((call->until_ms - call->begun_ms) / 2, HOLDER_PATIENCE_MS); /* the reason is told in time */
     int rv = api_announce(&view, &call->request, call->from != 0, &arena, &vip, &node, &reply);
 
-    if (rv == API_ELSEWHERE && call_forward(d, call, node, NULL)) {
+    if (rv == API_ELSEWHERE && call_forward(call, node, NULL)) {
         return;
     }
     if (call->local && patient && (rv == API_ELSEWHERE || (rv && reply.code == CONTROL_NOT_FOUND))) {
@@ -154,13 +181,13 @@ void call_announce(struct daemon *d, struct call *call)
         return;
     }
     if (!rv) {
-        announce(d, call, &view, vip, &arena, &reply);
+        announce(handler, call, &view, vip, &arena, &reply);
     } else if (rv == API_ELSEWHERE) {
         bool quorum = core_has_quorum(view.core, view.now);
         api_refuse(&arena, &reply, quorum ? CONTROL_FAILED : CONTROL_NO_QUORUM, "vipctl status tells more",
-                   quorum ? "node %s, which has it, cannot be reached" : "no quorum: node %s, which had it, cannot be reached", members_name(d, node));
+                   quorum ? "node %s, which has it, cannot be reached" : "no quorum: node %s, which had it, cannot be reached", context_node_name(handler->context, node));
     }
-    call_finish(d, call, &reply);
+    call_finish(call, &reply);
 }
 
 /* ----------------------------------------------------------------
@@ -171,42 +198,42 @@ void call_announce(struct daemon *d, struct call *call)
 #define FOLLOWERS_ADMINS 4    /* of root and administrators, when there are as many as may be */
 
 /* False: it was refused, or this node first finds out how far it has to have applied the log, so that no event of before the question is missing. */
-static bool begin_to_follow(struct daemon *d, struct call *call)
+static bool begin_to_follow(struct call_node *handler, struct call *call)
 {
     unsigned n = 0, own = 0, most = FOLLOWERS_MAX + (call->favoured ? FOLLOWERS_ADMINS : 0);
 
-    FOR_CALLS(other, d) {
+    FOR_CALLS(other, call->calls) {
         bool follows = other->kind == API_EVENTS && other->state == CALL_WAITS && other->wait_until_ms;
         n += follows;
         own += follows && other->uid == call->uid;
     }
     if (n >= most || (!call->favoured && own >= FOLLOWERS_USER_MAX)) {
-        call_refuse(d, call, CONTROL_FAILED, "ask another node, or try again", "%u clients%s follow the events of this node already",
+        call_refuse(call, CONTROL_FAILED, "ask another node, or try again", "%u clients%s follow the events of this node already",
                     n >= most ? most : FOLLOWERS_USER_MAX, n >= most ? "" : " of this user");
     } else if (call->confirmed || !call_is_patient(call)) {
         call->wait_until_ms = MIN(call->begun_ms + api_events_ms(&call->request), call->until_ms);
         call->index = 0;
-    } else if (core_is_leader(d->core)) {
+    } else if (core_is_leader(handler->context->core)) {
         (void)call_confirm(call);
-    } else if (!call_forward(d, call, requests_leader(d), &(struct control_request){.op = "leader", .timeout_ms = CALL_READ_PATIENCE_MS})) {
+    } else if (!call_forward_to_leader(call, &(struct control_request){.op = "leader", .timeout_ms = CALL_READ_PATIENCE_MS})) {
         call_again(call, CALL_AGAIN_MS);
     }
     return call->wait_until_ms != 0;
 }
 
-void call_follow(struct daemon *d, struct call *call)
+void call_node_handle_events(struct call_node *handler, struct call *call)
 {
-    if (!call->wait_until_ms && !begin_to_follow(d, call)) {
+    if (!call->wait_until_ms && !begin_to_follow(handler, call)) {
         return;
     }
-    bool is_behind = d->table->applied < call->needed, is_due = daemon_now_ms() >= call->wait_until_ms;
-    if (!is_due && !is_behind && call->index != d->table->n_history + 1) {
-        struct api_view view = requests_view(d, false);
-        call->index = d->table->n_history + 1;
+    bool is_behind = handler->context->table->applied < call->needed, is_due = daemon_now_ms() >= call->wait_until_ms;
+    if (!is_due && !is_behind && call->index != handler->context->table->n_history + 1) {
+        struct api_view view = view_make(handler->deps.view, false);
+        call->index = handler->context->table->n_history + 1;
         is_due = api_events_due(&view, &call->request);
     }
     call->latest_ms = call->wait_until_ms;
     if (is_due) {
-        call_answer(d, call, !call->confirmed || is_behind);
+        call_answer(handler->deps.answerer, call, !call->confirmed || is_behind);
     }
 }

@@ -1,198 +1,319 @@
-/* `vipctl invite` has this node make an invitation (wire/invitation.h) of the cluster's key. */
+#include "daemon/control/invite.h"
 
-#include "daemon/control/call.h"
-#include "io/peers/credential.h"
+#include <stdlib.h>
+#include <string.h>
 
-#define TTL_MS 3600000u
+#include "base/buffer.h"
+
+#define TTL_DEFAULT_MS 3600000u
 #define TTL_MIN_MS 60000u
+#define SIGNED_INVITATION_FORMAT                                                                             \
+    2                         /* From this format on, nodes have credentials and sign their invitations. */
+#define PROVEN_REPLY_FORMAT 4 /* From this format on, a member proves to the host that it is the named one.  \
+                               */
 
-/* ----------------------------------------------------------------
- * The answers to hosts that come with an invitation: why not, or what their files need, the key and the members. */
-
-static void name_member(struct invitation *invitation, const struct endpoint *at, const uint8_t credential[CREDENTIAL_SIZE])
+struct invites
 {
-    invitation->members[invitation->n] = *at;
-    memcpy(invitation->prints[invitation->n++], credential + 1, INVITATION_PRINT_SIZE);
+    const struct context *context;
+    struct invites_deps deps;
+};
+
+struct invites *invites_new(const struct context *context, const struct invites_deps *deps)
+{
+    struct invites *invites = daemon_alloc(sizeof *invites);
+
+    invites->context = context;
+    invites->deps = *deps;
+    return invites;
 }
 
-/* Whom a host with the invitation can ask: this node first, then voters. */
-static void invite_name_members(const struct daemon *d, struct invitation *invitation)
+void invites_free(struct invites *invites)
 {
-    invitation->proves = d->table->format >= 4;
-    name_member(invitation, &d->config->listen, credential_public(d->credential));
-    FOR_OTHERS(slot, node, d) {
-        if (has_bit(d->table->voters, slot) && invitation->n < INVITATION_MEMBERS_MAX && (node_has_credential(node) || !invitation->proves)) {
-            name_member(invitation, &node->at, node->credential);
+    free(invites);
+}
+
+/* ---------------------------------------------------------------- New invitations */
+
+static void append_member(struct invitation *invitation, const struct endpoint *at,
+                          const uint8_t credential[CREDENTIAL_SIZE])
+{
+    invitation->members[invitation->n] = *at;
+    memcpy(invitation->prints[invitation->n], credential + 1, INVITATION_PRINT_SIZE);
+    invitation->n++;
+}
+
+/* Lists the members that the invited host can ask: this node first, and then voters. */
+static void list_contact_members(const struct invites *invites, struct invitation *invitation)
+{
+    const struct context *context = invites->context;
+
+    invitation->proves = context->table->format >= PROVEN_REPLY_FORMAT;
+    append_member(invitation, &context->config->listen,
+                  credential_public(credentials_own(invites->deps.credentials)));
+    FOR_OTHERS(slot, node, context) {
+        if (has_bit(context->table->voters, slot) && invitation->n < INVITATION_MEMBERS_MAX &&
+            (node_has_credential(node) || !invitation->proves)) {
+            append_member(invitation, &node->at, node->credential);
         }
     }
 }
 
-static void invite_answer(struct daemon *d, uint64_t guest, const struct control_reply *reply)
+/* Fills in an invitation whose end is set. Returns 0, or a negative errno if it cannot be signed. */
+static int complete_invitation(const struct invites *invites, struct invitation *invitation)
+{
+    TEXT_COPY(invitation->cluster, invites->context->config->cluster);
+    list_contact_members(invites, invitation);
+    tls_invite(keys_get(invites->deps.keys)->key[0], invitation);
+    if (invites->context->table->format < SIGNED_INVITATION_FORMAT) {
+        return 0;
+    }
+    return credentials_sign_invitation(invites->deps.credentials, invitation);
+}
+
+static void reply_with_invitation(struct call *call, const struct invitation *invitation)
+{
+    CALL_ARENA(arena);
+    char token[INVITATION_TEXT_MAX];
+    struct value *result =
+        value_row(&arena, "token %s, cluster %s, until_ms %jd", invitation_format(invitation, token),
+                  invitation->cluster, (int64_t)invitation->until_s * 1000);
+
+    call_finish(call, &(struct control_reply){.result = result});
+    explicit_bzero(token, sizeof token);
+}
+
+void invites_create(struct invites *invites, struct call *call)
+{
+    uint64_t ttl_ms = value_get_uint(call->request.args, "ttl_ms", TTL_DEFAULT_MS);
+
+    if (!call->local) {
+        call_refuse(call, CONTROL_USAGE, "vipctl invite asks the node on which it runs",
+                    "a node makes no invitations for other nodes");
+        return;
+    }
+    if (invites->context->table->cluster_id == 0) {
+        call_no_quorum(call);
+        return;
+    }
+    if (ttl_ms < TTL_MIN_MS || ttl_ms > INVITATION_TTL_MAX_MS) {
+        call_refuse(call, CONTROL_USAGE, "for example 1h", "an invitation is good for 1m to 24h");
+        return;
+    }
+    struct invitation invitation = {.until_s = ((uint64_t)daemon_wall_ms() + ttl_ms) / 1000};
+    if (complete_invitation(invites, &invitation) != 0) {
+        call_refuse(call, CONTROL_FAILED, NULL,
+                    "OpenSSL signs nothing here: look at this host's openssl.cnf");
+    } else {
+        log_write(LOG_INVITED, "who=\"uid %u\" for_s=%ju", call->uid, ttl_ms / 1000);
+        reply_with_invitation(call, &invitation);
+    }
+    explicit_bzero(&invitation, sizeof invitation);
+}
+
+/* ---------------------------------------------------------------- Replies to joining hosts */
+
+static void send_guest_reply(const struct invites *invites, uint64_t guest, const struct control_reply *reply)
 {
     void *frame = NULL;
     size_t len = 0;
-    if (control_reply_encode(reply, &frame, &len) == 0) {
-        peers_answer_guest(d->peers, guest, frame, len);
-        explicit_bzero(frame, len);
-        free(frame);
+
+    if (control_reply_encode(reply, &frame, &len) != 0) {
+        return; /* The host times out, and asks again. */
     }
+    peers_answer_guest(members_peers(invites->deps.members), guest, frame, len);
+    explicit_bzero(frame, len);
+    free(frame);
 }
 
-/* The guest has become a node: tells it what its configuration file needs. */
-static void invite_welcome(struct daemon *d, uint64_t guest)
+static struct value *list_member_addresses(const struct invites *invites, struct value_arena *arena)
 {
-    CALL_ARENA(arena); /* it gets the key: value.c wipes nothing, this process cannot be dumped */
-    struct value *members = value_array(&arena), *keys = value_array(&arena);
-    struct invitation known = {0};
-    struct hello hello; /* who answers, and whom the new node may believe until it has a table */
-    char text[2 * CONFIG_KEY_SIZE + 1];
+    struct value *addresses = value_array(arena);
+    struct invitation contacts = {0};
 
-    invite_name_members(d, &known);
-    FOR_FIRST(member, known.members, known.n) {
-        value_push(&arena, members, value_string(&arena, ENDPOINT_TEXT(member)));
+    list_contact_members(invites, &contacts);
+    FOR_FIRST(member, contacts.members, contacts.n) {
+        value_push(arena, addresses, value_string(arena, ENDPOINT_TEXT(member)));
     }
-    FOR_FIRST(key, d->keys.key, d->keys.n) {
-        value_push(&arena, keys, value_string(&arena, hex_format(*key, sizeof *key, text)));
-    }
-    explicit_bzero(text, sizeof text);
-    members_hello(d, &hello);
-    credentials_introduce(d, &hello);
-    struct value *result = value_row(&arena, "cluster %s, node %s, members %p, at_ms %jd, keys %p, hello %p?", d->config->cluster, d->name, (void *)members,
-                                     daemon_wall_ms(), (void *)keys, peers_prove(d->peers, guest, &hello) ? NULL : (void *)hello_value(&arena, &hello));
-    invite_answer(d, guest, &(struct control_reply){.result = result});
+    return addresses;
 }
 
-void invite_answered(struct daemon *d, const struct call *call, const void *frame, size_t len)
+/* The arena is not wiped afterwards, which is acceptable because this process cannot be dumped. */
+static struct value *list_cluster_keys(const struct invites *invites, struct value_arena *arena)
+{
+    const struct config_keys *keys = keys_get(invites->deps.keys);
+    struct value *list = value_array(arena);
+    char hex[2 * CONFIG_KEY_SIZE + 1];
+
+    FOR_FIRST(key, keys->key, keys->n) {
+        value_push(arena, list, value_string(arena, hex_format(*key, sizeof *key, hex)));
+    }
+    explicit_bzero(hex, sizeof hex);
+    return list;
+}
+
+/* Sends a host that has been added what its files need. */
+static void send_welcome(const struct invites *invites, uint64_t guest)
+{
+    const struct context *context = invites->context;
+    CALL_ARENA(arena);
+    struct value *members = list_member_addresses(invites, &arena);
+    struct value *keys = list_cluster_keys(invites, &arena);
+    struct value *proof = NULL;
+    struct hello hello;
+
+    /* The hello proves who replies, and names the voters that the new node may trust until it has a table. */
+    members_make_hello(invites->deps.members, &hello);
+    credentials_list_voters(invites->deps.credentials, &hello);
+    if (peers_prove(members_peers(invites->deps.members), guest, &hello) == 0) {
+        proof = hello_value(&arena, &hello);
+    }
+    struct value *result = value_row(&arena, "cluster %s, node %s, members %p, at_ms %jd, keys %p, hello %p?",
+                                     context->config->cluster, context->name, (void *)members,
+                                     daemon_wall_ms(), (void *)keys, (void *)proof);
+    send_guest_reply(invites, guest, &(struct control_reply){.result = result});
+}
+
+void invites_answer_guest(struct invites *invites, const struct call *call, const void *frame, size_t len)
 {
     CALL_ARENA(arena);
     struct control_reply reply;
 
-    if (control_reply_decode_frame(&arena, frame, len, &reply)) {
-        reply = (struct control_reply){.code = CONTROL_FAILED, .error = "the leader's answer is not understood"};
+    if (control_reply_decode_frame(&arena, frame, len, &reply) != 0) {
+        reply =
+            (struct control_reply){.code = CONTROL_FAILED, .error = "the leader's answer is not understood"};
     }
     if (reply.code == CONTROL_DONE) {
-        invite_welcome(d, call->guest);
+        send_welcome(invites, call->guest);
     } else {
-        invite_answer(d, call->guest, &reply);
+        send_guest_reply(invites, call->guest, &reply);
     }
 }
 
-/* ---------------------------------------------------------------- making one */
+/* ---------------------------------------------------------------- Requests of joining hosts */
 
-void call_invite(struct daemon *d, struct call *call)
+/* A removed node still has the cluster's key, and could make invitations. Only a signature rules that out. */
+static bool is_signed_by_member(const struct invites *invites, const struct control_request *request,
+                                uint64_t until_s)
 {
-    uint64_t ttl_ms = value_get_uint(call->request.args, "ttl_ms", TTL_MS);
-    struct invitation invitation = {.until_s = ((uint64_t)daemon_wall_ms() + ttl_ms) / 1000};
-    char text[INVITATION_TEXT_MAX];
-    CALL_ARENA(arena);
+    struct invitation invitation = {.until_s = until_s, .by = value_get_uint(request->args, "by", 0)};
 
-    TEXT_COPY(invitation.cluster, d->config->cluster);
-    invite_name_members(d, &invitation);
-    tls_invite(d->keys.key[0], &invitation);
-    if (!call->local) {
-        call_refuse(d, call, CONTROL_USAGE, "vipctl invite asks the node on which it runs", "a node makes no invitations for other nodes");
-    } else if (!d->table->cluster_id) {
-        call_no_quorum(d, call);
-    } else if (ttl_ms < TTL_MIN_MS || ttl_ms > INVITATION_TTL_MAX_MS) {
-        call_refuse(d, call, CONTROL_USAGE, "for example 1h", "an invitation is good for 1m to 24h");
-    } else if (d->table->format >= 2 && credentials_invite(d, &invitation)) {
-        call_refuse(d, call, CONTROL_FAILED, NULL, "OpenSSL signs nothing here: look at this host's openssl.cnf");
-    } else {
-        log_write(LOG_INVITED, "who=\"uid %u\" for_s=%ju", call->uid, ttl_ms / 1000);
-        call_finish(d, call, &(struct control_reply){.result = value_row(&arena, "token %s, cluster %s, until_ms %jd", invitation_format(&invitation, text),
-                                                                         d->config->cluster, (int64_t)invitation.until_s * 1000)});
+    if (invites->context->table->format < SIGNED_INVITATION_FORMAT) {
+        return true;
     }
-    explicit_bzero(text, sizeof text);
-    explicit_bzero(&invitation, sizeof invitation);
+    invitation.proof_len =
+        (uint8_t)value_as_bytes(value_get(request->args, "proof"), invitation.proof, sizeof invitation.proof);
+    return credentials_verify_invitation(invites->deps.credentials, &invitation);
 }
 
-/* ----------------------------------------------------------------
- * Hosts that come with an invitation (wire/invitation.h).
- *
- * Happy path: a new host shows it to any member (io/peers/handshake.c) and asks "join" with its name and address; the member has it added as
- * `vipctl node add` does, wherever the leader is, and answers with what the host's file needs. Failure modes: the invitation has ended, by this
- * member's clock, or the cluster refuses the node: the answer says so, and has no key. The host asked before and did not get the answer: it is
- * a node already that nobody has met, at the same address; it gets the answer now. */
-
-/* It asked before: the cluster has it, with this credential, and nobody has met it. */
-static bool is_expected(const struct daemon *d, const struct control_request *request)
+/* Returns whether the request may be carried out. Otherwise `ret` has the refusal. */
+static bool validate_join_request(const struct invites *invites, const struct control_request *request,
+                                  uint64_t until_s, struct value_arena *arena, struct control_reply *ret)
 {
-    const char *name = value_get_string(request->args, "node", "");
-    struct endpoint at;
+    const struct context *context = invites->context;
+    int64_t remaining_s = (int64_t)until_s - daemon_wall_ms() / 1000;
+
+    if (!streq(request->op, "join") || request->id == 0) {
+        api_refuse(arena, ret, CONTROL_USAGE, NULL, "an invitation is for joining, and for nothing else");
+        return false;
+    }
+    if (remaining_s <= 0 || remaining_s > (int64_t)INVITATION_TTL_MAX_MS / 1000) {
+        api_refuse(arena, ret, CONTROL_FAILED,
+                   "on a member, vipctl invite prints a new one; where that fails likewise, a member's clock "
+                   "is wrong",
+                   "the invitation has ended, by the clock of node %s", context->name);
+        return false;
+    }
+    if (context->table->cluster_id == 0) {
+        api_refuse(arena, ret, CONTROL_FAILED, "ask again in a moment",
+                   "node %s is no member of a cluster yet itself", context->name);
+        return false;
+    }
+    if (!is_signed_by_member(invites, request, until_s)) {
+        api_refuse(arena, ret, CONTROL_FAILED, "on a member, vipctl invite prints a new one",
+                   "the invitation is of no member of the cluster, or a node was removed or vipd upgraded "
+                   "since it was made");
+        return false;
+    }
+    return true;
+}
+
+/* Returns whether the table has the host with this address and credential, and no member has met it yet. */
+static bool is_repeated_request(const struct invites *invites, const struct control_request *request)
+{
+    const struct table *table = invites->context->table;
+    int slot = table_node_by_name(table, value_get_string(request->args, "node", ""));
     uint8_t credential[CREDENTIAL_SIZE] = {0};
-    int slot = table_node_by_name(d->table, name);
+    struct endpoint at;
+
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    if (endpoint_parse(value_get_string(request->args, "address", ""), &at) != 0) {
+        return false;
+    }
+    /* Without a credential in the request, the zeros match only a node that was added without one. */
     (void)value_as_bytes(value_get(request->args, "credential"), credential, sizeof credential);
-    return slot != SLOT_NONE && endpoint_parse(value_get_string(request->args, "address", ""), &at) == 0 &&
-           endpoint_equal(&at, &d->table->nodes[slot].at) &&
-           !members_identity(d, d->table->nodes[slot].id) && node_may_have(&d->table->nodes[slot], credential);
+    const struct node *node = &table->nodes[slot];
+    return endpoint_equal(&at, &node->at) && members_identity(invites->deps.members, node->id) == 0 &&
+           node_may_have(node, credential);
 }
 
-/* As `vipctl node add` would have it added. */
-static int add(struct daemon *d, uint64_t guest, const struct addr *from, const struct control_request *asked, struct value_arena *arena)
+/* Returns a call of the operation "node.add" for the host, or NULL if there is no room for one. */
+static struct call *make_node_add_call(const struct invites *invites, const struct control_request *join,
+                                       struct value_arena *arena)
 {
-    const char *name = value_get_string(asked->args, "node", "");
-    struct value *args = value_row(arena, "node %s, address %s", name, value_get_string(asked->args, "address", ""));
-    const struct control_request request = {.id = asked->id, .op = "node.add", .args = args, .timeout_ms = asked->timeout_ms};
+    struct value *args = value_row(arena, "node %s, address %s", value_get_string(join->args, "node", ""),
+                                   value_get_string(join->args, "address", ""));
+    const struct control_request request = {
+        .id = join->id, .op = "node.add", .args = args, .timeout_ms = join->timeout_ms};
     uint8_t credential[CREDENTIAL_SIZE];
     AUTO_FREE void *frame = NULL;
     size_t len = 0;
 
-    if (d->table->format >= 2 && value_as_bytes(value_get(asked->args, "credential"), credential, sizeof credential) == sizeof credential) {
+    size_t credential_len =
+        value_as_bytes(value_get(join->args, "credential"), credential, sizeof credential);
+    if (invites->context->table->format >= SIGNED_INVITATION_FORMAT && credential_len == sizeof credential) {
         value_put_bytes(arena, args, "credential", credential, sizeof credential);
     }
-    struct call *call = control_request_encode(&request, &frame, &len) ? NULL : call_new(d, false, (const uint8_t *)frame + CONTROL_FRAME_SIZE, len - CONTROL_FRAME_SIZE);
-    if (!call) {
-        return -ENOMEM;
+    if (control_request_encode(&request, &frame, &len) != 0) {
+        return NULL;
     }
-    call->guest = guest;
-    call->uid = CALL_GUEST;
-    log_write(LOG_INVITATION, "node=\"%s\" from=%s", LOG_QUOTED(name), ADDR_TEXT(from));
-    call_begin(d, call);
-    return 0;
+    return call_new(invites->deps.calls, false, (const uint8_t *)frame + CONTROL_FRAME_SIZE,
+                    len - CONTROL_FRAME_SIZE);
 }
 
-/* Who has been removed still has the cluster's key, and may have invitations. The first version's invitations do not say who made them. */
-static bool is_members(const struct daemon *d, const struct control_request *request, uint64_t until_s)
-{
-    struct invitation invitation = {.until_s = until_s, .by = value_get_uint(request->args, "by", 0)};
-    invitation.proof_len = (uint8_t)value_as_bytes(value_get(request->args, "proof"), invitation.proof, sizeof invitation.proof);
-    return d->table->format < 2 || credentials_invited(d, &invitation);
-}
-
-static void judge(struct daemon *d, uint64_t guest, const struct addr *from, uint64_t until_s, const struct control_request *request,
-                  struct value_arena *arena, struct control_reply *reply)
-{
-    int64_t late_s = daemon_wall_ms() / 1000 - (int64_t)until_s;
-    if (!streq(request->op, "join") || !request->id) {
-        api_refuse(arena, reply, CONTROL_USAGE, NULL, "an invitation is for joining, and for nothing else");
-    } else if (late_s >= 0 || late_s < -(int64_t)INVITATION_TTL_MAX_MS / 1000) {
-        api_refuse(arena, reply, CONTROL_FAILED, "on a member, vipctl invite prints a new one; where that fails likewise, a member's clock is wrong",
-                   "the invitation has ended, by the clock of node %s", d->name);
-    } else if (!d->table->cluster_id) {
-        api_refuse(arena, reply, CONTROL_FAILED, "ask again in a moment", "node %s is no member of a cluster yet itself", d->name);
-    } else if (!is_members(d, request, until_s)) {
-        api_refuse(arena, reply, CONTROL_FAILED, "on a member, vipctl invite prints a new one",
-                   "the invitation is of no member of the cluster, or a node was removed or vipd upgraded since it was made");
-    } else if (is_expected(d, request)) {
-        invite_welcome(d, guest);
-    } else if (add(d, guest, from, request, arena)) {
-        api_refuse(arena, reply, CONTROL_FAILED, "ask again in a moment", "node %s has too much to do", d->name);
-    }
-}
-
-void invite_guest(void *d, uint64_t guest, const struct addr *from, uint64_t until_s, const void *data, size_t len)
+struct call *invites_handle_guest(struct invites *invites, uint64_t guest, const struct addr *from,
+                                  uint64_t until_s, const void *data, size_t len)
 {
     CALL_ARENA(arena);
     struct control_request request;
-    struct control_reply reply = {0};
-    const char *why = NULL;
+    struct control_reply refusal = {0};
+    const char *error = NULL;
 
-    if (control_request_decode(&arena, data, len, &request, &why)) {
-        reply = (struct control_reply){.code = CONTROL_USAGE, .error = why ? why : "the request is too large"};
-    } else {
-        judge(d, guest, from, until_s, &request, &arena, &reply);
+    if (control_request_decode(&arena, data, len, &request, &error) != 0) {
+        refusal = (struct control_reply){.code = CONTROL_USAGE,
+                                         .error = error ? error : "the request is too large"};
+        send_guest_reply(invites, guest, &refusal);
+        return NULL;
     }
-    if (reply.code != CONTROL_DONE) {
-        invite_answer(d, guest, &reply);
+    if (!validate_join_request(invites, &request, until_s, &arena, &refusal)) {
+        send_guest_reply(invites, guest, &refusal);
+        return NULL;
     }
+    if (is_repeated_request(invites, &request)) {
+        send_welcome(invites, guest);
+        return NULL;
+    }
+    struct call *call = make_node_add_call(invites, &request, &arena);
+    if (!call) {
+        api_refuse(&arena, &refusal, CONTROL_FAILED, "ask again in a moment", "node %s has too much to do",
+                   invites->context->name);
+        send_guest_reply(invites, guest, &refusal);
+        return NULL;
+    }
+    call->guest = guest;
+    call->uid = CALL_GUEST;
+    log_write(LOG_INVITATION, "node=\"%s\" from=%s", LOG_QUOTED(value_get_string(request.args, "node", "")),
+              ADDR_TEXT(from));
+    return call;
 }

@@ -1,172 +1,175 @@
-/* Notifications: one message is sent, by a program of its own, and what came of it is kept, or told the leader. */
-
 #include "daemon/control/notification_program.h"
 
-#define AGAIN_MS 5000u     /* after the first failure; twice that after the next, up to ... */
-#define AGAIN_MAX_MS 600000u
-#define REFUSED_TRIES 8    /* of a message that the other side refuses for good */
-#define PATIENCE_MS 86400000 /* of one that cannot be delivered */
-#define SURVEY_MS 2u          /* to find out what must not fail as well; with too many VIPs for that, the message does not tell it */
-#define EXIT_REFUSED 2        /* of that program: the other side will not take it, however often it is asked */
-#define EXIT_PARTLY 3         /* ... some addresses have it, and the others wait */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
-/* ---------------------------------------------------------------- what came of it */
+#include "base/buffer.h"
+#include "daemon/vip/hooks.h"
 
-void notices_item(struct sending *s, const struct receiver *receiver, enum delivery what)
+#define NOTIFY_PROGRAM "vipd-notify"
+#define NOTIFY_INSTALLED_PATH "/../libexec/vipd/" NOTIFY_PROGRAM
+#define ALERTMANAGER_PORT ":9093"
+#define ALERTMANAGER_PATH "/api/v2/alerts"
+#define ADDRESSES_TRACKED_MAX 64
+#define N_VARIABLES 5
+#define VARIABLE_SIZE (NOTICE_TITLE_SIZE + 32)
+
+void notification_program_find(char ret_path[PATH_MAX])
 {
-    s->item = (struct delivery_item){.created = receiver->created, .what = what, .end = receiver->end, .unheld = s->item.unheld};
-    TEXT_COPY(s->item.name, receiver->name);
-    s->d->notices->next_ms = 0;
-}
+    char own_path[PATH_MAX - sizeof NOTIFY_INSTALLED_PATH];
+    ssize_t len = readlink("/proc/self/exe", own_path, sizeof own_path - 1);
+    const char *slash = len > 0 ? memrchr(own_path, '/', (size_t)len) : NULL;
+    int folder_len = slash ? (int)(slash - own_path) : 0;
 
-static void failed(struct sending *s, const struct receiver *receiver, bool refused, const char *why)
-{
-    uint64_t now = daemon_now_ms();
-
-    s->failing_ms = s->tries == 0 ? now : s->failing_ms;
-    s->next_ms = now + backoff_ms((struct backoff){.first_ms = AGAIN_MS, .most_ms = AGAIN_MAX_MS}, ++s->tries);
-    TEXT_COPY(s->why, why[0] ? why : "it did not say why");
-    bool lost = (refused && s->tries >= REFUSED_TRIES) || now - s->failing_ms > PATIENCE_MS;
-    log_write(lost ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"", receiver->name, s->tries, LOG_QUOTED(s->why));
-    if (lost) {
-        notices_item(s, receiver, DELIVERY_LOST);
-        TEXT_COPY(s->item.why, s->why);
+    snprintf(ret_path, PATH_MAX, "%.*s/" NOTIFY_PROGRAM, folder_len, own_path);
+    if (access(ret_path, X_OK) < 0) {
+        snprintf(ret_path, PATH_MAX, "%.*s" NOTIFY_INSTALLED_PATH, folder_len, own_path);
     }
 }
 
-/* The addresses that still wait, from what vipd-notify says of those that it was told; `output` goes on with the sentence. */
-static uint64_t left_of(uint64_t told, const char **output)
+static bool is_address_pending(uint64_t pending_addresses, int position)
+{
+    return pending_addresses == 0 ||
+           (position < ADDRESSES_TRACKED_MAX && has_bit(pending_addresses, position));
+}
+
+uint64_t notification_program_parse_pending(uint64_t pending_addresses, const char **output)
 {
     char *end;
-    uint64_t later = strtoull(*output, &end, 16), left = 0;
-    *output = end + (*end == ' ');
-    for (int i = 0, at = 0; i < 64; i++) {
-        if (!told || told >> i & 1) {
-            left |= (later >> at++ & 1) << i;
+    uint64_t failed =
+        strtoull(*output, &end, 16); /* Its bits count only the addresses that the program got. */
+    uint64_t still_pending = 0;
+    int n_given = 0;
+
+    *output = *end == ' ' ? end + 1 : end;
+    for (int position = 0; position < ADDRESSES_TRACKED_MAX; position++) {
+        if (!is_address_pending(pending_addresses, position)) {
+            continue;
+        }
+        if (has_bit(failed, n_given)) {
+            still_pending |= UINT64_C(1) << position;
+        }
+        n_given++;
+    }
+    return still_pending;
+}
+
+/* ---------------------------------------------------------------- The input of vipd-notify
+ *
+ * It consists of lines with a word and a value, an empty line, and the message. */
+
+static void write_common_headers(const struct config_notify *config, struct buffer *input)
+{
+    if (config->credentials[0] != '\0') {
+        buffer_print(input, "credentials %s\n", config->credentials);
+    }
+    if (config->ca[0] != '\0') {
+        buffer_print(input, "ca %s\n", config->ca);
+    }
+}
+
+static void write_mail_request(const struct config_notify *config, const struct notification_job *job,
+                               struct buffer *input)
+{
+    const char *address = job->notice->receiver->target;
+
+    write_common_headers(config, input);
+    buffer_print(input, "url %s\nfrom %s\n", config->relay, config->from[0] != '\0' ? config->from : "vipd@");
+    for (int position = 0; *address != '\0'; position++) {
+        size_t len = strcspn(address, ",");
+        if (is_address_pending(job->pending_addresses, position)) {
+            buffer_print(input, "to %.*s\n", (int)len, address);
+        }
+        address += len;
+        if (*address == ',') {
+            address++;
         }
     }
-    return left;
+    buffer_print(input, "\n");
+    notice_mail(job->notice, input);
 }
 
-static void on_ended(void *ud, const struct child_result *result)
+static bool ends_with(const char *string, const char *suffix)
 {
-    struct sending *s = ud;
-    const struct receiver *receiver = receiver_of(s);
-    const char *output = result->output;
-    int status = result->end == CHILD_EXITED ? result->code : -1;
-    char why[RECEIVER_WHY_SIZE];
+    size_t len = strlen(string);
+    size_t suffix_len = strlen(suffix);
 
-    s->child = NULL;
-    if (!receiver->name[0] || receiver->created != s->created || !receiver->end) {
-        return;
-    }
-    if (result->passed) {
-        notices_item(s, receiver, DELIVERY_DONE);
-        s->left = s->tries = 0;
-        log_write(LOG_NOTIFY, output[0] ? "notification=%s but=\"%s\"" : "notification=%s%s", receiver->name, LOG_QUOTED(output));
-        return;
-    }
-    if (status == EXIT_PARTLY && receiver->way == RECEIVER_MAIL) {
-        s->left = left_of(s->left, &output);
-    }
-    if (result->end == CHILD_TIMED_OUT) {
-        TEXT_PRINT(why, "no end after %u s", SEND_MS / 1000);
-    } else {
-        TEXT_PRINT(why, "%.150s", output[0] ? output : result->why);
-    }
-    failed(s, receiver, receiver->way == RECEIVER_EXEC || status == EXIT_REFUSED, why);
+    return len > suffix_len && streq(string + len - suffix_len, suffix);
 }
 
-void notices_reported(struct daemon *d, uint64_t from, const struct control_request *request)
+static void write_webhook_request(const struct config_notify *config, const struct notice *notice,
+                                  struct buffer *input)
 {
-    int slot = table_receiver_by_name(d->table, value_get_string(request->args, "name", ""));
-    const struct receiver *receiver = slot == SLOT_NONE ? NULL : &d->table->receivers[slot];
+    const char *url = notice->receiver->target;
+    const char *missing_path = "";
 
-    if (receiver && receiver->sender == from && receiver->created == value_get_uint(request->args, "created", 0) && receiver->end &&
-        receiver->end == value_get_uint(request->args, "end", 0)) {
-        notices_item(&d->notices->sending[slot], receiver, DELIVERY_DONE);
-        d->notices->sending[slot].item.unheld = (uint32_t)MIN(value_get_uint(request->args, "unheld", 0), VIPS_MAX);
+    /* The base URL of an Alertmanager on its usual port is completed. */
+    if (ends_with(url, ALERTMANAGER_PORT)) {
+        missing_path = ALERTMANAGER_PATH;
+    } else if (ends_with(url, ALERTMANAGER_PORT "/")) {
+        missing_path = &ALERTMANAGER_PATH[1];
     }
+    write_common_headers(config, input);
+    if (config->proxy[0] != '\0') {
+        buffer_print(input, "proxy %s\n", config->proxy);
+    }
+    buffer_print(input, "url %s%s\n\n", url, missing_path);
+    notice_json(notice, missing_path[0] != '\0' || ends_with(url, ALERTMANAGER_PATH), input);
 }
 
-/* ---------------------------------------------------------------- sending */
+/* ---------------------------------------------------------------- The start */
 
-/* What vipd-notify reads: a line each, an empty one, and the message. */
-static void put_order(const struct sending *s, const struct notice *notice, struct buffer *to)
+/* Writes the program's input into `input`, and starts it. */
+static int start_with_input(const struct context *context, const struct notification_job *job,
+                            struct buffer *input, const struct child_ops *ops, void *ud, struct child **ret)
 {
-    const struct config_notify *config = &s->d->config->notify;
-    const struct receiver *receiver = notice->receiver;
-    const char *at = receiver->target;
-    if (config->credentials[0]) {
-        buffer_print(to, "credentials %s\n", config->credentials);
-    }
-    if (config->ca[0]) {
-        buffer_print(to, "ca %s\n", config->ca);
-    }
-    if (receiver->way == RECEIVER_MAIL) {
-        buffer_print(to, "url %s\nfrom %s\n", config->relay, config->from[0] ? config->from : "vipd@");
-        for (int i = 0; *at; i++) {
-            size_t len = strcspn(at, ",");
-            if (!s->left || (i < 64 && s->left >> i & 1)) {
-                buffer_print(to, "to %.*s\n", (int)len, at);
-            }
-            at += len + (at[len] == ',');
+    const struct notice *notice = job->notice;
+    char variables[N_VARIABLES][VARIABLE_SIZE];
+    const char *const env[N_VARIABLES + 1] = {variables[0], variables[1], variables[2], variables[3],
+                                              variables[4]};
+    struct child_spec spec = {.program = {.path = job->notify_path, .env = env},
+                              .timeout_ms = NOTIFICATION_TIMEOUT_MS};
+    char user_program[PATH_MAX];
+
+    TEXT_PRINT(variables[0], "VIPD_NOTIFICATION=%s", notice->receiver->name);
+    TEXT_PRINT(variables[1], "VIPD_ID=%s", notice->id);
+    TEXT_PRINT(variables[2], "VIPD_SEVERITY=%s", severity_text(notice->severity));
+    TEXT_PRINT(variables[3], "VIPD_STATUS=%s", notice->over ? "resolved" : "firing");
+    TEXT_PRINT(variables[4], "VIPD_TITLE=%s", notice->title);
+
+    switch (notice->receiver->way) {
+    case RECEIVER_MAIL:
+        write_mail_request(&context->config->notify, job, input);
+        break;
+    case RECEIVER_WEBHOOK:
+        write_webhook_request(&context->config->notify, notice, input);
+        break;
+    case RECEIVER_EXEC:
+        if (!hooks_make_path(context->config, notice->receiver->target, user_program)) {
+            return -EINVAL;
         }
-        buffer_print(to, "\n");
-        notice_mail(notice, to);
-        return;
-    }
-    /* the base address of an Alertmanager by its own port is good enough */
-    size_t len = strlen(at);
-    bool bare = len > 5 && (!strcmp(at + len - 5, ":9093") || !strcmp(at + len - 6, ":9093/"));
-    bool alerts = bare || (len > 14 && !strcmp(at + len - 14, "/api/v2/alerts"));
-    if (config->proxy[0]) {
-        buffer_print(to, "proxy %s\n", config->proxy);
-    }
-    buffer_print(to, "url %s%s\n\n", at, !bare ? "" : at[len - 1] == '/' ? "api/v2/alerts" : "/api/v2/alerts");
-    notice_json(notice, alerts, to);
-}
-
-static int start(struct sending *s, const struct notice *notice, struct buffer *input)
-{
-    static const struct child_ops OPS = {.ended = on_ended};
-    const struct receiver *receiver = notice->receiver;
-    char path[PATH_MAX], words[5][NOTICE_TITLE_SIZE + 32];
-    const char *const env[] = {words[0], words[1], words[2], words[3], words[4], NULL};
-    bool own = receiver->way == RECEIVER_EXEC;
-
-    TEXT_PRINT(words[0], "VIPD_NOTIFICATION=%s", receiver->name);
-    TEXT_PRINT(words[1], "VIPD_ID=%s", notice->id);
-    TEXT_PRINT(words[2], "VIPD_SEVERITY=%s", severity_text(notice->severity));
-    TEXT_PRINT(words[3], "VIPD_STATUS=%s", notice->over ? "resolved" : "firing");
-    TEXT_PRINT(words[4], "VIPD_TITLE=%s", notice->title);
-    if (own) {
+        spec.program.path = user_program;
+        spec.program.trusted = true;
         notice_json(notice, false, input);
-    } else {
-        put_order(s, notice, input);
+        break;
     }
-    const struct child_spec spec = {
-        .program = {.path = own ? path : s->d->notices->program, .trusted = own, .env = env}, .input = input->bytes, .input_len = input->used, .timeout_ms = SEND_MS};
-    return own && !hooks_path(s->d, receiver->target, path) ? -EINVAL : child_start(&s->child, s->d->launcher, &spec, &OPS, s);
+    spec.input = input->bytes;
+    spec.input_len = input->used;
+    return child_start(ret, context->launcher, &spec, ops, ud);
 }
 
-void notices_transmit(struct sending *s, const struct receiver *receiver)
+int notification_program_start(const struct context *context, const struct notification_job *job,
+                               const struct child_ops *ops, void *ud, struct child **ret)
 {
-    struct daemon *d = s->d;
-    struct api_view view = requests_view(d, false);
-    time_ns until = view.now + SURVEY_MS * MS;
-    while (!api_survey_step(&view, &d->requests->survey) && daemon_now() < until) {
-    }
-    struct notice *notice = notice_make(&view, receiver);
     struct buffer input = {.bytes = malloc(CHILD_INPUT_MAX), .size = CHILD_INPUT_MAX};
-    int rv = notice && input.bytes ? start(s, notice, &input) : -ENOMEM;
-    s->item = (struct delivery_item){.unheld = !notice ? 0 : MAX(notice->unheld, notice->missed)};
-    if (rv) {
-        failed(s, receiver, false, rv == -EINVAL ? HOOKS_NO_PROGRAM : strerror(-rv));
+
+    if (!input.bytes) {
+        return -ENOMEM;
     }
-    if (input.bytes) {
-        explicit_bzero(input.bytes, input.used);
-    }
+    int err = start_with_input(context, job, &input, ops, ud, ret);
+    explicit_bzero(input.bytes, input.used); /* The URL of a webhook is a secret. */
     free(input.bytes);
-    free(notice);
+    return err;
 }

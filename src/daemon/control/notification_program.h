@@ -1,52 +1,37 @@
-#ifndef VIPD_DAEMON_NOTICES_PARTS_H
-#define VIPD_DAEMON_NOTICES_PARTS_H
+#ifndef VIPD_DAEMON_CONTROL_NOTIFICATION_PROGRAM_H
+#define VIPD_DAEMON_CONTROL_NOTIFICATION_PROGRAM_H
 
-/* Between the files that deliver notifications: notices.c decides what is due, notices_send.c sends it. */
+/* Starts the program that delivers one notification: vipd-notify for mail and webhooks, or the user's own. */
 
-#include "daemon/control/call.h"
+#include <limits.h>
 
-#define OFTEN 6        /* so many messages in a short time are often */
-#define SEND_MS 30000u /* that a program has */
+#include "api/events/notices.h"
+#include "daemon/context.h"
 
-struct sending
+#define NOTIFICATION_TIMEOUT_MS 30000u /* The program is killed after this time. */
+
+/* The exit statuses of vipd-notify. */
+#define NOTIFY_EXIT_REJECTED 2 /* The server has rejected the message, and a repetition will not help. */
+#define NOTIFY_EXIT_PARTIAL 3  /* Only some of the mail addresses have got the message. */
+
+/* Finds vipd-notify: beside the daemon as in the build directory, or else in ../libexec/vipd. */
+void notification_program_find(char ret_path[PATH_MAX]);
+
+struct notification_job
 {
-    struct daemon *d;
-    uint64_t created;   /* of the receiver that this is about; 0: none */
-    struct child *child;
-    struct delivery_item item; /* what is to be said of it; what: DELIVERY_NONE = nothing */
-    uint64_t said_ms;   /* when it was proposed last */
-    uint64_t looked;    /* events up to here were seen coming ... */
-    uint64_t first_ms, last_ms; /* ... the first and the last of them then; 0: none */
-    uint64_t again_ms; /* looked again whether VIPs are held that were not */
-    uint64_t begun[OFTEN]; /* when messages were begun, a ring */
-    unsigned n_begun;
-    uint64_t other_ms;  /* since when this node knows of another one's message */
-    uint32_t tries;
-    uint64_t failing_ms; /* of the loop: when the first of them failed */
-    uint64_t left;      /* bits: the addresses that have not got it yet; 0: none has */
-    uint64_t next_ms;   /* of the loop: when it is tried (again) */
-    uint64_t hurried;   /* tests up to here have hurried the message that waits for its next try */
-    char why[RECEIVER_WHY_SIZE];
+    const struct notice *notice;
+    const char *notify_path;
+    uint64_t
+        pending_addresses; /* the positions of the mail addresses that still need the message; 0 means all */
 };
 
-struct notices
-{
-    struct daemon *d;
-    uint64_t next_ms;
-    uint64_t moves_until; /* as long as `moves` is good */
-    bool moves;           /* whether a VIP is on its way */
-    int at; /* the receiver to go on with: looking at thousands of VIPs takes its time, so it is one a turn */
-    char program[PATH_MAX];
-    struct sending sending[RECEIVERS_MAX];
-};
+/* Starts the program. Returns 0, -EINVAL if the receiver does not name a program in hooks-dir, or another
+ * negative errno. */
+NODISCARD int notification_program_start(const struct context *context, const struct notification_job *job,
+                                         const struct child_ops *ops, void *ud, struct child **ret);
 
-static inline const struct receiver *receiver_of(const struct sending *s)
-{
-    return &s->d->table->receivers[s - s->d->notices->sending];
-}
-
-/* What is to be said of the message that the receiver has; its `unheld` stays. */
-void notices_item(struct sending *s, const struct receiver *receiver, enum delivery what);
-void notices_transmit(struct sending *s, const struct receiver *receiver);
+/* Parses the output of vipd-notify after NOTIFY_EXIT_PARTIAL, for a job that had `pending_addresses`. Returns
+ * the addresses that are still pending, and advances `*output` to the error message. */
+uint64_t notification_program_parse_pending(uint64_t pending_addresses, const char **output);
 
 #endif

@@ -1,262 +1,539 @@
-/* Notifications: the leader tells receivers what happened.
- *
- * Happy path: events come into the history, the cluster settles, COMMAND_DELIVERY says which of them a message has, a program of its own
- * sends it, and another COMMAND_DELIVERY says that it is out. Failure modes: the program says no, or hangs and is killed: it is tried again,
- * later and later, and given up in the end, which is counted and told; this node leads no more: the program goes on, and the new leader is
- * told what came of it; this node dies: the new leader sends the same message, with the same id, as soon as the node is known to be gone, or
- * after the time that a program has. So each event is told at least once, and a second time only in the latter case. */
+#include "daemon/control/notifications.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/backoff.h"
+#include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
+#include "daemon/vip/hooks.h"
 
-#define LOOK_MS 100u
-#define QUIET_MS 1500u     /* without an event: then a message has what belongs together */
-#define GATHER_MS 10000u   /* it waits no longer for the cluster to settle */
-#define AGAIN_MS 2000u     /* from one look to the next whether VIPs that were told to be down are held again */
-#define OFTEN_MS 600000u   /* OFTEN messages within that are often: then the next one gathers for ... */
-#define OFTEN_GATHER_MS 60000u
+#define RECEIVERS_FORMAT 2 /* From this format on, the table has receivers. */
+#define UNHELD_COUNT_FORMAT                                                                                  \
+    3 /* From this format on, it records how many VIPs a message has reported as down. */
+#define POLL_INTERVAL_MS 100u
+#define PROPOSE_INTERVAL_MS 1000
+#define REPORT_ARENA_BYTES 4096
+#define SURVEY_BUDGET_MS 2u /* If the analysis of further failures takes longer, the message leaves it out.  \
+                             */
+#define VIP_STATE_REASON_SIZE 192
 
-#define REPORT_BYTES 4096
-#define PROGRAM "vipd-notify"
+/* The gathering of events into one message. */
+#define GATHER_QUIET_MS 1500u /* It ends after this long without an event, if no VIP is moving. */
+#define GATHER_MAX_MS 10000u
+#define RECOVERY_POLL_MS 2000u /* VIPs that were reported as down can be held again without an event. */
 
-/* ---------------------------------------------------------------- what is due */
+/* After BURST_MESSAGES within BURST_WINDOW_MS, each further message gathers for BURST_GATHER_MS. */
+#define BURST_MESSAGES 6
+#define BURST_WINDOW_MS 600000u
+#define BURST_GATHER_MS 60000u
 
-static bool is_often(const struct sending *s, uint64_t now)
+#define RETRY_FIRST_MS 5000u
+#define RETRY_MAX_MS 600000u
+#define REJECTED_ATTEMPTS_MAX 8 /* for a message that the receiver rejects */
+#define GIVE_UP_AFTER_MS 86400000
+
+/* The leader's state for one receiver. */
+struct receiver_state
 {
-    return s->n_begun >= OFTEN && now - s->begun[s->n_begun % OFTEN] < OFTEN_MS;
+    struct notifications *notifications;
+    uint64_t created_index; /* identifies the receiver in this slot; 0 if there is none */
+
+    /* The update that the table does not have yet. Its `what` is DELIVERY_NONE if there is none. */
+    struct delivery_item update;
+    uint64_t proposed_ms;
+
+    /* The gathering of the next message. */
+    uint64_t n_events_seen;  /* the position in the history */
+    uint64_t first_event_ms; /* 0 while nothing is being gathered */
+    uint64_t last_event_ms;
+    uint64_t next_recovery_poll_ms;
+    uint64_t message_ms[BURST_MESSAGES]; /* a ring with the times at which the last messages began */
+    unsigned n_messages;
+
+    /* The delivery of the current message. */
+    struct child *child;
+    uint64_t foreign_since_ms; /* when this node first saw that another one has begun the message */
+    uint32_t n_failures;
+    uint64_t first_failure_ms;
+    uint64_t next_attempt_ms;
+    uint64_t pending_addresses;
+    uint64_t n_events_hurried; /* Test events up to this position have already caused an early attempt. */
+    char error[RECEIVER_WHY_SIZE];
+};
+
+struct notifications
+{
+    const struct context *context;
+    struct raft_node *raft;
+    const struct members *members;
+    struct view_source *view;
+    uint64_t next_poll_ms;
+    int next_receiver; /* A message about thousands of VIPs takes time, so one poll makes at most one. */
+    bool is_vip_moving;
+    uint64_t is_vip_moving_until_ms; /* The previous field is valid until then. */
+    char notify_path[PATH_MAX];
+    struct receiver_state receivers[RECEIVERS_MAX];
+};
+
+static const struct receiver *get_receiver(const struct receiver_state *state)
+{
+    const struct notifications *notifications = state->notifications;
+
+    return &notifications->context->table->receivers[state - notifications->receivers];
 }
 
-/* A VIP that nobody can hold is no reason to wait. Looks at every VIP, once for all receivers. */
-static bool look_for_moves(struct notices *n, uint64_t now)
+/* Sets the update about the receiver's current message, which keeps its count of VIPs that are down. */
+static void set_update(struct receiver_state *state, enum delivery what)
 {
-    const struct daemon *d = n->d;
-    char why[192];
-    time_ns at = daemon_now();
-    if (now < n->moves_until) {
-        return n->moves;
-    }
-    n->moves = false;
-    n->moves_until = now + LOOK_MS;
-    FOR_USED_VIPS(slot, vip, d->table) {
-        n->moves = n->moves || vip_state_moves(core_vip_state(d->core, slot, at, why));
-    }
-    return n->moves;
+    const struct receiver *receiver = get_receiver(state);
+
+    state->update = (struct delivery_item){
+        .created = receiver->created, .what = what, .end = receiver->end, .unheld = state->update.unheld};
+    TEXT_COPY(state->update.name, receiver->name);
+    state->notifications->next_poll_ms = 0;
 }
 
-/* Whether what has happened belongs together and is over, so that a message can tell how it is. */
-static bool gather(struct sending *s, const struct receiver *receiver, uint64_t now)
+/* ---------------------------------------------------------------- The gathering of events */
+
+static bool is_in_burst(const struct receiver_state *state, uint64_t now_ms)
 {
-    struct daemon *d = s->d;
-    const struct table *table = d->table;
-    s->looked = MAX(s->looked, receiver->told);
-    if (table->n_history > s->looked) {
-        bool test = notice_has_test(table, receiver, s->looked, table->n_history);
-        s->looked = table->n_history;
-        s->last_ms = now;
-        s->first_ms = s->first_ms ? s->first_ms : now;
-        if (test) {
-            return true;
+    uint64_t oldest_ms = state->message_ms[state->n_messages % BURST_MESSAGES];
+
+    return state->n_messages >= BURST_MESSAGES && now_ms - oldest_ms < BURST_WINDOW_MS;
+}
+
+/* The scan of all VIPs is cached for one poll interval. A VIP that no node can hold does not count as moving.
+ */
+static bool is_any_vip_moving(struct notifications *notifications, uint64_t now_ms)
+{
+    const struct context *context = notifications->context;
+    char reason[VIP_STATE_REASON_SIZE];
+    time_ns now = daemon_now();
+
+    if (now_ms < notifications->is_vip_moving_until_ms) {
+        return notifications->is_vip_moving;
+    }
+    notifications->is_vip_moving = false;
+    notifications->is_vip_moving_until_ms = now_ms + POLL_INTERVAL_MS;
+    FOR_USED_VIPS(slot, vip, context->table) {
+        if (vip_state_moves(core_vip_state(context->core, slot, now, reason))) {
+            notifications->is_vip_moving = true;
+            break;
         }
     }
-    if (!s->first_ms && receiver->unheld > 0 && now >= s->again_ms && table->format >= 3) {
-        struct api_view view = requests_view(d, false);
-        struct notice_due due;
-        s->again_ms = now + AGAIN_MS;
-        notice_due(&view, receiver, table->n_history, &due);
-        s->first_ms = s->last_ms = due.any ? now : 0; /* VIPs may be held again without an event */
-    }
-    if (!s->first_ms) {
-        return false;
-    }
-    if (is_often(s, now)) {
-        return now >= s->first_ms + OFTEN_GATHER_MS;
-    }
-    return now >= s->first_ms + GATHER_MS || (now >= s->last_ms + QUIET_MS && !look_for_moves(d->notices, now));
+    return notifications->is_vip_moving;
 }
 
-static bool decide(struct sending *s, const struct receiver *receiver, uint64_t now)
+/* Finds out whether the events up to now call for a message to the receiver. */
+static struct notice_due find_due_message(const struct receiver_state *state)
 {
-    struct daemon *d = s->d;
-    if (!gather(s, receiver, now)) {
-        return false;
-    }
-    struct api_view view = requests_view(d, false);
+    struct api_view view = view_make(state->notifications->view, false);
     struct notice_due due;
-    notice_due(&view, receiver, d->table->n_history, &due);
-    notices_item(s, receiver, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
-    s->item.end = d->table->n_history;
-    s->item.unheld = due.unheld;
-    s->first_ms = s->last_ms = s->left = s->next_ms = s->tries = 0;
-    if (due.any) {
-        s->begun[s->n_begun++ % OFTEN] = now;
-    }
-    return true;
+
+    notice_due(&view, get_receiver(state), view.table->n_history, &due);
+    return due;
 }
 
-/* A message that another node began may be out: it is waited for its word, as long as the node is there to give it. */
-static bool await_sender(struct sending *s, const struct receiver *receiver, uint64_t now)
+/* Notes the new events of the history. Returns whether one of them is a test for this receiver. */
+static bool note_new_events(struct receiver_state *state, uint64_t now_ms)
 {
-    const struct daemon *d = s->d;
-    const struct node *node = member_of(d, receiver->sender);
-    if (receiver->sender == d->self) {
+    const struct table *table = state->notifications->context->table;
+    const struct receiver *receiver = get_receiver(state);
+
+    state->n_events_seen = MAX(state->n_events_seen, receiver->told);
+    if (table->n_history <= state->n_events_seen) {
+        return false;
+    }
+    bool has_test = notice_has_test(table, receiver, state->n_events_seen, table->n_history);
+    state->n_events_seen = table->n_history;
+    state->last_event_ms = now_ms;
+    if (state->first_event_ms == 0) {
+        state->first_event_ms = now_ms;
+    }
+    return has_test;
+}
+
+/* Starts a gathering if VIPs that the last message has reported as down are held again. */
+static void poll_for_recovery(struct receiver_state *state, uint64_t now_ms)
+{
+    if (get_receiver(state)->unheld == 0 || now_ms < state->next_recovery_poll_ms ||
+        state->notifications->context->table->format < UNHELD_COUNT_FORMAT) {
+        return;
+    }
+    state->next_recovery_poll_ms = now_ms + RECOVERY_POLL_MS;
+    if (find_due_message(state).any) {
+        state->first_event_ms = now_ms;
+        state->last_event_ms = now_ms;
+    }
+}
+
+/* Follows the history. Returns whether the gathered events should become a message now. */
+static bool gather_events(struct receiver_state *state, uint64_t now_ms)
+{
+    if (note_new_events(state, now_ms)) {
         return true;
     }
-    s->other_ms = s->other_ms ? s->other_ms : now;
-    return !node || node->status != NODE_ADMITTED || now >= s->other_ms + SEND_MS;
-}
-
-static void forget(struct sending *s, const struct receiver *receiver)
-{
-    child_abandon(s->child);
-    *s = (struct sending){.d = s->d, .created = receiver->name[0] ? receiver->created : 0, .looked = receiver->told};
-}
-
-/* Whether that was some work. */
-static bool look_at(struct sending *s, uint64_t now)
-{
-    struct daemon *d = s->d;
-    const struct receiver *receiver = receiver_of(s);
-    if (s->created != (receiver->name[0] ? receiver->created : 0)) {
-        forget(s, receiver);
+    if (state->first_event_ms == 0) {
+        poll_for_recovery(state, now_ms);
     }
-    if (!s->created || s->item.what != DELIVERY_NONE || s->child) {
+    if (state->first_event_ms == 0) {
         return false;
     }
-    if (!receiver->end) {
-        s->other_ms = 0;
-        return decide(s, receiver, now);
+    if (is_in_burst(state, now_ms)) {
+        return now_ms >= state->first_event_ms + BURST_GATHER_MS;
     }
-    if (notice_has_test(d->table, receiver, MAX(s->looked, s->hurried), d->table->n_history)) {
-        s->next_ms = now; /* somebody waits, and may have mended what was wrong */
-        s->hurried = d->table->n_history; /* the test itself is not looked at yet: it gets a message of its own */
+    if (now_ms >= state->first_event_ms + GATHER_MAX_MS) {
+        return true;
     }
-    if (now < s->next_ms || !await_sender(s, receiver, now)) {
+    return now_ms >= state->last_event_ms + GATHER_QUIET_MS &&
+           !is_any_vip_moving(state->notifications, now_ms);
+}
+
+/* Makes the update that begins a message about the gathered events, or skips them if none is for the
+ * receiver. */
+static void close_gathering(struct receiver_state *state, uint64_t now_ms)
+{
+    struct notice_due due = find_due_message(state);
+
+    set_update(state, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
+    state->update.end = state->notifications->context->table->n_history;
+    state->update.unheld = due.unheld;
+    state->first_event_ms = 0;
+    state->last_event_ms = 0;
+    state->pending_addresses = 0;
+    state->next_attempt_ms = 0;
+    state->n_failures = 0;
+    if (due.any) {
+        state->message_ms[state->n_messages % BURST_MESSAGES] = now_ms;
+        state->n_messages++;
+    }
+}
+
+/* ---------------------------------------------------------------- Attempts at delivery */
+
+/* Schedules the next attempt, or gives the message up. */
+static void record_failed_attempt(struct receiver_state *state, bool is_rejected, const char *error)
+{
+    const struct backoff backoff = {.first_ms = RETRY_FIRST_MS, .most_ms = RETRY_MAX_MS};
+    uint64_t now_ms = daemon_now_ms();
+
+    if (state->n_failures == 0) {
+        state->first_failure_ms = now_ms;
+    }
+    state->n_failures++;
+    state->next_attempt_ms = now_ms + backoff_ms(backoff, state->n_failures);
+    TEXT_COPY(state->error, error[0] != '\0' ? error : "it did not say why");
+
+    bool gives_up = (is_rejected && state->n_failures >= REJECTED_ATTEMPTS_MAX) ||
+                    now_ms - state->first_failure_ms > GIVE_UP_AFTER_MS;
+    log_write(gives_up ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"",
+              get_receiver(state)->name, state->n_failures, LOG_QUOTED(state->error));
+    if (gives_up) {
+        set_update(state, DELIVERY_LOST);
+        TEXT_COPY(state->update.why, state->error);
+    }
+}
+
+static void record_delivery(struct receiver_state *state, const char *output)
+{
+    const char *name = get_receiver(state)->name;
+
+    set_update(state, DELIVERY_DONE);
+    state->pending_addresses = 0;
+    state->n_failures = 0;
+    if (output[0] != '\0') {
+        log_write(LOG_NOTIFY, "notification=%s but=\"%s\"", name, LOG_QUOTED(output));
+    } else {
+        log_write(LOG_NOTIFY, "notification=%s", name);
+    }
+}
+
+static void on_program_ended(void *ud, const struct child_result *result)
+{
+    struct receiver_state *state = ud;
+    const struct receiver *receiver = get_receiver(state);
+    const char *output = result->output;
+    int status = result->end == CHILD_EXITED ? result->code : -1;
+    char error[RECEIVER_WHY_SIZE];
+
+    state->child = NULL;
+    if (receiver->name[0] == '\0' || receiver->created != state->created_index || receiver->end == 0) {
+        return; /* The receiver has been deleted, or its message is no longer pending. */
+    }
+    if (result->passed) {
+        record_delivery(state, output);
+        return;
+    }
+    if (status == NOTIFY_EXIT_PARTIAL && receiver->way == RECEIVER_MAIL) {
+        state->pending_addresses = notification_program_parse_pending(state->pending_addresses, &output);
+    }
+    if (result->end == CHILD_TIMED_OUT) {
+        TEXT_PRINT(error, "no end after %u s", NOTIFICATION_TIMEOUT_MS / 1000);
+    } else {
+        TEXT_PRINT(error, "%.150s", output[0] != '\0' ? output : result->why);
+    }
+    record_failed_attempt(state, receiver->way == RECEIVER_EXEC || status == NOTIFY_EXIT_REJECTED, error);
+}
+
+static void attempt_delivery(struct receiver_state *state)
+{
+    static const struct child_ops OPS = {.ended = on_program_ended};
+    struct notifications *notifications = state->notifications;
+    struct api_view view = view_make(notifications->view, false);
+
+    (void)view_advance_survey(notifications->view, &view,
+                              SURVEY_BUDGET_MS); /* The message can do without it. */
+    AUTO_FREE struct notice *notice = notice_make(&view, get_receiver(state));
+    state->update = (struct delivery_item){.what = DELIVERY_NONE};
+    if (!notice) {
+        record_failed_attempt(state, false, strerror(ENOMEM));
+        return;
+    }
+    state->update.unheld = MAX(notice->unheld, notice->missed);
+    const struct notification_job job = {.notice = notice,
+                                         .notify_path = notifications->notify_path,
+                                         .pending_addresses = state->pending_addresses};
+    int err = notification_program_start(notifications->context, &job, &OPS, state, &state->child);
+    if (err != 0) {
+        record_failed_attempt(state, false, err == -EINVAL ? HOOKS_NO_PROGRAM : strerror(-err));
+    }
+}
+
+/* A message that a former leader has begun may already be out. Returns whether that node could still report
+ * so. */
+static bool must_await_former_leader(struct receiver_state *state, uint64_t now_ms)
+{
+    const struct context *context = state->notifications->context;
+    uint64_t sender = get_receiver(state)->sender;
+    const struct node *node = context_find_node(context, sender);
+
+    if (sender == context->self) {
         return false;
     }
-    notices_transmit(s, receiver);
+    if (state->foreign_since_ms == 0) {
+        state->foreign_since_ms = now_ms;
+    }
+    return node && node->status == NODE_ADMITTED &&
+           now_ms < state->foreign_since_ms + NOTIFICATION_TIMEOUT_MS;
+}
+
+/* Takes the next step for one receiver. Returns whether that was an expensive one. */
+static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
+{
+    const struct table *table = state->notifications->context->table;
+    const struct receiver *receiver = get_receiver(state);
+    uint64_t created_index = receiver->name[0] != '\0' ? receiver->created : 0;
+
+    if (state->created_index != created_index) {
+        child_abandon(state->child);
+        *state = (struct receiver_state){.notifications = state->notifications,
+                                         .created_index = created_index,
+                                         .n_events_seen = receiver->told};
+    }
+    if (created_index == 0 || state->update.what != DELIVERY_NONE || state->child) {
+        return false;
+    }
+    if (receiver->end == 0) {
+        state->foreign_since_ms = 0;
+        if (!gather_events(state, now_ms)) {
+            return false;
+        }
+        close_gathering(state, now_ms);
+        return true;
+    }
+    if (notice_has_test(table, receiver, MAX(state->n_events_seen, state->n_events_hurried),
+                        table->n_history)) {
+        /* Somebody may have repaired the receiver, and is waiting. The test itself gets its own message
+         * later. */
+        state->next_attempt_ms = now_ms;
+        state->n_events_hurried = table->n_history;
+    }
+    if (now_ms < state->next_attempt_ms || must_await_former_leader(state, now_ms)) {
+        return false;
+    }
+    attempt_delivery(state);
     return true;
 }
 
-/* The table has it, or will never take it: it was decided on another state. */
-static bool is_said(const struct sending *s)
+/* ---------------------------------------------------------------- Updates of the table */
+
+/* Returns whether the table has the receiver's update, or has moved on so that it will never take it. */
+static bool is_update_settled(const struct receiver_state *state)
 {
-    const struct receiver *receiver = receiver_of(s);
-    if (s->item.what == DELIVERY_BEGINS && s->item.end == receiver->told) {
-        return receiver->end != 0 || receiver->unheld == 0;
+    const struct receiver *receiver = get_receiver(state);
+    const struct delivery_item *update = &state->update;
+
+    switch (update->what) {
+    case DELIVERY_NONE:
+        return true;
+    case DELIVERY_BEGINS:
+        if (update->end ==
+            receiver->told) { /* The message has no events, and only says that VIPs are back. */
+            return receiver->end != 0 || receiver->unheld == 0;
+        }
+        return receiver->end != 0 || receiver->told >= update->end;
+    case DELIVERY_SKIPS:
+        return receiver->end != 0 || receiver->told >= update->end;
+    case DELIVERY_DONE:
+    case DELIVERY_LOST:
+        return receiver->end != update->end;
     }
-    bool begins = s->item.what == DELIVERY_BEGINS || s->item.what == DELIVERY_SKIPS;
-    return begins ? receiver->end != 0 || receiver->told >= s->item.end : receiver->end != s->item.end;
+    abort();
 }
 
-/* All that there is to say goes into one entry of the log. */
-static void say(struct notices *n, uint64_t now)
+/* Proposes the updates of all receivers as one command. */
+static void propose_updates(struct notifications *notifications, uint64_t now_ms)
 {
-    struct daemon *d = n->d;
-    struct command command = {.type = COMMAND_DELIVERY, .at_ms = daemon_wall_ms(), .delivery = {.sender = d->self}};
-    FOR_ALL(s, n->sending) {
-        if (s->item.what == DELIVERY_NONE) {
+    struct command command = {.type = COMMAND_DELIVERY,
+                              .at_ms = daemon_wall_ms(),
+                              .delivery = {.sender = notifications->context->self}};
+
+    FOR_ALL(state, notifications->receivers) {
+        if (state->update.what == DELIVERY_NONE) {
             continue;
         }
-        if (is_said(s)) {
-            s->item = (struct delivery_item){.what = DELIVERY_NONE};
-            s->said_ms = 0;
-            n->next_ms = 0;
-        } else if (!s->said_ms || now >= s->said_ms + 1000) {
-            s->said_ms = now;
-            command.delivery.items[command.delivery.n_items++] = s->item;
+        if (is_update_settled(state)) {
+            state->update = (struct delivery_item){.what = DELIVERY_NONE};
+            state->proposed_ms = 0;
+            notifications->next_poll_ms = 0;
+        } else if (state->proposed_ms == 0 || now_ms >= state->proposed_ms + PROPOSE_INTERVAL_MS) {
+            state->proposed_ms = now_ms;
+            command.delivery.items[command.delivery.n_items++] = state->update;
         }
     }
-    if (command.delivery.n_items > 0 && !raft_propose(d, &command)) {
-        FOR_ALL(s, n->sending) {
-            s->said_ms = 0;
+    if (command.delivery.n_items == 0) {
+        return;
+    }
+    if (raft_node_propose(notifications->raft, &command) == 0) {
+        FOR_ALL(state, notifications->receivers) {
+            state->proposed_ms = 0;
         }
     }
 }
 
-/* This node leads no more: what it has sent since then the leader of now has to know. */
-static void hand_over(struct notices *n, uint64_t now)
+/* Tells the current leader about the messages that this node has delivered since it lost the leadership. */
+static void report_deliveries_to_leader(struct notifications *notifications, uint64_t now_ms)
 {
-    FOR_ALL(s, n->sending) {
-        if (s->item.what != DELIVERY_DONE || is_said(s)) {
-            s->item.what = DELIVERY_NONE;
-        } else if (now >= s->said_ms + 1000) {
-            s->said_ms = now;
-            AUTO_ARENA(arena, REPORT_BYTES);
-            (void)requests_tell(n->d, "notify.report",
-                                value_row(&arena, "name %s, created %ju, end %ju, unheld %u", s->item.name, s->item.created, s->item.end, s->item.unheld), &arena);
+    FOR_ALL(state, notifications->receivers) {
+        const struct delivery_item *update = &state->update;
+        if (update->what != DELIVERY_DONE || is_update_settled(state)) {
+            state->update.what = DELIVERY_NONE;
+            continue;
         }
+        if (now_ms < state->proposed_ms + PROPOSE_INTERVAL_MS) {
+            continue;
+        }
+        state->proposed_ms = now_ms;
+        AUTO_ARENA(arena, REPORT_ARENA_BYTES);
+        const struct value *args = value_row(&arena, "name %s, created %ju, end %ju, unheld %u", update->name,
+                                             update->created, update->end, update->unheld);
+        /* The report is repeated until the table has the update. */
+        (void)forward_notify_leader(notifications->context, notifications->members, "notify.report", args,
+                                    &arena);
     }
 }
 
-void notices_poll(struct daemon *d)
+void notifications_receive_report(struct notifications *notifications, uint64_t from,
+                                  const struct control_request *request)
 {
-    struct notices *n = d->notices;
-    uint64_t now = daemon_now_ms();
-    if (now < n->next_ms || d->shutting || d->table->format < 2) {
+    const struct table *table = notifications->context->table;
+    int slot = table_receiver_by_name(table, value_get_string(request->args, "name", ""));
+
+    if (slot == SLOT_NONE) {
         return;
     }
-    if (!core_is_leader(d->core)) {
-        n->next_ms = now + LOOK_MS;
-        n->at = 0;
-        hand_over(n, now);
+    const struct receiver *receiver = &table->receivers[slot];
+    if (receiver->sender != from || receiver->created != value_get_uint(request->args, "created", 0)) {
         return;
     }
-    while (n->at < RECEIVERS_MAX) {
-        if (look_at(&n->sending[n->at++], now)) {
+    if (receiver->end == 0 || receiver->end != value_get_uint(request->args, "end", 0)) {
+        return;
+    }
+    struct receiver_state *state = &notifications->receivers[slot];
+    set_update(state, DELIVERY_DONE);
+    state->update.unheld = (uint32_t)MIN(value_get_uint(request->args, "unheld", 0), VIPS_MAX);
+}
+
+void notifications_poll(struct notifications *notifications)
+{
+    const struct context *context = notifications->context;
+    uint64_t now_ms = daemon_now_ms();
+
+    if (now_ms < notifications->next_poll_ms || context->table->format < RECEIVERS_FORMAT) {
+        return;
+    }
+    if (context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(context)) {
+        return;
+    }
+    if (!core_is_leader(context->core)) {
+        notifications->next_poll_ms = now_ms + POLL_INTERVAL_MS;
+        notifications->next_receiver = 0;
+        report_deliveries_to_leader(notifications, now_ms);
+        return;
+    }
+    while (notifications->next_receiver < RECEIVERS_MAX) {
+        struct receiver_state *state = &notifications->receivers[notifications->next_receiver++];
+        if (poll_receiver(state, now_ms)) {
             return;
         }
     }
-    n->at = 0;
-    n->next_ms = now + LOOK_MS;
-    say(n, now);
+    notifications->next_receiver = 0;
+    notifications->next_poll_ms = now_ms + POLL_INTERVAL_MS;
+    propose_updates(notifications, now_ms);
 }
 
-/* ---------------------------------------------------------------- for people */
-
-static bool state(const void *ud, int slot, struct api_notice_state *ret)
+/* Returns false if this node does not lead, and so knows nothing about the deliveries. */
+static bool get_delivery_state(const void *ud, int slot, struct api_notice_state *ret)
 {
-    const struct notices *n = ud;
-    const struct sending *s = &n->sending[slot];
-    uint64_t now = daemon_now_ms();
-    if (!core_is_leader(n->d->core)) {
+    const struct notifications *notifications = ud;
+    const struct receiver_state *state = &notifications->receivers[slot];
+    uint64_t now_ms = daemon_now_ms();
+
+    if (!core_is_leader(notifications->context->core)) {
         return false;
     }
-    bool mine = s->created && s->created == n->d->table->receivers[slot].created;
-    *ret = (struct api_notice_state){.tries = mine ? s->tries : 0, .why = s->why,
-                                     .next_ms = daemon_wall_ms() + (s->next_ms > now ? (int64_t)(s->next_ms - now) : 0)};
+    bool is_same_receiver = state->created_index != 0 && state->created_index == get_receiver(state)->created;
+    uint64_t delay_ms = MAX(state->next_attempt_ms, now_ms) - now_ms;
+    *ret = (struct api_notice_state){.tries = is_same_receiver ? state->n_failures : 0,
+                                     .why = state->error,
+                                     .next_ms = daemon_wall_ms() + (int64_t)delay_ms};
     return true;
 }
 
-/* ---------------------------------------------------------------- begin and end */
-
-/* Beside this program, as in the build directory; or where it is installed: sbin/vipd, libexec/vipd/vipd-notify. */
-static void find_program(struct notices *n)
+struct api_notices notifications_describe(const struct notifications *notifications)
 {
-    char own[PATH_MAX - 64];
-    ssize_t len = readlink("/proc/self/exe", own, sizeof own - 1);
-    char *slash = len > 0 ? memrchr(own, '/', (size_t)len) : NULL;
-    int folder = slash ? (int)(slash - own) : 0;
-    TEXT_PRINT(n->program, "%.*s/" PROGRAM, folder, own);
-    if (access(n->program, X_OK) < 0) {
-        TEXT_PRINT(n->program, "%.*s/../libexec/vipd/" PROGRAM, folder, own);
-    }
+    return (struct api_notices){.ud = notifications, .state = get_delivery_state};
 }
 
-void notices_open(struct daemon *d)
+/* ---------------------------------------------------------------- Start and stop */
+
+struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
+                                        const struct members *members, struct view_source *view)
 {
-    struct notices *n = d->notices = parts_memory(d, sizeof *n);
-    n->d = d;
-    FOR_ALL(s, n->sending) {
-        s->d = d;
+    struct notifications *notifications = daemon_alloc(sizeof *notifications);
+
+    notifications->context = context;
+    notifications->raft = raft;
+    notifications->members = members;
+    notifications->view = view;
+    FOR_ALL(state, notifications->receivers) {
+        state->notifications = notifications;
     }
-    find_program(n);
-    d->notices_told = (struct api_notices){.ud = n, .state = state};
+    notification_program_find(notifications->notify_path);
+    return notifications;
 }
 
-/* A message that is under way would hold up the end for seconds, and the next run would come after the lease. Whoever leads then sends it again. */
-void notices_close(struct daemon *d)
+void notifications_free(struct notifications *notifications)
 {
-    FOR_ALL(s, d->notices->sending) {
-        child_abandon(s->child);
-        s->child = NULL;
+    free(notifications);
+}
+
+void notifications_close(struct notifications *notifications)
+{
+    FOR_ALL(state, notifications->receivers) {
+        child_abandon(state->child);
+        state->child = NULL;
     }
 }

@@ -1,17 +1,65 @@
 /* What the answers to clients are made of: the table, the core, and what this node knows of itself. What each node alone can know it also reports to the
  * leader, which tells people of any node (api/problems/own.c, docs/design/problems.md). */
 
+#include "daemon/control/view.h"
+
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/fnv.h"
-#include "daemon/control/call.h"
-#include "daemon/vip/kernel.h"
-#include "daemon/services/services.h"
+#include "daemon/cluster/forward.h"
+#include "io/process/pages.h"
 
 #define HEARD_MS 3000       /* who said nothing for longer is not heard; those that rest speak more often */
 #define INTRUDER_MS 3600000 /* for which people are told */
-#define LOOK_MS 1000u
 #define AGAIN_MS 30000u                  /* from report to report while nothing changes: one may have been lost with a connection */
 #define REPORT_BYTES ((size_t)256 << 10) /* of the values of one */
 #define SENT_BYTES ((size_t)32 << 10)
+
+struct view_source
+{
+    const struct context *context;
+    struct view_deps deps;
+    struct api_notices notices; /* how they are delivered, for the answers to clients */
+    struct api_scratch scratch;
+    struct api_survey survey;
+    struct api_daemon daemon;
+    struct api_counter counters[32];
+    char waits[VOTERS_MAX * NAME_SIZE + 192];
+    const char *refusals[NODES_MAX];
+    char own_address[ADDR_TEXT_MAX];
+    struct api_hooks hooks;
+    struct api_services services;
+    uint64_t told_leader, told_ms, told_hash; /* of this node's last report */
+    struct node_report
+    {
+        uint64_t id; /* whose; 0 = nobody's */
+        struct value_arena arena;
+        const struct value *args;
+    } reports[NODES_MAX];
+};
+
+struct view_source *view_source_new(const struct context *context, const struct view_deps *deps)
+{
+    struct view_source *r = daemon_alloc(sizeof *r);
+
+    r->context = context;
+    r->deps = *deps;
+    return r;
+}
+
+void view_source_free(struct view_source *r)
+{
+    FOR_ALL(report, r->reports) {
+        value_arena_close(&report->arena);
+    }
+    free(r);
+}
+
+void view_set_notifications(struct view_source *r, struct api_notices notifications)
+{
+    r->notices = notifications;
+}
 
 /* ---------------------------------------------------------------- the view */
 
@@ -30,23 +78,23 @@ static unsigned interfaces(const void *netlink, const char **ret, unsigned max)
 /* Of a node that is not heard the last word is old. */
 static const struct value *report_of(const void *ud, int node)
 {
-    const struct daemon *d = ud;
-    const struct node_report *report = &d->requests->reports[node];
-    enum node_state state = core_node_state(d->core, node, daemon_now());
+    const struct view_source *r = ud;
+    const struct node_report *report = &r->reports[node];
+    enum node_state state = core_node_state(r->context->core, node, daemon_now());
 
-    return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED && report->id == d->table->nodes[node].id ? report->args : NULL;
+    return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED && report->id == r->context->table->nodes[node].id ? report->args : NULL;
 }
 
-static unsigned count(const struct daemon *d, struct requests *r)
+static unsigned count(struct view_source *r)
 {
-    const struct peers_counters *peers = peers_counters(d->peers);
-    const struct datagram_counters *datagrams = datagram_counters(d->datagram);
+    const struct peers_counters *peers = peers_counters(members_peers(r->deps.members));
+    const struct datagram_counters *datagrams = datagrams_counters(r->deps.datagrams);
     const struct api_counter counters[] = {
         {"datagrams_received", datagrams->received},
-        {"datagrams_malformed", d->counters.malformed + datagrams->oversize},
-        {"datagrams_strangers", d->counters.strangers},
-        {"datagrams_other_cluster", d->counters.other_cluster},
-        {"datagrams_other_version", d->counters.other_version},
+        {"datagrams_malformed", r->context->counters->malformed + datagrams->oversize},
+        {"datagrams_strangers", r->context->counters->wrong_sender},
+        {"datagrams_other_cluster", r->context->counters->other_cluster},
+        {"datagrams_other_version", r->context->counters->other_version},
         {"datagrams_dropped", datagrams->dropped},
         {"datagrams_unsealed", peers->unsealed + peers->sessionless},
         {"datagrams_forged", peers->forged},
@@ -60,85 +108,88 @@ static unsigned count(const struct daemon *d, struct requests *r)
         {"hooks_run", r->hooks.run},
         {"hooks_failed", r->hooks.failed},
         {"hooks_dropped", r->hooks.dropped},
-        {"connections_reset", d->n_reset},
+        {"connections_reset", resets_count(r->deps.resets)},
     };
 
     memcpy(r->counters, counters, sizeof counters);
     return LENGTH(counters);
 }
 
-static const char *fence_kind(const struct daemon *d)
+static const char *fence_kind(const struct view_source *r)
 {
-    if (d->fence) {
+    if (fence_map_fence(r->deps.fence_map)) {
         return "kernel";
     }
-    return node_faults_have_fence(&d->faults) ? "none" : "addresses";
+    return node_faults_have_fence(&own_report_get(r->deps.own_report)->faults) ? "none" : "addresses";
 }
 
 /* Returns why the kernel does not enforce the end of the lease everywhere, or NULL if it does. */
-static const char *fence_why(const struct daemon *d)
+static const char *fence_why(const struct view_source *r)
 {
-    if (node_faults_have_fence(&d->faults)) {
-        return d->faults.fence;
+    const struct node_faults *faults = &own_report_get(r->deps.own_report)->faults;
+    const char *error = attachment_last_error(r->deps.attachment);
+
+    if (node_faults_have_fence(faults)) {
+        return faults->fence;
     }
-    if (!d->fence) {
+    if (!fence_map_fence(r->deps.fence_map)) {
         return "the configuration says fence: addresses";
     }
-    return d->fence_trouble[0] != '\0' ? d->fence_trouble : NULL;
+    return error[0] != '\0' ? error : NULL;
 }
 
-struct api_view requests_view(struct daemon *d, bool local)
+struct api_view view_make(struct view_source *r, bool local)
 {
-    struct requests *r = d->requests;
-    const struct addr *own = &d->config->listen.addr;
-    const char *dev = kernel_dev_of(d, own);
-    uint64_t close = members_close(d); /* of the others' connections the end is noticed late */
+    const struct addr *own = &r->context->config->listen.addr;
+    const char *dev = context_dev_of(r->context, own);
+    uint64_t close = members_busy_connections(r->deps.members); /* of the others' connections the end is noticed late */
+    const char *services_error = datapath_error(r->deps.datapath);
+    const struct store_room *disk = storage_disk_space(r->deps.storage);
 
-    r->hooks = hooks_describe(d);
-    r->services = backends_describe(d);
-    d->metrics.announcements = announce_stats(d->announce).sent;
-    d->metrics.announcements_failed = announce_stats(d->announce).failed;
+    r->hooks = hooks_describe(r->deps.hooks);
+    r->services = backends_report_describe(r->deps.backends_report);
+    addresses_update_metrics(r->deps.addresses);
     r->daemon = (struct api_daemon){
-        .node = d->name,
-        .cluster = d->config->cluster,
-        .waits = d->table->cluster_id ? "" : founding_waits(d, r->waits, sizeof r->waits),
-        .id = d->self,
-        .started_ms = d->started_ms,
-        .fence = fence_kind(d),
-        .fence_why = fence_why(d),
-        .services_why = d->services->trouble[0] ? d->services->trouble : NULL,
-        .names_interfaces = d->config->n_interfaces > 0,
-        .listen = &d->config->listen,
-        .off_address = kernel_has_own_address(d) ? NULL : addr_format(own, r->own_address),
-        .taken_address = kernel_lost_own_address(d) ? addr_format(own, r->own_address) : NULL,
+        .node = r->context->name,
+        .cluster = r->context->config->cluster,
+        .waits = r->context->table->cluster_id ? "" : bootstrap_describe_wait(r->deps.bootstrap, r->waits, sizeof r->waits),
+        .id = r->context->self,
+        .started_ms = r->context->started_ms,
+        .fence = fence_kind(r),
+        .fence_why = fence_why(r),
+        .services_why = services_error[0] ? services_error : NULL,
+        .names_interfaces = r->context->config->n_interfaces > 0,
+        .listen = &r->context->config->listen,
+        .off_address = kernel_has_own_address(r->deps.kernel) ? NULL : addr_format(own, r->own_address),
+        .taken_address = kernel_lost_own_address(r->deps.kernel) ? addr_format(own, r->own_address) : NULL,
         .refusals = r->refusals,
-        .n_keys = d->keys.n,
-        .n_counters = count(d, r),
+        .n_keys = keys_get(r->deps.keys)->n,
+        .n_counters = count(r),
         .counters = r->counters,
-        .checks = d->checks,
+        .checks = health_results(r->deps.health),
         .hooks = &r->hooks,
-        .no_reset = d->no_reset,
+        .no_reset = resets_why_unsupported(r->deps.resets),
         .services = &r->services,
-        .metrics = &d->metrics,
-        .notices = &d->notices_told,
-        .interfaces_ud = d->netlink,
+        .metrics = r->context->metrics,
+        .notices = &r->notices,
+        .interfaces_ud = r->context->netlink,
         .interfaces = interfaces,
-        .dead_link = dev[0] && !netlink_is_up(d->netlink, dev) && !core_has_quorum(d->core, daemon_now()) ? dev : NULL,
-        .data = d->disk.all ? d->config->data : NULL,
-        .free_bytes = d->disk.free,
-        .disk_bytes = d->disk.all,
-        .reports_ud = d,
+        .dead_link = dev[0] && !netlink_is_up(r->context->netlink, dev) && !core_has_quorum(r->context->core, daemon_now()) ? dev : NULL,
+        .data = disk->all ? r->context->config->data : NULL,
+        .free_bytes = disk->free,
+        .disk_bytes = disk->all,
+        .reports_ud = r,
         .report = report_of,
     };
     memset(r->refusals, 0, sizeof r->refusals);
-    FOR_OTHERS(slot, node, d) {
-        bool is_heard = peers_silent_ms(d->peers, node->id) < HEARD_MS;
-        r->refusals[slot] = members_refusal(d, node->id);
+    FOR_OTHERS(slot, node, r->context) {
+        bool is_heard = peers_silent_ms(members_peers(r->deps.members), node->id) < HEARD_MS;
+        r->refusals[slot] = members_refusal(r->deps.members, node->id);
         r->daemon.heard |= (uint64_t)is_heard << slot;
-        r->daemon.connected |= (uint64_t)(!is_heard && peers_is_connected(d->peers, node->id)) << slot & close; /* and nothing else comes of it */
+        r->daemon.connected |= (uint64_t)(!is_heard && peers_is_connected(members_peers(r->deps.members), node->id)) << slot & close; /* and nothing else comes of it */
     }
-    return (struct api_view){.core = d->core,
-                             .table = d->table,
+    return (struct api_view){.core = r->context->core,
+                             .table = r->context->table,
                              .daemon = &r->daemon,
                              .scratch = &r->scratch,
                              .survey = &r->survey,
@@ -148,43 +199,47 @@ struct api_view requests_view(struct daemon *d, bool local)
 }
 
 /* With what takes longer to find out of this node itself. */
-static struct api_view own_view(struct daemon *d, bool local)
+struct api_view view_make_with_findings(struct view_source *r, bool local)
 {
-    struct api_view view = requests_view(d, local);
-    struct api_daemon *own = &d->requests->daemon;
-    const struct link *link = own_link(d, d->intruder.dev);
+    struct api_view view = view_make(r, local);
+    struct api_daemon *own = &r->daemon;
+    const struct intruder *intruder = kernel_last_intruder(r->deps.kernel);
+    const struct link *link = own_report_find_link(r->deps.own_report, intruder->dev);
 
-    if (d->intruder.at_ms != 0 && view.wall_ms - d->intruder.at_ms < INTRUDER_MS) {
-        own->intruder = d->intruder.what;
-        own->intruder_ms = d->intruder.at_ms;
-        own->bare_link = d->intruder.dev; /* unless it has an address of that family now */
+    if (intruder->at_ms != 0 && view.wall_ms - intruder->at_ms < INTRUDER_MS) {
+        own->intruder = intruder->what;
+        own->intruder_ms = intruder->at_ms;
+        own->bare_link = intruder->dev; /* unless it has an address of that family now */
         for (int i = 0; link && i < link->n_prefixes; i++) {
-            own->bare_link = link->prefixes[i].addr.family == d->intruder.family ? NULL : own->bare_link;
+            own->bare_link = link->prefixes[i].addr.family == intruder->family ? NULL : own->bare_link;
         }
     }
-    own->lacks_rule = brought_lack(d);
+    own->lacks_rule = vip_routes_describe_uncopied_rule(r->deps.routes);
     return view;
 }
 
-struct api_view call_view(struct daemon *d, struct call *call, bool local)
+bool view_advance_survey(struct view_source *r, const struct api_view *view, uint32_t budget_ms)
 {
-    struct api_view view = (api_has_survey(call->request.op) ? own_view : requests_view)(d, local);
+    time_ns until = view->now + budget_ms * MS;
 
-    call->note.document = call->document;
-    call->note.error = call->document_error[0] ? call->document_error : NULL;
-    call->note.arena = &call->note_arena;
-    view.note = &call->note;
-    view.admin = call->favoured && !call->request.dry_run;
-    view.asked = call_origin(d, call);
-    return view;
+    while (!api_survey_step(view, &r->survey)) {
+        if (daemon_now() >= until) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void view_release_scratch(struct view_source *r)
+{
+    pages_give_back(&r->scratch, sizeof r->scratch);
 }
 
 /* ---------------------------------------------------------------- reports */
 
-void reports_tell(struct daemon *d)
+void view_send_report(struct view_source *r)
 {
-    struct requests *r = d->requests;
-    uint64_t leader = d->table->cluster_id ? requests_leader(d) : 0;
+    uint64_t leader = r->context->table->cluster_id ? forward_find_leader(r->context, r->deps.members) : 0;
 
     if (!leader) {
         r->told_leader = 0;
@@ -192,7 +247,7 @@ void reports_tell(struct daemon *d)
     }
     AUTO_ARENA(arena, REPORT_BYTES);
     AUTO_FREE void *bytes = NULL;
-    struct api_view view = own_view(d, false);
+    struct api_view view = view_make_with_findings(r, false);
     struct value *args = api_own_report(&view, &arena);
     size_t len;
 
@@ -200,38 +255,24 @@ void reports_tell(struct daemon *d)
         return;
     }
     uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, bytes, len);
-    if ((r->told_leader != leader || r->told_hash != hash || daemon_now_ms() >= r->told_ms + AGAIN_MS) && requests_tell(d, "node.report", args, &arena)) {
+    if ((r->told_leader != leader || r->told_hash != hash || daemon_now_ms() >= r->told_ms + AGAIN_MS) && forward_notify_leader(r->context, r->deps.members, "node.report", args, &arena)) {
         r->told_leader = leader;
         r->told_hash = hash;
         r->told_ms = daemon_now_ms();
     }
 }
 
-static void on_look(struct daemon *d)
+void view_store_report(struct view_source *r, uint64_t from, const void *bytes, size_t len)
 {
-    storage_look(d);
-    reports_tell(d);
-    if (core_leader(d->core) == d->self) { /* it tells nobody, and so has not looked */
-        hooks_look(d);
-    }
-}
-
-void reports_begin(struct daemon *d)
-{
-    timer_repeat(d, &d->requests->report_timer, on_look, LOOK_MS, LOOK_MS);
-}
-
-void reports_take(struct daemon *d, const struct call *call)
-{
-    int node = table_node_by_id(d->table, call->from);
+    int node = table_node_by_id(r->context->table, from);
     struct control_request request;
     const char *why;
 
-    if (node != SLOT_NONE && call->len <= SENT_BYTES + 256) {
-        struct node_report *report = &d->requests->reports[node];
+    if (node != SLOT_NONE && len <= SENT_BYTES + 256) {
+        struct node_report *report = &r->reports[node];
         value_arena_close(&report->arena);
         value_arena_init(&report->arena, REPORT_BYTES);
-        report->id = control_request_decode(&report->arena, call->bytes, call->len, &request, &why) ? 0 : call->from;
+        report->id = control_request_decode(&report->arena, bytes, len, &request, &why) ? 0 : from;
         report->args = report->id ? request.args : NULL;
     }
 }

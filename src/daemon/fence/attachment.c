@@ -5,15 +5,20 @@
  * Failure modes: programs that were taken away by hand are put back, and doctor tells; an interface on which none can stand
  * carries no VIPs; asked for while a round is under way: another one follows. */
 
-#include "daemon/vip/kernel.h"
-#include "io/process/manager.h"
-#include "daemon/services/services.h"
+#include "daemon/fence/attachment.h"
+
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/fence/tcx.h"
 #include "io/net/interfaces.h"
+#include "io/process/manager.h"
 
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
 #define PROGRAMS_KEPT 8
+#define LAST_ERROR_SIZE 192
 #define OTHERS_PER_ROUND 16 /* that carry no VIPs and have it already: of containers a host may have hundreds */
 
 struct place
@@ -25,25 +30,46 @@ struct place
     char why[160]; /* "": all was well */
 };
 
-struct attachment
+/* The job of one round. */
+struct attachment_round
 {
-    bool again, anew;
-    bool begins; /* the first round, for which the loop waits */
-    unsigned n_kept; /* programs that the service manager has */
-    bool serves; /* the last round had the programs of services */
-    struct place links[LINKS_MAX]; /* as of the last round */
-    unsigned n_links;
-    /* the worker's while it is on its round */
+    struct job job;
+
+    /* Input */
     struct fence *fence;
     struct balance *balance; /* of services; NULL: there are none */
+    const struct place *links; /* what the round before has found on the interfaces that carry VIPs */
+    unsigned n_links;
     unsigned wanted[LINKS_MAX]; /* ifindexes of those that carry VIPs: one may get another name during the round */
     unsigned n_wanted;
-    struct place seen[LINKS_MAX], others[OTHERS_PER_ROUND]; /* of the wanted all, of others those with something to tell */
-    unsigned n_seen, n_others;
+    bool begins; /* the first round, for which the loop waits */
+    bool look; /* at some of the others, too */
+
+    /* Each round updates these for the next one. */
     unsigned *visited; /* ifindexes, sorted */
     unsigned n_visited;
-    bool look; /* at some of the others, too */
     unsigned turn;
+
+    /* Output */
+    struct place seen[LINKS_MAX], others[OTHERS_PER_ROUND]; /* of the wanted all, of others those with something to tell */
+    unsigned n_seen, n_others;
+};
+
+struct attachment
+{
+    const struct context *context;
+    const struct fence_map *map;
+    const struct own_report *own_report;
+    const struct attachment_ops *ops;
+    void *ud;
+    struct balance *balance;
+    bool again, anew;
+    unsigned n_kept; /* programs that the service manager has */
+    bool serves; /* the last round had the programs of services */
+    char last_error[LAST_ERROR_SIZE];
+    unsigned n_links;
+    struct place links[LINKS_MAX]; /* as of the last round */
+    struct attachment_round round;
 };
 
 /* ---------------------------------------------------------------- the worker's */
@@ -51,7 +77,7 @@ struct attachment
 static int compare(const void *a, const void *b)
 {
     unsigned x = *(const unsigned *)a, y = *(const unsigned *)b;
-    return x < y ? -1 : x > y;
+    return (x > y) - (x < y);
 }
 
 static bool is_in_force(int outcome)
@@ -59,9 +85,9 @@ static bool is_in_force(int outcome)
     return outcome == 0 || outcome == FENCE_FILTER;
 }
 
-static const struct place *find_before(const struct attachment *attachment, unsigned ifindex)
+static const struct place *find_before(const struct place *links, unsigned n_links, unsigned ifindex)
 {
-    FOR_FIRST(link, attachment->links, attachment->n_links) {
+    FOR_FIRST(link, links, n_links) {
         if (link->ifindex == ifindex) {
             return link;
         }
@@ -69,32 +95,44 @@ static const struct place *find_before(const struct attachment *attachment, unsi
     return NULL;
 }
 
-static struct place visit(const struct attachment *attachment, const struct if_nameindex *at, bool known, bool wanted)
+static struct place visit(const struct attachment_round *round, const struct if_nameindex *at, bool known, bool wanted)
 {
     struct place place = {0};
     TEXT_COPY(place.dev, at->if_name);
-    int r = known ? fence_check(attachment->fence, place.dev) : FENCE_ABSENT;
+    int r = known ? fence_check(round->fence, place.dev) : FENCE_ABSENT;
     bool is_behind = r == FENCE_BEHIND;
     if (known && !is_in_force(r) && r != -ENODEV) {
         TEXT_COPY(place.why, fence_error());
     }
     if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted)) {
-        r = wanted && !attachment->begins ? fence_attach(attachment->fence, place.dev) : fence_attach_lightly(attachment->fence, place.dev);
+        if (wanted && !round->begins) {
+            r = fence_attach(round->fence, place.dev);
+        } else {
+            r = fence_attach_lightly(round->fence, place.dev);
+        }
         if (!is_in_force(r) && r != -ENODEV && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
     }
-    if (r >= 0 && attachment->balance && balance_check(attachment->balance, place.dev) != 0) {
-        if (balance_attach(attachment->balance, place.dev) < 0 && !place.why[0]) {
+    if (r >= 0 && round->balance && balance_check(round->balance, place.dev) != 0) {
+        if (balance_attach(round->balance, place.dev) < 0 && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
-        r = fence_check(attachment->fence, place.dev) == FENCE_BEHIND ? fence_attach_lightly(attachment->fence, place.dev) : r;
+        if (fence_check(round->fence, place.dev) == FENCE_BEHIND) {
+            r = fence_attach_lightly(round->fence, place.dev);
+        }
     }
     place.ifindex = r == -ENODEV ? 0 : at->if_index;
     /* Between two rounds, a program that comes before the fence can let packets pass by it. Once is an installation. */
-    const struct place *before = find_before(attachment, at->if_index);
+    const struct place *before = find_before(round->links, round->n_links, at->if_index);
     unsigned n = before ? before->overtaken : 0;
-    place.overtaken = !is_in_force(r) ? 0 : !is_behind ? MAX(n, 1) - 1 : n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX;
+    if (!is_in_force(r)) {
+        place.overtaken = 0;
+    } else if (!is_behind) {
+        place.overtaken = MAX(n, 1) - 1;
+    } else {
+        place.overtaken = n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX;
+    }
     place.in_force = is_in_force(r) && place.overtaken < OVERTAKEN_MAX;
     if (is_in_force(r) && !place.in_force) {
         TEXT_PRINT(place.why, "%s: another program puts itself before the kernel fence again and again", place.dev);
@@ -103,73 +141,73 @@ static struct place visit(const struct attachment *attachment, const struct if_n
 }
 
 /* While an interface gets another name, the kernel finds it by neither. What was true of it before still is. */
-static struct place visit_by_name(const struct attachment *attachment, const struct if_nameindex *at, bool known, bool wanted)
+static struct place visit_by_name(const struct attachment_round *round, const struct if_nameindex *at, bool known, bool wanted)
 {
-    struct place place = visit(attachment, at, known, wanted);
+    struct place place = visit(round, at, known, wanted);
     char name[IF_NAMESIZE];
     bool renamed = !place.in_force && if_indextoname(at->if_index, name) && (!place.ifindex || !streq(name, place.dev));
-    const struct place *before = renamed ? find_before(attachment, at->if_index) : NULL;
+    const struct place *before = renamed ? find_before(round->links, round->n_links, at->if_index) : NULL;
     return before ? *before : place;
 }
 
 /* No VIP is there, but what this host's own processes send to one. */
-static void visit_lo(struct attachment *attachment, bool known)
+static void visit_lo(struct attachment_round *round, bool known)
 {
-    if (attachment->balance) {
-        balance_renew(attachment->balance);
+    if (round->balance) {
+        balance_renew(round->balance);
     }
-    if (attachment->balance && balance_check(attachment->balance, "lo") != 0 && balance_attach(attachment->balance, "lo") != 0 && !known &&
-        attachment->n_others < OTHERS_PER_ROUND) {
-        struct place *place = &attachment->others[attachment->n_others++]; /* told once */
+    if (round->balance && balance_check(round->balance, "lo") != 0 && balance_attach(round->balance, "lo") != 0 && !known &&
+        round->n_others < OTHERS_PER_ROUND) {
+        struct place *place = &round->others[round->n_others++]; /* told once */
         *place = (struct place){.dev = "lo"};
         TEXT_COPY(place->why, fence_error());
     }
 }
 
-static void visit_all(struct attachment *attachment, const struct if_nameindex *all, unsigned n, unsigned *visited)
+static void visit_all(struct attachment_round *round, const struct if_nameindex *all, unsigned n, unsigned *visited)
 {
-    attachment->n_seen = 0;
+    round->n_seen = 0;
     for (unsigned i = 0; i < n; i++) {
-        bool known = attachment->n_visited > 0 && bsearch(&all[i].if_index, attachment->visited, attachment->n_visited, sizeof *visited, compare), wanted = false;
-        FOR_FIRST(ifindex, attachment->wanted, attachment->n_wanted) {
+        bool known = round->n_visited > 0 && bsearch(&all[i].if_index, round->visited, round->n_visited, sizeof *visited, compare), wanted = false;
+        FOR_FIRST(ifindex, round->wanted, round->n_wanted) {
             wanted |= *ifindex == all[i].if_index;
         }
-        bool its_turn = attachment->look && (i + n - attachment->turn % n) % n < OTHERS_PER_ROUND;
+        bool its_turn = round->look && (i + n - round->turn % n) % n < OTHERS_PER_ROUND;
         visited[i] = all[i].if_index;
         if (!strcmp(all[i].if_name, "lo")) {
-            visit_lo(attachment, known);
+            visit_lo(round, known);
             continue;
         }
         if (known && !wanted && !its_turn) {
             continue;
         }
-        struct place place = visit_by_name(attachment, &all[i], known, wanted);
+        struct place place = visit_by_name(round, &all[i], known, wanted);
         visited[i] = place.ifindex; /* 0: it has gone, or is not quite there yet */
-        if (wanted && attachment->n_seen < LINKS_MAX) {
-            attachment->seen[attachment->n_seen++] = place;
-        } else if (place.why[0] && (place.in_force || !known) && attachment->n_others < OTHERS_PER_ROUND) {
-            attachment->others[attachment->n_others++] = place; /* where none can stand it is told once */
+        if (wanted && round->n_seen < LINKS_MAX) {
+            round->seen[round->n_seen++] = place;
+        } else if (place.why[0] && (place.in_force || !known) && round->n_others < OTHERS_PER_ROUND) {
+            round->others[round->n_others++] = place; /* where none can stand it is told once */
         }
     }
-    attachment->turn += attachment->look ? OTHERS_PER_ROUND : 0;
+    round->turn += round->look ? OTHERS_PER_ROUND : 0;
 }
 
-static void go_round(void *d)
+static void go_round(void *data)
 {
-    struct attachment *attachment = ((struct daemon *)d)->attachment;
+    struct attachment_round *round = data;
     struct if_nameindex *all = if_nameindex();
     unsigned n = 0;
     while (all && all[n].if_index) {
         n++;
     }
     unsigned *visited = all ? calloc(n + 1, sizeof *visited) : NULL;
-    attachment->n_others = 0;
+    round->n_others = 0;
     if (visited) { /* else what was seen last is as good as anything */
-        visit_all(attachment, all, n, visited);
+        visit_all(round, all, n, visited);
         qsort(visited, n, sizeof *visited, compare);
-        free(attachment->visited);
-        attachment->visited = visited;
-        attachment->n_visited = n;
+        free(round->visited);
+        round->visited = visited;
+        round->n_visited = n;
     }
     if (all) {
         if_freenameindex(all);
@@ -178,14 +216,19 @@ static void go_round(void *d)
 
 /* ---------------------------------------------------------------- the loop's */
 
-static void prepare(struct daemon *d)
+static void prepare(struct attachment *attachment)
 {
-    struct attachment *attachment = d->attachment;
-    attachment->fence = d->fence;
-    attachment->balance = d->services->balance;
-    attachment->n_visited = attachment->anew ? 0 : attachment->n_visited;
+    struct attachment_round *round = &attachment->round;
+
+    round->fence = fence_map_fence(attachment->map);
+    round->balance = attachment->balance;
+    round->links = attachment->links;
+    round->n_links = attachment->n_links;
+    if (attachment->anew) {
+        round->n_visited = 0;
+    }
     attachment->anew = false;
-    attachment->n_wanted = interfaces_list_indexes(d->netlink, attachment->wanted);
+    round->n_wanted = interfaces_list_indexes(attachment->context->netlink, round->wanted);
 }
 
 static const char *const KEPT[PROGRAMS_KEPT] = {"program0", "program1", "program2", "program3", "program4", "program5", "program6", "program7"};
@@ -215,102 +258,128 @@ void attachment_inherit(void)
 }
 
 /* Takes over what the worker saw; whether it covers other links than before. */
-static bool take(struct daemon *d)
+static bool take(struct attachment *attachment)
 {
-    struct attachment *attachment = d->attachment;
-    bool changed = attachment->n_links != attachment->n_seen;
-    d->fence_trouble[0] = 0;
-    attachment->serves = attachment->balance && !attachment->anew;
-    FOR_FIRST(other, attachment->others, attachment->n_others) {
+    const struct attachment_round *round = &attachment->round;
+    bool changed = attachment->n_links != round->n_seen;
+    attachment->last_error[0] = 0;
+    attachment->serves = round->balance && !attachment->anew;
+    FOR_FIRST(other, round->others, round->n_others) {
         log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", other->dev, other->why);
     }
-    for (unsigned i = 0; i < attachment->n_seen; i++) {
-        const struct place *seen = &attachment->seen[i], *before = &attachment->links[i];
+    for (unsigned i = 0; i < round->n_seen; i++) {
+        const struct place *seen = &round->seen[i], *before = &attachment->links[i];
         changed = changed || seen->ifindex != before->ifindex || seen->in_force != before->in_force;
         if (seen->why[0]) {
             log_write(LOG_FENCE_LINK, "dev=%s why=\"%s\"", seen->dev, seen->why);
-            TEXT_PRINT(d->fence_trouble, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
+            TEXT_PRINT(attachment->last_error, "%s%s", seen->why, seen->in_force ? "" : ": no VIP is placed there");
         }
     }
-    memcpy(attachment->links, attachment->seen, attachment->n_seen * sizeof attachment->links[0]);
-    attachment->n_links = attachment->n_seen;
+    memcpy(attachment->links, round->seen, round->n_seen * sizeof attachment->links[0]);
+    attachment->n_links = round->n_seen;
     keep_programs(attachment);
     return changed;
 }
 
 static void on_round(void *ud)
 {
-    struct daemon *d = ud;
-    bool changed = take(d), again = d->attachment->again;
-    d->attachment->again = false;
+    struct attachment *attachment = ud;
+    bool changed = take(attachment), again = attachment->again;
+    attachment->again = false;
     if (changed) {
-        links_changed(d);
+        attachment->ops->coverage_changed(attachment->ud);
     }
     if (again) {
-        attachment_round(d, false);
+        attachment_start_round(attachment, false);
     }
 }
 
-bool attachment_is_busy(const struct daemon *d)
+bool attachment_is_busy(const struct attachment *attachment)
 {
-    return worker_has(d->workers[WORKER_FENCE], go_round);
+    return job_is_pending(&attachment->round.job);
 }
 
-void attachment_round(struct daemon *d, bool look)
+void attachment_start_round(struct attachment *attachment, bool checks_others)
 {
-    if (!d->fence || !d->replica.caught_up || d->stopping) {
+    const struct context *context = attachment->context;
+
+    if (!fence_map_fence(attachment->map) || !context->caught_up || context_is_stopping(context)) {
         return;
     }
-    if (attachment_is_busy(d)) {
-        d->attachment->again = true;
+    if (attachment_is_busy(attachment)) {
+        attachment->again = true;
         return;
     }
-    prepare(d);
-    d->attachment->look = look;
-    worker_run(d->workers[WORKER_FENCE], go_round, on_round, d);
+    prepare(attachment);
+    attachment->round.look = checks_others;
+    worker_queue(context->workers[WORKER_FENCE], &attachment->round.job);
 }
 
-void attachment_anew(struct daemon *d)
+void attachment_start_full_round(struct attachment *attachment)
 {
-    d->attachment->anew = true;
-    d->attachment->serves = false;
-    attachment_round(d, false);
+    attachment->anew = true;
+    attachment->serves = false;
+    attachment_start_round(attachment, false);
 }
 
-void attachment_begin(struct daemon *d)
+void attachment_set_balance(struct attachment *attachment, struct balance *balance)
 {
-    if (d->fence) {
-        prepare(d);
-        d->attachment->begins = true;
-        go_round(d);
-        d->attachment->begins = false;
-        (void)take(d);
-        attachment_round(d, false);
+    attachment->balance = balance;
+}
+
+void attachment_begin(struct attachment *attachment)
+{
+    if (fence_map_fence(attachment->map)) {
+        prepare(attachment);
+        attachment->round.begins = true;
+        go_round(&attachment->round);
+        attachment->round.begins = false;
+        (void)take(attachment);
+        attachment_start_round(attachment, false);
     }
 }
 
-bool attachment_covers(const struct daemon *d, const char *dev)
+bool attachment_covers(const struct attachment *attachment, const char *dev)
 {
-    const struct place *place = find_before(d->attachment, netlink_index(d->netlink, dev));
+    const struct place *place = find_before(attachment->links, attachment->n_links, netlink_index(attachment->context->netlink, dev));
 
-    if (!d->fence) {
-        return !node_faults_have_fence(&d->faults);
+    if (!fence_map_fence(attachment->map)) {
+        return !node_faults_have_fence(&own_report_get(attachment->own_report)->faults);
     }
     return place && place->in_force;
 }
 
-bool attachment_serves(const struct daemon *d)
+bool attachment_serves(const struct attachment *attachment)
 {
-    return d->attachment->serves;
+    return attachment->serves;
 }
 
-void attachment_open(struct daemon *d)
+const char *attachment_last_error(const struct attachment *attachment)
 {
-    d->attachment = parts_memory(d, sizeof *d->attachment);
+    return attachment->last_error;
 }
 
-void attachment_close(struct daemon *d)
+struct attachment *attachment_new(const struct context *context, const struct fence_map *map, const struct own_report *own_report,
+                                  const struct attachment_ops *ops, void *ud)
 {
-    worker_forget(d->workers[WORKER_FENCE], d);
-    free(d->attachment->visited);
+    struct attachment *attachment = daemon_alloc(sizeof *attachment);
+
+    attachment->context = context;
+    attachment->map = map;
+    attachment->own_report = own_report;
+    attachment->ops = ops;
+    attachment->ud = ud;
+    attachment->round.job = (struct job){.work = go_round, .data = &attachment->round, .done = on_round, .ud = attachment};
+    return attachment;
+}
+
+void attachment_close(struct attachment *attachment)
+{
+    worker_cancel(attachment->context->workers[WORKER_FENCE], &attachment->round.job);
+}
+
+void attachment_free(struct attachment *attachment)
+{
+    free(attachment->round.visited);
+    free(attachment);
 }

@@ -1,14 +1,39 @@
 /* The kernel fence's part of the node: which addresses it knows. (On which interfaces it is: attachment.c.)
  *
- * Happy path: guard_open() takes an earlier run's fence over as it is; once the table is known, its VIPs become the set.
+ * Happy path: fence_map_open() takes an earlier run's fence over as it is; once the table is known, its VIPs become the set.
  * Failure modes: an address that is no VIP any more but still in the kernel stays in the set; a set that cannot be written
  * ends the daemon. */
 
-#include "daemon/vip/kernel.h"
+#include "daemon/fence/map.h"
 
-#define CHECK_MS 1000
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "daemon/timer.h"
+
 #define KNOWN_MS 100 /* after VIPs came: thousands of them have taken enough of the loop's time by then */
-#define GONE_MS 20 /* later when a filter was removed: who works on many interfaces, or is to put his own there, gets that far first */
+
+struct fence_map
+{
+    const struct context *context;
+    struct own_report *own_report;
+    struct fence *fence; /* NULL if this node has no packet fence */
+    int fence_lock;      /* the descriptor of the namespace's lock, which a node without a fence takes itself */
+    bool fence_locked;
+    struct timer known_timer;
+    uint32_t n_vips6;
+    uint32_t n_kept;
+    int fenced_end; /* one past the highest slot that is used in the next four arrays */
+
+    /* These arrays mirror the fence's map, by VIP slot. */
+    struct addr fenced[VIPS_MAX];
+    int fenced_ifindex[VIPS_MAX]; /* the interface of a link-local VIP */
+    int8_t here[VIPS_MAX];        /* enum fence_here, or -1 if unknown */
+    int8_t kernel_has[VIPS_MAX];  /* enum fence_kernel, or -1 if unknown */
+
+    struct addr kept[VIPS_MAX]; /* addresses that are no VIPs any more, but that the kernel still has */
+    struct addr told[VIPS_MAX]; /* the argument of one call of the fence */
+};
 
 /* ---------------------------------------------------------------- the interfaces */
 
@@ -18,22 +43,19 @@ static int lacks_earlier(const char *dev, unsigned ifindex, void *ud)
     return rv != 0 && rv != -ENODEV && rv != -EOPNOTSUPP; /* gone, or of a kind on which no fence can stand */
 }
 
-bool guard_earlier_everywhere(void)
+bool fence_map_earlier_is_everywhere(void)
 {
     return fence_each_link(lacks_earlier, NULL) == 0;
 }
 
 /* ---------------------------------------------------------------- the set of VIPs that it knows */
 
-static void check(struct daemon *d, int result)
+static void check(struct fence_map *map, int result)
 {
     if (result) {
-        daemon_fatal(d, fence_error());
+        context_fail(map->context, fence_error());
     }
 }
-
-/* For each slot with a link-local VIP, the interface on which the fence knows that VIP. */
-static int fenced_ifindex[VIPS_MAX];
 
 /* A link-local VIP whose interface does not exist gets a zone that matches no packet. */
 static uint32_t fence_zone(int ifindex)
@@ -42,29 +64,29 @@ static uint32_t fence_zone(int ifindex)
 }
 
 /* Returns the address of a slot as the fence knows it: the zone of a link-local VIP is the index of its interface there. */
-static struct addr fence_address(const struct daemon *d, int slot)
+static struct addr fence_address(const struct fence_map *map, int slot)
 {
-    return addr_with_zone(&d->fenced[slot], fence_zone(fenced_ifindex[slot]));
+    return addr_with_zone(&map->fenced[slot], fence_zone(map->fenced_ifindex[slot]));
 }
 
-static int ifindex_of_zone(const struct daemon *d, const struct addr *addr)
+static int ifindex_of_zone(const struct fence_map *map, const struct addr *addr)
 {
-    return addr_zone(addr) == 0 ? 0 : netlink_zone_ifindex(d->netlink, addr);
+    return addr_zone(addr) == 0 ? 0 : netlink_zone_ifindex(map->context->netlink, addr);
 }
 
 /* An address that is no VIP any more stays fenced while the kernel may still have it: its removal was refused, or has yet
  * to be done. Should it become a VIP again, somebody else may hold it. Returns how many of `kept` remain. */
-static uint32_t keep_strays(struct daemon *d, uint32_t room)
+static uint32_t keep_strays(struct fence_map *map, uint32_t room)
 {
     uint32_t n = 0;
-    FOR_FIRST(addr, d->kept, d->n_kept) {
-        if (n < room && table_vip_by_addr(d->table, addr) == SLOT_NONE && netlink_has(d->netlink, addr)) {
-            d->kept[n++] = *addr;
+    FOR_FIRST(addr, map->kept, map->n_kept) {
+        if (n < room && table_vip_by_addr(map->context->table, addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
+            map->kept[n++] = *addr;
         }
     }
-    FOR_FIRST(addr, d->fenced, d->fenced_end) {
-        if (n < room && addr->family && table_vip_by_addr(d->table, addr) == SLOT_NONE && netlink_has(d->netlink, addr)) {
-            d->kept[n++] = *addr;
+    FOR_FIRST(addr, map->fenced, map->fenced_end) {
+        if (n < room && addr->family && table_vip_by_addr(map->context->table, addr) == SLOT_NONE && netlink_has(map->context->netlink, addr)) {
+            map->kept[n++] = *addr;
         }
     }
     return n;
@@ -72,218 +94,280 @@ static uint32_t keep_strays(struct daemon *d, uint32_t room)
 
 /* Under its lease the host speaks as those VIPs that the table gives to this node, and as what it has yet to let go of; not as others,
  * whoever may have put their addresses there. Nor as those whose interface is down: Linux would answer for them by another one. */
-static enum fence_here may_speak(const struct daemon *d, int self, int slot, bool any_down)
+static enum fence_here may_speak(const struct fence_map *map, int self, int slot, bool any_down)
 {
-    const struct vip *vip = &d->table->vips[slot];
-    const struct link *link = any_down ? links_find(d->report.links, d->report.n_links, vip) : NULL;
+    const struct vip *vip = &map->context->table->vips[slot];
+    const struct report *report = own_report_get(map->own_report);
+    const struct link *link = any_down ? links_find(report->links, report->n_links, vip) : NULL;
     bool own = vip->used && self != SLOT_NONE && vip->owner == self;
-    bool may = (!link || link->up) && (own || (d->here[slot] > 0 && netlink_has(d->netlink, &d->fenced[slot])));
-    return !may ? FENCE_HERE_NOT : vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE;
+    bool may = (!link || link->up) && (own || (map->here[slot] > 0 && netlink_has(map->context->netlink, &map->fenced[slot])));
+
+    if (!may) {
+        return FENCE_HERE_NOT;
+    }
+    return vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE;
 }
 
-void guard_update_here(struct daemon *d)
+void fence_map_update_senders(struct fence_map *map)
 {
-    int self = own_slot(d);
+    int self = context_own_slot(map->context);
+    const struct report *report = own_report_get(map->own_report);
     bool any_down = false;
 
-    FOR_FIRST(link, d->report.links, d->report.n_links) {
+    FOR_FIRST(link, report->links, report->n_links) {
         any_down |= !link->up;
     }
     for (int here = FENCE_HERE_NOT; here <= FENCE_HERE_VMAC; here++) {
         size_t n = 0;
-        FOR_USED_VIPS(slot, vip, d->table) {
-            if (d->here[slot] != here && (int)may_speak(d, self, slot, any_down) == here) {
-                d->told[n++] = fence_address(d, slot);
-                d->here[slot] = (int8_t)here;
+        FOR_USED_VIPS(slot, vip, map->context->table) {
+            if (map->here[slot] != here && (int)may_speak(map, self, slot, any_down) == here) {
+                map->told[n++] = fence_address(map, slot);
+                map->here[slot] = (int8_t)here;
             }
         }
-        check(d, n && d->fence ? fence_vips_here(d->fence, d->told, n, (enum fence_here)here) : 0);
+        if (n > 0 && map->fence) {
+            check(map, fence_vips_here(map->fence, map->told, n, (enum fence_here)here));
+        }
     }
 }
 
-static enum fence_kernel kernel_has(const struct daemon *d, const struct addr *addr)
+static enum fence_kernel kernel_has(const struct fence_map *map, const struct addr *addr)
 {
-    return !netlink_has(d->netlink, addr) ? FENCE_KERNEL_HAS_NOT : netlink_expires(d->netlink, addr) ? FENCE_KERNEL_EXPIRES : FENCE_KERNEL_HAS;
+    if (!netlink_has(map->context->netlink, addr)) {
+        return FENCE_KERNEL_HAS_NOT;
+    }
+    return netlink_expires(map->context->netlink, addr) ? FENCE_KERNEL_EXPIRES : FENCE_KERNEL_HAS;
 }
 
-static void tell_kernel_has(struct daemon *d, int slot, enum fence_kernel state)
+static void tell_kernel_has(struct fence_map *map, int slot, enum fence_kernel state)
 {
-    if (d->fence && d->kernel_has[slot] != (int8_t)state && addr_equal(&d->fenced[slot], vip_addr(d, slot))) {
-        d->kernel_has[slot] = (int8_t)state;
-        const struct addr addr = fence_address(d, slot);
-        check(d, fence_vips_kernel(d->fence, &addr, 1, state));
+    if (map->fence && map->kernel_has[slot] != (int8_t)state && addr_equal(&map->fenced[slot], context_vip_addr(map->context, slot))) {
+        map->kernel_has[slot] = (int8_t)state;
+        const struct addr addr = fence_address(map, slot);
+        check(map, fence_vips_kernel(map->fence, &addr, 1, state));
     }
 }
 
-void guard_address_comes(struct daemon *d, int slot)
+void fence_map_prepare_address(struct fence_map *map, int slot)
 {
-    if (ifindex_of_zone(d, &d->fenced[slot]) != fenced_ifindex[slot]) {
-        guard_follow_interfaces(d);
+    if (ifindex_of_zone(map, &map->fenced[slot]) != map->fenced_ifindex[slot]) {
+        fence_map_follow_interfaces(map);
     }
-    if (d->kernel_has[slot] != FENCE_KERNEL_HAS) {
-        tell_kernel_has(d, slot, FENCE_KERNEL_EXPIRES);
+    if (map->kernel_has[slot] != FENCE_KERNEL_HAS) {
+        tell_kernel_has(map, slot, FENCE_KERNEL_EXPIRES);
     }
 }
 
-void guard_address_changed(struct daemon *d, const struct addr *addr)
+void fence_map_address_changed(struct fence_map *map, const struct addr *addr)
 {
-    int slot = table_vip_by_addr(d->table, addr);
+    int slot = table_vip_by_addr(map->context->table, addr);
     if (slot != SLOT_NONE) {
-        tell_kernel_has(d, slot, kernel_has(d, addr));
+        tell_kernel_has(map, slot, kernel_has(map, addr));
     }
 }
 
 /* Of VIPs that are new: as many at a time as there are. Until then they count as addresses that the kernel has. */
-static void look_at_kernel(struct daemon *d)
+static void look_at_kernel(struct fence_map *map)
 {
-    for (int state = FENCE_KERNEL_HAS; state <= FENCE_KERNEL_EXPIRES && d->fence; state++) {
+    if (!map->fence) {
+        return;
+    }
+    for (int state = FENCE_KERNEL_HAS; state <= FENCE_KERNEL_EXPIRES; state++) {
         size_t n = 0;
-        FOR_USED_VIPS(slot, vip, d->table) {
-            if (d->kernel_has[slot] == -1 && (int)kernel_has(d, &d->fenced[slot]) == state) {
-                d->told[n++] = fence_address(d, slot);
-                d->kernel_has[slot] = (int8_t)state;
+        FOR_USED_VIPS(slot, vip, map->context->table) {
+            if (map->kernel_has[slot] == -1 && (int)kernel_has(map, &map->fenced[slot]) == state) {
+                map->told[n++] = fence_address(map, slot);
+                map->kernel_has[slot] = (int8_t)state;
             }
         }
-        check(d, n ? fence_vips_kernel(d->fence, d->told, n, (enum fence_kernel)state) : 0);
+        if (n > 0) {
+            check(map, fence_vips_kernel(map->fence, map->told, n, (enum fence_kernel)state));
+        }
     }
 }
 
-void guard_address_gone(struct daemon *d, const struct addr *addr)
+static void on_known_timer(void *ud)
 {
-    int slot = table_vip_by_addr(d->table, addr);
+    look_at_kernel(ud);
+}
 
-    if (slot != SLOT_NONE && d->here[slot] > 0 && !is_own_vip(d, &d->table->vips[slot])) {
-        d->here[slot] = 0;
-        const struct addr in_fence = fence_address(d, slot);
-        check(d, d->fence ? fence_vips_here(d->fence, &in_fence, 1, FENCE_HERE_NOT) : 0);
+void fence_map_address_gone(struct fence_map *map, const struct addr *addr)
+{
+    int slot = table_vip_by_addr(map->context->table, addr);
+
+    if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &map->context->table->vips[slot])) {
+        map->here[slot] = 0;
+        const struct addr in_fence = fence_address(map, slot);
+        if (map->fence) {
+            check(map, fence_vips_here(map->fence, &in_fence, 1, FENCE_HERE_NOT));
+        }
     }
 }
 
-void guard_write_set(struct daemon *d)
+static void write_set(struct fence_map *map)
 {
     size_t n = 0;
-    bool adds = d->n_kept == 0; /* what comes was not in the set: the fence has it as an address that is not here */
-    for (int i = 0; i < d->fenced_end; i++) {
-        adds = adds && (!d->fenced[i].family || (d->table->vips[i].used && addr_equal(&d->fenced[i], vip_addr(d, i))));
+    bool adds = map->n_kept == 0; /* what comes was not in the set: the fence has it as an address that is not here */
+    for (int i = 0; i < map->fenced_end; i++) {
+        adds = adds && (!map->fenced[i].family || (map->context->table->vips[i].used && addr_equal(&map->fenced[i], context_vip_addr(map->context, i))));
     }
-    d->n_kept = keep_strays(d, (uint32_t)(VIPS_MAX - d->table->n_vips));
-    d->n_vips6 = 0;
-    for (int i = 0; i < d->table->vips_end || i < d->fenced_end; i++) { /* not all: what nobody touched takes no memory */
-        const struct vip *vip = &d->table->vips[i];
+    map->n_kept = keep_strays(map, (uint32_t)(VIPS_MAX - map->context->table->n_vips));
+    map->n_vips6 = 0;
+    for (int i = 0; i < map->context->table->vips_end || i < map->fenced_end; i++) { /* not all: what nobody touched takes no memory */
+        const struct vip *vip = &map->context->table->vips[i];
         struct addr none = {0};
         const struct addr *now = vip->used ? &vip->address.addr : &none;
-        if (!addr_equal(&d->fenced[i], now)) {
-            d->here[i] = adds ? FENCE_HERE_NOT : -1; /* it may have been here as another VIP */
-            d->kernel_has[i] = -1;
-            d->fenced[i] = *now;
-            fenced_ifindex[i] = ifindex_of_zone(d, now);
+        if (!addr_equal(&map->fenced[i], now)) {
+            map->here[i] = adds ? FENCE_HERE_NOT : -1; /* it may have been here as another VIP */
+            map->kernel_has[i] = -1;
+            map->fenced[i] = *now;
+            map->fenced_ifindex[i] = ifindex_of_zone(map, now);
         }
         if (vip->used) {
-            d->n_vips6 += now->family == 6;
-            d->told[n++] = fence_address(d, i);
+            map->n_vips6 += now->family == 6;
+            map->told[n++] = fence_address(map, i);
         }
     }
-    d->fenced_end = d->table->vips_end;
-    FOR_FIRST(stray, d->kept, d->n_kept) {
-        d->told[n++] = addr_with_zone(stray, fence_zone(ifindex_of_zone(d, stray)));
+    map->fenced_end = map->context->table->vips_end;
+    FOR_FIRST(stray, map->kept, map->n_kept) {
+        map->told[n++] = addr_with_zone(stray, fence_zone(ifindex_of_zone(map, stray)));
     }
-    check(d, d->fence ? fence_vips_replace(d->fence, d->told, n) : 0);
+    if (map->fence) {
+        check(map, fence_vips_replace(map->fence, map->told, n));
+    }
 }
 
-void guard_follow_interfaces(struct daemon *d)
+void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n)
+{
+    memcpy(map->kept, addrs, n * sizeof *addrs);
+    map->n_kept = n;
+    write_set(map);
+}
+
+const struct addr *fence_map_strays(const struct fence_map *map, uint32_t *ret_n)
+{
+    *ret_n = map->n_kept;
+    return map->kept;
+}
+
+void fence_map_prune_strays(struct fence_map *map)
+{
+    if (map->n_kept > 0) {
+        write_set(map);
+    }
+}
+
+uint32_t fence_map_count_ipv6(const struct fence_map *map)
+{
+    return map->n_vips6;
+}
+
+void fence_map_follow_interfaces(struct fence_map *map)
 {
     bool changed = false;
 
-    for (int slot = 0; slot < d->fenced_end; slot++) {
-        int ifindex = ifindex_of_zone(d, &d->fenced[slot]);
-        if (ifindex != fenced_ifindex[slot]) {
-            fenced_ifindex[slot] = ifindex;
-            d->here[slot] = -1;
-            d->kernel_has[slot] = -1;
+    for (int slot = 0; slot < map->fenced_end; slot++) {
+        int ifindex = ifindex_of_zone(map, &map->fenced[slot]);
+        if (ifindex != map->fenced_ifindex[slot]) {
+            map->fenced_ifindex[slot] = ifindex;
+            map->here[slot] = -1;
+            map->kernel_has[slot] = -1;
             changed = true;
         }
     }
     if (changed) {
-        guard_write_set(d);
-        guard_update_here(d);
-        look_at_kernel(d);
+        write_set(map);
+        fence_map_update_senders(map);
+        look_at_kernel(map);
     }
 }
 
-bool guard_table_changed(struct daemon *d)
+bool fence_map_table_changed(struct fence_map *map)
 {
     bool gone = false;
     bool added = false;
-    for (int i = 0; i < d->table->vips_end || i < d->fenced_end; i++) {
-        const struct vip *vip = &d->table->vips[i];
-        gone = gone || (!vip->used && d->fenced[i].family);
-        added = added || (vip->used && !addr_equal(&d->fenced[i], &vip->address.addr));
+    for (int i = 0; i < map->context->table->vips_end || i < map->fenced_end; i++) {
+        const struct vip *vip = &map->context->table->vips[i];
+        gone = gone || (!vip->used && map->fenced[i].family);
+        added = added || (vip->used && !addr_equal(&map->fenced[i], &vip->address.addr));
     }
     if (gone || added) {
-        guard_write_set(d);
+        write_set(map);
     }
-    guard_update_here(d);
-    if (!d->replica.caught_up) { /* without a lease yet, the host may pass on what is for others */
-        look_at_kernel(d);
+    fence_map_update_senders(map);
+    if (!map->context->caught_up) { /* without a lease yet, the host may pass on what is for others */
+        look_at_kernel(map);
     } else if (added) {
-        timer_start(d, &d->known_timer, look_at_kernel, KNOWN_MS);
+        timer_start(&map->known_timer, on_known_timer, KNOWN_MS);
     }
     return added;
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-static void on_check(struct daemon *d)
+struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report)
 {
-    if (d->n_kept) {
-        guard_write_set(d); /* the strays may be gone by now */
-    }
-    attachment_round(d, true);
-    host_look(d);
+    struct fence_map *map = daemon_alloc(sizeof *map);
+
+    map->context = context;
+    map->own_report = own_report;
+    timer_init(&map->known_timer, context, map);
+    return map;
 }
 
-void guard_filter_gone(void *d)
+void fence_map_free(struct fence_map *map)
 {
-    timer_within(d, &((struct daemon *)d)->fence_timer, on_check, GONE_MS);
+    free(map);
+}
+
+struct fence *fence_map_fence(const struct fence_map *map)
+{
+    return map->fence;
+}
+
+bool fence_map_is_locked(const struct fence_map *map)
+{
+    return map->fence || map->fence_locked;
 }
 
 /* Takes the lock that keeps a second daemon out of the network namespace. Otherwise the fence has it. */
-static int lock_without_fence(struct daemon *d)
+static int lock_without_fence(struct fence_map *map)
 {
-    int err = fence_lock(&d->fence_lock);
+    int err = fence_lock(&map->fence_lock);
 
     if (err < 0) {
         log_write(LOG_FATAL, "what=\"%s\"", fence_error());
         return err;
     }
-    d->fence_locked = true;
+    map->fence_locked = true;
     return 0;
 }
 
 /* A member stays, because the others may need its vote: an update of the kernel can reach most nodes in one night. A host
  * that is about to become a member ends, so that the person who sets it up learns of the fault at once. */
-static bool stays_without_fence(const struct daemon *d, int err)
+static bool stays_without_fence(bool is_member, int err)
 {
-    return d->founded && (err == -EOPNOTSUPP || err == -EPERM);
+    return is_member && (err == -EOPNOTSUPP || err == -EPERM);
 }
 
-int guard_open(struct daemon *d)
+int fence_map_open(struct fence_map *map, bool is_member)
 {
-    timer_repeat(d, &d->fence_timer, on_check, CHECK_MS, CHECK_MS);
-    if (d->config->fence == CONFIG_FENCE_ADDRESSES) {
-        int err = lock_without_fence(d);
+    if (map->context->config->fence == CONFIG_FENCE_ADDRESSES) {
+        int err = lock_without_fence(map);
         if (err == 0) {
-            log_write(LOG_FENCE_WEAK, "node=%s", d->name);
+            log_write(LOG_FENCE_WEAK, "node=%s", map->context->name);
         }
         return err;
     }
-    int rv = fence_open(&d->fence);
-    if (stays_without_fence(d, rv)) {
+    int rv = fence_open(&map->fence);
+    if (stays_without_fence(is_member, rv)) {
         log_write(LOG_FENCE_REFUSED, "why=\"%s\"", fence_error());
-        (void)node_fault_set(d->faults.fence, fence_error()); /* The first report has it. */
-        return lock_without_fence(d);
+        own_report_set_fence_fault(map->own_report, fence_error());
+        return lock_without_fence(map);
     }
-    rv = rv ? rv : fence_vips_replace(d->fence, NULL, 0);
+    if (rv == 0) {
+        rv = fence_vips_replace(map->fence, NULL, 0);
+    }
     if (rv) {
         log_write(LOG_FATAL, "what=\"the kernel fence: %s\" advice=\"%s\"", fence_error(),
                   rv == -EADDRINUSE ? "stop it first: a host is one node of one cluster"
@@ -293,21 +377,21 @@ int guard_open(struct daemon *d)
     return rv;
 }
 
-void guard_earlier_gone(struct daemon *d)
+void fence_map_remove_earlier(struct fence_map *map)
 {
-    if (d->fence_locked && fence_remove_left() < 0) { /* such a kernel may have no such hooks: then nothing was left */
+    if (map->fence_locked && fence_remove_left() < 0) { /* such a kernel may have no such hooks: then nothing was left */
         log_write(LOG_NETLINK, "what=\"an earlier run's fence\" error=\"%s\"", fence_error());
     }
 }
 
-void guard_close(struct daemon *d)
+void fence_map_close(struct fence_map *map, bool has_addresses_left)
 {
-    if (d->fence_locked) {
-        (void)close(d->fence_lock);
-        d->fence_locked = false;
+    if (map->fence_locked) {
+        (void)close(map->fence_lock);
+        map->fence_locked = false;
     }
-    if (d->fence && fence_close(d->fence, !d->left_behind)) { /* what could not be removed stays behind the fence */
+    if (map->fence && fence_close(map->fence, !has_addresses_left)) { /* what could not be removed stays behind the fence */
         log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
     }
-    d->fence = NULL;
+    map->fence = NULL;
 }

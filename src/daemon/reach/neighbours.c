@@ -1,227 +1,316 @@
-/* Whether somebody is there, by all that this host has heard on an interface: answers of nodes, hardware addresses that hosts have told, and what its kernel
- * knows of neighbours. Where nobody answers, it is this host that is cut off.
- *
- * Happy path: while something is silent a worker reads the kernel's neighbours, and makes it forget those that it has not heard for a while; the loop sends
- * something to each of them, so the kernel asks the link; the next look finds who has answered.
- *
- * Failure modes: the kernel does not tell: as if nothing was looked at, and what was known gets old. */
+#include "daemon/reach/neighbours.h"
 
-#include "daemon/reach/round.h"
-#include "table/vmac.h"
+#include <stdlib.h>
+#include <string.h>
 
-#define LOOK_MS 800   /* whoever wants it each second gets it */
-#define OLD_MS 5000   /* a look is good for so long ... */
-#define HEARD_MS 3000 /* ... and an answer, when it is looked */
-#define RENEW_MS 1500 /* ... before which another one is asked for */
-#define ALONE_LOOKS 4
+#include "daemon/vip/member_mac.h"
+#include "io/net/neighbours.h"
+#include "io/net/route.h"
 
-/* ---------------------------------------------------------------- the kernel's neighbours */
+#define SNAPSHOT_INTERVAL_MS                                                                                 \
+    800 /* This is less than a second, so a request once a second is always granted. */
+#define SNAPSHOT_MAX_AGE_MS 5000
+#define REPLY_MAX_AGE_MS                                                                                     \
+    3000 /* A neighbour counts as present if it replied this recently before the snapshot. */
+#define RESOLVE_AFTER_MS                                                                                     \
+    1500 /* On an interface without a reply for this long, neighbours are resolved again. */
+#define EMPTY_SNAPSHOTS_FOR_ABSENCE 4
 
-static bool is_among(const struct addrs *addrs, const struct addr *addr)
+struct link_replies
 {
-    FOR_FIRST(at, addrs->of, addrs->n) {
-        if (addr_equal(at, addr)) {
+    unsigned ifindex;
+    uint32_t reply_ticks[NODES_MAX];
+    uint64_t echoing_nodes;     /* a set of slots */
+    unsigned n_empty_snapshots; /* consecutive snapshots without a present neighbour */
+};
+
+struct neighbour_snapshot
+{
+    uint64_t taken_ms;
+    unsigned n_links;
+    unsigned ifindex[LINK_NAMES_MAX];
+    uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64]; /* The routes are searched only for these links. */
+    struct neighbours entries;
+    struct resolve_list to_resolve; /* after this snapshot */
+    struct resolve_list
+        resolved; /* after the previous one, so this snapshot shows which of them have replied */
+};
+
+/* Reads the neighbour table. The input is the snapshot's links and the beginning of `to_resolve`. */
+struct snapshot_job
+{
+    struct job job;
+    struct neighbour_snapshot snapshot;
+    int err;
+};
+
+struct reach_neighbours
+{
+    const struct context *context;
+    const struct reach_round *round;
+    struct neighbour_snapshot snapshot;
+    struct snapshot_job job;
+    struct link_replies links[LINK_NAMES_MAX];
+};
+
+/* ---------------------------------------------------------------- Snapshots */
+
+static bool resolve_list_has(const struct resolve_list *list, const struct addr *addr)
+{
+    FOR_FIRST(listed, list->addrs, list->n) {
+        if (addr_equal(listed, addr)) {
             return true;
         }
     }
     return false;
 }
 
-static bool hears(const struct look *look, unsigned ifindex, uint32_t ms)
+static void resolve_list_add(struct resolve_list *list, const struct addr *addr)
 {
-    FOR_FIRST(at, look->seen.list, look->seen.n) {
-        if (at->ifindex == ifindex && at->confirmed_ms <= ms) {
+    if (list->n < RESOLVE_LIST_MAX && !resolve_list_has(list, addr)) {
+        list->addrs[list->n++] = *addr;
+    }
+}
+
+static bool has_recent_reply(const struct neighbour_snapshot *snapshot, unsigned ifindex, uint32_t max_age_ms)
+{
+    FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
+        if (entry->ifindex == ifindex && entry->confirmed_ms <= max_age_ms) {
             return true;
         }
     }
     return false;
 }
 
-static void ask_again(struct look *look, const struct addr *addr)
+static int compare_reply_age(const void *a, const void *b)
 {
-    if (look->again.n < AGAIN_MAX && !is_among(&look->again, addr)) {
-        look->again.of[look->again.n++] = *addr;
+    uint32_t a_ms = ((const struct neighbour *)a)->confirmed_ms;
+    uint32_t b_ms = ((const struct neighbour *)b)->confirmed_ms;
+
+    return (a_ms > b_ms) - (a_ms < b_ms);
+}
+
+/* Adds the interface's IPv4 gateway to the list or, if it has none, its IPv6 gateway. */
+static void add_gateway_to_resolve(struct resolve_list *list, unsigned ifindex)
+{
+    struct gateways found = {.family = 4, .ifindex = (int)ifindex};
+
+    (void)!route_gateways(&found); /* After an error the list of gateways is empty. */
+    if (found.n == 0) {
+        found.family = 6;
+        (void)!route_gateways(&found);
+    }
+    if (found.n > 0) {
+        resolve_list_add(list, &found.hops[0].via);
     }
 }
 
-static int by_age(const void *a, const void *b)
+static void run_snapshot_job(void *data)
 {
-    uint32_t x = ((const struct neighbour *)a)->confirmed_ms, y = ((const struct neighbour *)b)->confirmed_ms;
-    return (x > y) - (x < y);
-}
+    struct snapshot_job *job = data;
+    struct neighbour_snapshot *snapshot = &job->snapshot;
 
-static void work(void *ud)
-{
-    struct look *look = &((struct reach_round *)ud)->next_look;
-
-    if ((look->error = neighbours_look(look->ifindex, look->n_links, &look->seen))) {
+    job->err = neighbours_look(snapshot->ifindex, snapshot->n_links, &snapshot->entries);
+    if (job->err != 0) {
         return;
     }
-    /* Where nobody was heard, the gateway is asked: a host that has had no business with others may know no neighbour at all. */
-    FOR_FIRST(ifindex, look->ifindex, look->n_links) {
-        if (!bits_have(look->may_have_gateway, (int)(ifindex - look->ifindex))) {
+    /* The gateways come first, because a host without traffic may know no neighbour at all. */
+    for (unsigned i = 0; i < snapshot->n_links; i++) {
+        if (bits_have(snapshot->may_have_gateway, (int)i) &&
+            !has_recent_reply(snapshot, snapshot->ifindex[i], RESOLVE_AFTER_MS)) {
+            add_gateway_to_resolve(&snapshot->to_resolve, snapshot->ifindex[i]);
+        }
+    }
+    /* The neighbours that replied last are the most likely to be still there. */
+    qsort(snapshot->entries.list, snapshot->entries.n, sizeof *snapshot->entries.list, compare_reply_age);
+    FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
+        if (!has_recent_reply(snapshot, entry->ifindex, RESOLVE_AFTER_MS)) {
+            resolve_list_add(&snapshot->to_resolve, &entry->addr);
+        }
+    }
+    /* After an error the kernel still resolves them by itself, only later. */
+    (void)!neighbours_ask_again(snapshot->to_resolve.addrs, snapshot->to_resolve.n);
+}
+
+static bool is_snapshot_stale(const struct reach_neighbours *neighbours)
+{
+    return daemon_now_ms() - neighbours->snapshot.taken_ms > SNAPSHOT_MAX_AGE_MS;
+}
+
+static void on_snapshot_taken(void *ud)
+{
+    struct reach_neighbours *neighbours = ud;
+    struct neighbour_snapshot *snapshot = &neighbours->job.snapshot;
+    const struct neighbour_snapshot *previous = &neighbours->snapshot;
+    bool is_previous_stale = is_snapshot_stale(neighbours);
+
+    if (neighbours->job.err != 0) {
+        return;
+    }
+    for (unsigned i = 0; i < snapshot->n_links; i++) {
+        struct link_replies *link = &neighbours->links[i];
+        if (has_recent_reply(snapshot, snapshot->ifindex[i], REPLY_MAX_AGE_MS)) {
+            link->n_empty_snapshots = 0;
+        } else if (is_previous_stale || snapshot->ifindex[i] != previous->ifindex[i]) {
+            link->n_empty_snapshots = 1;
+        } else {
+            link->n_empty_snapshots++;
+        }
+    }
+    /* After a stale snapshot, an old reply could not be told from none. */
+    snapshot->resolved = is_previous_stale ? (struct resolve_list){0} : previous->to_resolve;
+    snapshot->taken_ms = daemon_now_ms();
+    neighbours->snapshot = *snapshot;
+    FOR_FIRST(addr, snapshot->to_resolve.addrs, snapshot->to_resolve.n) {
+        reach_round_touch_neighbour(neighbours->round, addr);
+    }
+}
+
+void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent)
+{
+    const struct context *context = neighbours->context;
+    const struct node *self = reach_round_own_node(neighbours->round);
+    struct neighbour_snapshot *snapshot = &neighbours->job.snapshot;
+
+    if (daemon_now_ms() - neighbours->snapshot.taken_ms < SNAPSHOT_INTERVAL_MS ||
+        job_is_pending(&neighbours->job.job)) {
+        return;
+    }
+    snapshot->n_links = self->n_links;
+    for (int i = 0; i < self->n_links; i++) {
+        snapshot->ifindex[i] = netlink_index(context->netlink, self->links[i].name);
+        bits_put(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
+    }
+    snapshot->to_resolve = *silent;
+    worker_queue(context->workers[WORKER_KERNEL], &neighbours->job.job);
+}
+
+enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours *neighbours, int link,
+                                                  uint64_t within_ms)
+{
+    uint64_t age_ms = daemon_now_ms() - neighbours->snapshot.taken_ms;
+
+    if ((unsigned)link >= neighbours->snapshot.n_links || age_ms > MIN(within_ms, SNAPSHOT_MAX_AGE_MS)) {
+        return HOST_UNKNOWN;
+    }
+    unsigned n_empty = neighbours->links[link].n_empty_snapshots;
+    if (n_empty == 0) {
+        return HOST_PRESENT;
+    }
+    bool are_all_recent = within_ms >= (uint64_t)EMPTY_SNAPSHOTS_FOR_ABSENCE * SNAPSHOT_INTERVAL_MS;
+    return n_empty >= EMPTY_SNAPSHOTS_FOR_ABSENCE && are_all_recent ? HOST_ABSENT : HOST_UNKNOWN;
+}
+
+enum host_presence reach_neighbours_find_address(const struct reach_neighbours *neighbours,
+                                                 const struct addr *addr)
+{
+    const struct neighbour_snapshot *snapshot = &neighbours->snapshot;
+
+    if (is_snapshot_stale(neighbours) || !resolve_list_has(&snapshot->resolved, addr)) {
+        return HOST_UNKNOWN;
+    }
+    FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
+        if (addr_equal(&entry->addr, addr) && entry->confirmed_ms <= SNAPSHOT_MAX_AGE_MS) {
+            return HOST_PRESENT;
+        }
+    }
+    return HOST_ABSENT;
+}
+
+void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
+                                      const struct addr *vip, struct silence *silence)
+{
+    static const uint8_t NO_MAC[MAC_SIZE];
+    const struct neighbour_snapshot *snapshot = &neighbours->snapshot;
+
+    if (is_snapshot_stale(neighbours) || (unsigned)link >= snapshot->n_links) {
+        return;
+    }
+    FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
+        if (entry->ifindex != snapshot->ifindex[link] ||
+            member_mac_is_of_node(neighbours->context->table, owner, &entry->addr, entry->mac)) {
             continue;
         }
-        struct gateways found = {.family = 4, .ifindex = (int)*ifindex};
-        for (; found.family <= 6 && found.n == 0 && !hears(look, *ifindex, RENEW_MS); found.family += 2) {
-            (void)!route_gateways(&found);
-        }
-        if (found.n > 0) {
-            ask_again(look, &found.hops[0].via);
-        }
-    }
-    qsort(look->seen.list, look->seen.n, sizeof *look->seen.list, by_age); /* then those that were heard last: they are the likeliest to be there still */
-    FOR_FIRST(at, look->seen.list, look->seen.n) {
-        if (!hears(look, at->ifindex, RENEW_MS)) {
-            ask_again(look, &at->addr);
+        if (addr_equal(&entry->addr, vip)) {
+            /* Another host has replied for the VIP, or somebody has configured a static entry. */
+            silence->other_mac |= memcmp(entry->mac, NO_MAC, MAC_SIZE) != 0;
+        } else {
+            silence->others |= entry->confirmed_ms <= REPLY_MAX_AGE_MS;
         }
     }
-    (void)!neighbours_ask_again(look->again.of, look->again.n); /* the kernel goes on asking by itself */
 }
 
-static bool is_old(const struct reach_round *round)
+/* ---------------------------------------------------------------- Replies of other nodes */
+
+bool reach_neighbours_follow_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex)
 {
-    return daemon_now_ms() - round->look.at_ms > OLD_MS;
+    struct link_replies *replies = &neighbours->links[link];
+
+    if (replies->ifindex == ifindex) {
+        return false;
+    }
+    *replies = (struct link_replies){.ifindex = ifindex, .n_empty_snapshots = replies->n_empty_snapshots};
+    return true;
 }
 
-static void on_looked(void *ud)
+unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int link)
 {
-    struct reach_round *round = ud;
-    struct look *look = &round->next_look;
-
-    if (look->error) {
-        return;
-    }
-    for (unsigned i = 0; i < look->n_links; i++) {
-        unsigned before = is_old(round) || look->ifindex[i] != round->look.ifindex[i] ? 0 : round->heard[i].lonely;
-        round->heard[i].lonely = hears(look, look->ifindex[i], HEARD_MS) ? 0 : before + 1;
-    }
-    look->asked = is_old(round) ? (struct addrs){0} : round->look.again; /* else their answers are too old to be told from none */
-    look->at_ms = daemon_now_ms();
-    round->look = *look;
-    FOR_FIRST(addr, look->again.of, look->again.n) {
-        (void)reach_echo(round, addr, NULL, NULL);
-    }
+    return neighbours->links[link].ifindex;
 }
 
-void heard_look(struct reach_round *round, const struct addrs *silent)
+void reach_neighbours_note_reply(struct reach_neighbours *neighbours, int link, int node)
 {
-    struct worker *worker = round->d->workers[WORKER_KERNEL];
-    struct look *look = &round->next_look;
-
-    if (daemon_now_ms() - round->look.at_ms < LOOK_MS || worker_has(worker, work)) {
-        return;
-    }
-    for (look->n_links = 0; look->n_links < round->node->n_links; look->n_links++) {
-        const struct link *link = &round->node->links[look->n_links];
-        look->ifindex[look->n_links] = netlink_index(round->d->netlink, link->name);
-        bits_put(look->may_have_gateway, (int)look->n_links, look->n_links < EAGER_LINKS_MAX || link->n_hops > 0);
-    }
-    look->again = *silent;
-    worker_run(worker, work, on_looked, round);
+    neighbours->links[link].reply_ticks[node] = reach_round_tick(neighbours->round);
 }
 
-/* ---------------------------------------------------------------- what hosts have told */
-
-/* Whether it is the node that has that hardware address: on an interface or, for a VIP with a virtual one that it owns, that alone. */
-static bool is_of(const struct table *table, int node, const struct addr *addr, const uint8_t mac[MAC_SIZE])
+void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, int node)
 {
-    int slot = table_vip_by_addr(table, addr);
+    neighbours->links[link].echoing_nodes |= UINT64_C(1) << node;
+}
 
-    if (slot != SLOT_NONE && table->vips[slot].settings.vmac != 0 && table->vips[slot].owner == node) {
-        return vmac_is(&table->vips[slot], mac);
-    }
-    FOR_FIRST(link, table->nodes[node].links, table->nodes[node].n_links) {
-        if (memcmp(link->mac, mac, MAC_SIZE) == 0) {
+uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, int link, int node)
+{
+    return neighbours->links[link].reply_ticks[node];
+}
+
+bool reach_neighbours_has_echoed(const struct reach_neighbours *neighbours, int link, int node)
+{
+    return has_bit(neighbours->links[link].echoing_nodes, node);
+}
+
+bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours, int link, int except,
+                                       uint32_t max_age_ticks)
+{
+    uint32_t tick = reach_round_tick(neighbours->round);
+
+    for (int node = 0; node < NODES_MAX; node++) {
+        uint32_t reply_tick = neighbours->links[link].reply_ticks[node];
+        if (node != except && reply_tick != 0 && tick - reply_tick <= max_age_ticks) {
             return true;
         }
     }
     return false;
 }
 
-bool reach_is_member(const struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
-{
-    bool is = d->table->vips[vip].owner != SLOT_NONE && vmac_is(&d->table->vips[vip], mac);
+/* ---------------------------------------------------------------- Start and stop */
 
-    FOR_NODES(node, d->table) {
-        is = is || is_of(d->table, node, &(struct addr){0}, mac);
-    }
-    return is;
+struct reach_neighbours *reach_neighbours_new(const struct context *context, const struct reach_round *round)
+{
+    struct reach_neighbours *neighbours = daemon_alloc(sizeof *neighbours);
+
+    neighbours->context = context;
+    neighbours->round = round;
+    neighbours->job.job = (struct job){
+        .work = run_snapshot_job, .data = &neighbours->job, .done = on_snapshot_taken, .ud = neighbours};
+    return neighbours;
 }
 
-void reach_claimed(struct daemon *d, int vip, const uint8_t mac[MAC_SIZE])
+void reach_neighbours_free(struct reach_neighbours *neighbours)
 {
-    if (d->reach) {
-        d->reach->states[vip].claimed = !reach_is_member(d, vip, mac);
-    }
+    free(neighbours);
 }
 
-void reach_heard_of(struct daemon *d, const struct addr *addr, const uint8_t mac[MAC_SIZE])
+void reach_neighbours_close(struct reach_neighbours *neighbours)
 {
-    struct reach_round *round = d->reach;
-    int self = own_slot(d), link = self == SLOT_NONE ? SLOT_NONE : reach_link(d->table, self, addr);
-    struct addr own;
-
-    if (!round) {
-        return;
-    }
-    FOR_ALL(gateway, round->gateways) {
-        if (addr_equal(&gateway->hop.via, addr)) {
-            gateway->said = round->tick;
-            memcpy(gateway->mac, mac, MAC_SIZE);
-        }
-    }
-    FOR_OTHERS(slot, node, d) { /* one that has the address as its own answers by the interface with that subnet */
-        if (link != SLOT_NONE && node_address_beside(node, addr, &own) && addr_equal(&own, addr)) {
-            round->heard[link].nodes[slot] = round->tick;
-        }
-    }
-}
-
-/* ---------------------------------------------------------------- who is there */
-
-bool heard_node(const struct reach_round *round, int link, int but, uint32_t ticks)
-{
-    for (int i = 0; i < NODES_MAX; i++) {
-        if (i != but && round->heard[link].nodes[i] && round->tick - round->heard[link].nodes[i] <= ticks) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum host_seen heard_anybody(const struct reach_round *round, int link, uint64_t within_ms)
-{
-    if ((unsigned)link >= round->look.n_links || daemon_now_ms() - round->look.at_ms > MIN(within_ms, OLD_MS)) {
-        return HOST_UNKNOWN;
-    }
-    bool alone = round->heard[link].lonely >= ALONE_LOOKS && within_ms >= (uint64_t)ALONE_LOOKS * LOOK_MS; /* all of them in that time */
-    return round->heard[link].lonely == 0 ? HOST_THERE : alone ? HOST_GONE : HOST_UNKNOWN;
-}
-
-/* The kernel had forgotten it, so it knows who has answered since. */
-enum host_seen heard_address(const struct reach_round *round, const struct addr *addr)
-{
-    if (is_old(round) || !is_among(&round->look.asked, addr)) {
-        return HOST_UNKNOWN;
-    }
-    FOR_FIRST(at, round->look.seen.list, round->look.seen.n) {
-        if (addr_equal(&at->addr, addr) && at->confirmed_ms <= OLD_MS) {
-            return HOST_THERE;
-        }
-    }
-    return HOST_GONE;
-}
-
-void heard_beside(const struct reach_round *round, const struct question *question, struct silence *silence)
-{
-    static const uint8_t NONE[MAC_SIZE];
-    const struct look *look = &round->look;
-
-    FOR_FIRST(at, look->seen.list, is_old(round) || (unsigned)question->link >= look->n_links ? 0 : look->seen.n) {
-        if (at->ifindex == look->ifindex[question->link] && !is_of(round->d->table, question->node, &at->addr, at->mac)) {
-            silence->others |= !addr_equal(&at->addr, &question->to) && at->confirmed_ms <= HEARD_MS;
-            silence->other_mac |= addr_equal(&at->addr, &question->to) && memcmp(at->mac, NONE, MAC_SIZE) != 0; /* another host's, or written down */
-        }
-    }
+    worker_cancel(neighbours->context->workers[WORKER_KERNEL], &neighbours->job.job);
 }

@@ -1,513 +1,530 @@
-/* Asks VIPs of other nodes as a client does: by ICMP echo, over the kernel's ordinary routing, so that the way back is part of the question. Where
- * there is no answer, a firewall may drop echoes: then by an attempt at a TCP connection to the cluster's port at the VIP.
- *
- * Happy path: each TICK_MS the answers to the last questions are read, and the next VIPs are asked: first those that have moved or did not
- * answer, then the others in turn, each once in EVERY ticks, and never more than SOON and STEADY. So the cost has a bound, however many VIPs
- * and nodes there are. What comes out goes to the core, and with the heartbeats to the leader.
- *
- * Failure modes: no answer twice: what that proves reach_judge() says. It proves nothing while no other node answers by the same interface: this
- * one may be cut off itself. Those nodes' own addresses are asked for that, as long as something is silent. */
+#include "daemon/reach/prober.h"
 
+#include <stdlib.h>
+
+#include "daemon/reach/link_check.h"
+#include "daemon/reach/neighbours.h"
+#include "daemon/reach/probes.h"
 #include "daemon/reach/round.h"
+#include "daemon/reach/self_check.h"
+#include "daemon/timer.h"
+#include "daemon/vip/host.h"
+#include "daemon/vip/member_mac.h"
 
-void reach_tell_of(struct reach_round *round, int vip, enum reach reach)
+#define URGENT_PROBES_PER_TICK 48
+#define ROUTINE_PROBES_PER_TICK 4
+#define VIPS_SCANNED_PER_TICK 2048
+#define SUSPECT_OWNERS_MAX 8 /* owners of silent VIPs whose own addresses are probed at a time */
+#define LINK_PROOF_TICKS 50  /* For this long, another node's reply shows that this node is not cut off. */
+
+_Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_TICK + NODES_PROBED_PER_LINK +
+                                   SUSPECT_OWNERS_MAX) *
+                                      (PROBE_TIMEOUT_TICKS + 1),
+               "no probe is overwritten before its timeout");
+_Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses can be resolved again");
+
+/* The prober's state for the VIP of another node. It is reset when the VIP moves. */
+struct vip_probe_state
 {
-    if (round->n_told < LENGTH(round->told)) {
-        round->told[round->n_told++] = (struct asked_vip){.moved = round->states[vip].moved, .item = {.vip = (uint16_t)vip, .reach = (uint8_t)reach}};
+    uint8_t n_timeouts;    /* consecutive */
+    bool is_unreachable;   /* The kernel has found no host with the address. */
+    bool needs_tcp;        /* The VIP replies only to TCP probes. */
+    bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
+};
+
+struct prober
+{
+    const struct context *context;
+    struct reach_round *round;
+    struct reach_neighbours *neighbours;
+    struct self_check *self_check;
+    struct reach_probes *probes;
+    struct link_check *link_check;
+    struct timer tick_timer;
+    bool is_open;
+    uint64_t table_changed; /* table->changed as of the last search for moves */
+    int last_urgent_vip;
+    int last_routine_vip;
+
+    /* While an address is silent, the prober finds out whether this node or the VIP's owner is at fault. */
+    struct addr silent_addr;
+    uint32_t diagnose_until_tick;
+    uint32_t diagnosed_tick;
+    unsigned n_suspects;
+    struct probe_target suspects[SUSPECT_OWNERS_MAX]; /* one silent VIP for each owner and address family */
+    struct probe_target last_resolved[NODES_MAX][2];  /* the last of those that the kernel resolved again */
+
+    /* The tick of a node's last reply from its own address, by its interface, its slot and the address
+     * family. */
+    uint32_t owner_reply_ticks[LINK_NAMES_MAX][NODES_MAX][2];
+    struct vip_probe_state vips[VIPS_MAX];
+};
+
+/* Returns the state of the probe's VIP, or NULL if the probe is about no VIP or the VIP has moved since. */
+static struct vip_probe_state *find_vip_state(struct prober *prober, const struct probe_target *target)
+{
+    if (target->vip == SLOT_NONE ||
+        reach_round_move_index(prober->round, target->vip) != target->move_index) {
+        return NULL;
+    }
+    return &prober->vips[target->vip];
+}
+
+/* Returns the position of the owner's interface that carries the probe's VIP, or SLOT_NONE. */
+static int find_owner_link(const struct table *table, const struct probe_target *target)
+{
+    const struct link *link = table_link_for(table, target->node, &table->vips[target->vip]);
+
+    return link ? (int)(link - table->nodes[target->node].links) : SLOT_NONE;
+}
+
+/* ---------------------------------------------------------------- The diagnosis of a silence */
+
+/* Starts or prolongs the probing of other hosts in the subnet of a silent address. */
+static void suspect_subnet(struct prober *prober, const struct addr *silent)
+{
+    prober->diagnose_until_tick =
+        reach_round_tick(prober->round) + PROBE_INTERVAL_TICKS + PROBE_TIMEOUT_TICKS;
+    prober->silent_addr = *silent;
+}
+
+/* Queues a probe of the own address of a silent VIP's owner. Several silent VIPs of one owner take turns. */
+static void suspect_owner(struct prober *prober, const struct probe_target *target)
+{
+    unsigned next_in_turn = (unsigned)prober->last_resolved[target->node][target->addr.family == 6].vip + 1;
+
+    FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
+        if (suspect->node != target->node || suspect->addr.family != target->addr.family) {
+            continue;
+        }
+        unsigned distance = ((unsigned)target->vip - next_in_turn) % VIPS_MAX;
+        if (distance < ((unsigned)suspect->vip - next_in_turn) % VIPS_MAX) {
+            *suspect = *target;
+        }
+        return;
+    }
+    if (prober->n_suspects < SUSPECT_OWNERS_MAX) {
+        prober->suspects[prober->n_suspects++] = *target;
     }
 }
 
-void reach_plan(struct reach_round *round, int vip, uint32_t ticks, bool soon)
+/* Probes the own address of a silent VIP's owner, preferably the one on the VIP's interface. */
+static void probe_owner_address(struct prober *prober, const struct probe_target *silent)
 {
-    round->states[vip].due = round->tick + ticks;
-    bits_put(round->soon, vip, soon);
+    const struct node *owner = &prober->context->table->nodes[silent->node];
+    int owner_link = find_owner_link(prober->context->table, silent);
+    struct probe_target target = {
+        .vip = SLOT_NONE, .node = silent->node, .link = silent->link, .owner_link = SLOT_NONE};
+
+    if (owner_link != SLOT_NONE &&
+        link_address_beside(&owner->links[owner_link], &silent->addr, &target.addr)) {
+        target.owner_link = (int16_t)owner_link;
+    } else if (!node_address_beside(owner, &silent->addr, &target.addr)) {
+        return;
+    }
+    (void)reach_probes_send_echo(prober->probes, &target,
+                                 false); /* An echo that cannot be sent counts as lost. */
 }
 
-int reach_echo(const struct reach_round *round, const struct addr *to, const struct echo_source *source, const struct echo_tag *tag)
+/* Probes the owners of silent VIPs and other nodes in the subnet, and has the kernel resolve the silent VIPs.
+ */
+static void diagnose_silence(struct prober *prober)
 {
-    return echo_send(&round->echo[to->family == 6], to, source, tag ? tag : &(struct echo_tag){0});
-}
+    uint32_t tick = reach_round_tick(prober->round);
+    int link = reach_link(prober->context->table, reach_round_own_slot(prober->round), &prober->silent_addr);
+    bool is_subnet_suspect = prober->diagnose_until_tick != 0 &&
+                             (int32_t)(prober->diagnose_until_tick - tick) >= 0 && link != SLOT_NONE;
+    struct resolve_list silent = {.n = 1, .addrs = {prober->silent_addr}};
 
-/* ---------------------------------------------------------------- answers */
-
-/* Of the VIP that it is about; NULL: it is about none, or that has moved since. */
-static struct state *state_of(struct reach_round *round, const struct question *question)
-{
-    return question->vip != SLOT_NONE && round->states[question->vip].moved == question->moved ? &round->states[question->vip] : NULL;
-}
-
-/* Such an address is silent: others are asked, too. */
-static void doubt(struct reach_round *round, const struct addr *silent)
-{
-    round->doubt = round->tick + EVERY + AGAIN;
-    round->silent = *silent;
-}
-
-/* One question of each node and family: the silent VIPs take turns. */
-static void doubt_owner(struct reach_round *round, const struct question *question)
-{
-    unsigned last = (unsigned)round->by_arp[question->node][question->to.family == 6].vip + 1;
-
-    FOR_FIRST(other, round->silent_of, round->n_silent) {
-        if (other->node == question->node && other->to.family == question->to.family) {
-            *other = ((unsigned)question->vip - last) % VIPS_MAX < ((unsigned)other->vip - last) % VIPS_MAX ? *question : *other;
-            return;
+    if ((!is_subnet_suspect && prober->n_suspects == 0) ||
+        tick - prober->diagnosed_tick < PROBE_TIMEOUT_TICKS) {
+        return;
+    }
+    prober->diagnosed_tick = tick;
+    FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
+        probe_owner_address(prober, suspect);
+        prober->last_resolved[suspect->node][suspect->addr.family == 6] = *suspect;
+        if (!addr_equal(&suspect->addr, &prober->silent_addr)) {
+            silent.addrs[silent.n++] = suspect->addr;
         }
     }
-    if (round->n_silent < OWNERS) {
-        round->silent_of[round->n_silent++] = *question;
+    prober->n_suspects = 0;
+    if (is_subnet_suspect) {
+        reach_probes_send_to_nodes(prober->probes, link, &prober->silent_addr);
+        reach_neighbours_take_snapshot(prober->neighbours, &silent);
     }
 }
 
-/* An answer of the VIP. Where another host claims its address, it counts only if the VIP's node answers by its own. It is told with whether this node could
- * answer clients beyond the subnet in place of the VIP's. */
-static void take(struct reach_round *round, const struct question *question)
+/* Reports a VIP that has not replied at all, if enough is known about the cause. `has_owner_replied` says
+ * that the owner has replied to this kind of probe before.
+ *
+ * If a host still replies to ARP or ND for the VIP, a firewall may be dropping the probes. */
+static void report_silent_vip(struct prober *prober, const struct probe_target *target,
+                              bool has_owner_replied)
 {
-    uint32_t *heard = &round->heard[question->link].nodes[question->node];
+    struct vip_probe_state *state = &prober->vips[target->vip];
+    bool is_ipv6 = target->addr.family == 6;
+    enum host_presence presence = reach_neighbours_find_address(prober->neighbours, &target->addr);
+
+    state->needs_tcp = false;
+    if (presence == HOST_PRESENT) {
+        state->is_unreachable = false;
+    }
+    /* Only one VIP of each owner is resolved at a time, and it stands for the others. */
+    const struct probe_target *resolved = &prober->last_resolved[target->node][is_ipv6];
+    if (presence == HOST_UNKNOWN && find_vip_state(prober, resolved)) {
+        presence = reach_neighbours_find_address(prober->neighbours, &resolved->addr);
+    }
+
+    int owner_link = find_owner_link(prober->context->table, target);
+    struct silence silence = {
+        .others = reach_neighbours_any_node_replied(prober->neighbours, target->link, target->node,
+                                                    LINK_PROOF_TICKS),
+        .own = owner_link != SLOT_NONE &&
+               prober->owner_reply_ticks[owner_link][target->node][is_ipv6] > target->sent_tick,
+        .answered = has_owner_replied && presence == HOST_ABSENT,
+        .unfound = state->is_unreachable,
+    };
+    reach_neighbours_explain_silence(prober->neighbours, target->link, target->node, &target->addr, &silence);
+    if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
+        return; /* By the next timeout the kernel will have resolved the address again. */
+    }
+    reach_round_add_result(prober->round, target->vip, reach_judge(&silence));
+}
+
+/* ---------------------------------------------------------------- The outcomes of probes */
+
+/* Returns whether this node could reply to clients outside the subnet, if it held that VIP itself. */
+static bool has_route_beyond_subnet(const struct prober *prober, const struct addr *vip)
+{
     struct addr own;
 
-    if (round->states[question->vip].claimed) {
-        doubt_owner(round, question);
+    return node_address_beside(reach_round_own_node(prober->round), vip, &own) &&
+           host_has_route(&own, host_remote_address(&own));
+}
+
+/* Reports a VIP that has replied. If a host outside the cluster claims its address, the reply counts only
+ * while the owner also replies from its own address. */
+static void report_replying_vip(struct prober *prober, const struct probe_target *target)
+{
+    enum reach result = REACH_ANSWERED;
+
+    if (prober->vips[target->vip].claimed_by_other) {
+        suspect_owner(prober, target);
     } else {
-        *heard = round->tick;
+        reach_neighbours_note_reply(prober->neighbours, target->link, target->node);
     }
-    reach_plan(round, question->vip, EVERY, false);
-    reach_tell_of(round, question->vip,
-                  !*heard || round->tick - *heard > FRESH_OWN                                                      ? REACH_OTHER_MAC
-                  : node_address_beside(round->node, &question->to, &own) && host_has_route(&own, host_far_from(&own)) ? REACH_ANSWERED_FAR
-                                                                                                                   : REACH_ANSWERED);
+    uint32_t reply_tick = reach_neighbours_last_reply(prober->neighbours, target->link, target->node);
+    if (!reach_round_is_recent(prober->round, reply_tick, OWN_PROOF_TICKS)) {
+        result = REACH_OTHER_MAC;
+    } else if (has_route_beyond_subnet(prober, &target->addr)) {
+        result = REACH_ANSWERED_FAR;
+    }
+    reach_round_schedule(prober->round, target->vip, PROBE_INTERVAL_TICKS, false);
+    reach_round_add_result(prober->round, target->vip, result);
 }
 
-static struct question *find_probe(struct reach_round *round, unsigned number)
+static void on_echo_answered(void *ud, const struct probe_target *target, bool is_local)
 {
-    if (number < OUT_MAX) {
-        return &round->questions[number];
-    }
-    return &round->link_probes[number - OUT_MAX];
-}
+    struct prober *prober = ud;
+    struct vip_probe_state *state = find_vip_state(prober, target);
+    uint32_t tick = reach_round_tick(prober->round);
 
-static void on_answer(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
-{
-    struct reach_round *round = ud;
-    struct question *question = find_probe(round, tag->number % (OUT_MAX + LINK_PROBES_MAX));
-    struct heard *heard = &round->heard[question->link];
-    struct state *state = state_of(round, question);
-    int own = outcome == ECHO_MUTE ? table_vip_by_addr(round->d->table, from) : SLOT_NONE;
-
-    if (own != SLOT_NONE) {
-        round->states[own].mute_at = round->tick;
-    }
-    if (outcome == ECHO_ANSWERED && tag->number & REACH_OF_ROUTER) {
-        reach_router_answers(round, tag);
-    }
-    if (outcome == ECHO_MUTE || tag->number & REACH_OF_ROUTER || question->token != tag->token || !addr_equal(from, &question->to)) {
-        return; /* late, or a stranger's */
-    }
-    if (outcome == ECHO_UNREACHABLE && state) { /* it may be told when the question was given up */
-        state->unreachable = true;
-    }
-    if (outcome == ECHO_UNREACHABLE || !question->open) {
+    if (is_local) {
+        if (state) {
+            reach_round_add_result(prober->round, target->vip, REACH_UNKNOWN);
+        }
         return;
     }
-    question->open = false;
-    if (state && outcome == ECHO_HERE) {
-        reach_tell_of(round, question->vip, REACH_UNKNOWN);
-    } else if (state) {
-        state->fails = 0;
-        state->unreachable = false;
-        take(round, question);
-    } else if (question->vip == SLOT_NONE && outcome != ECHO_HERE) {
-        heard->nodes[question->node] = round->tick;
-        if (question->on != SLOT_NONE) {
-            round->own_heard[question->on][question->node][question->to.family == 6] = round->tick;
+    if (state) {
+        state->n_timeouts = 0;
+        state->is_unreachable = false;
+        report_replying_vip(prober, target);
+    } else if (target->vip == SLOT_NONE) {
+        reach_neighbours_note_reply(prober->neighbours, target->link, target->node);
+        if (target->owner_link != SLOT_NONE) {
+            prober->owner_reply_ticks[target->owner_link][target->node][target->addr.family == 6] = tick;
         }
     }
-    heard->echoes |= (uint64_t)(outcome != ECHO_HERE && heard->nodes[question->node] == round->tick) << question->node;
-}
-
-/* The interface of the VIP's node where the VIP is. */
-static int place_of(const struct reach_round *round, const struct question *question)
-{
-    const struct link *link = table_link_for(round->d->table, question->node, &round->d->table->vips[question->vip]);
-    return link ? (int)(link - round->d->table->nodes[question->node].links) : SLOT_NONE;
-}
-
-/* Nothing came back at all. ever: the node has answered this kind of question before. If its kernel still says that it has the address, a firewall
- * may drop the questions, be it for this address alone. What is not known of this VIP another silent one of the node tells. */
-static void conclude(struct reach_round *round, const struct question *question, bool ever)
-{
-    const struct question *other = &round->by_arp[question->node][question->to.family == 6];
-    struct state *state = &round->states[question->vip];
-    enum host_seen is = heard_address(round, &question->to);
-    int on = place_of(round, question);
-
-    state->unreachable &= is != HOST_THERE;
-    state->tcp_only = false;
-    is = is == HOST_UNKNOWN && state_of(round, other) ? heard_address(round, &other->to) : is;
-    struct silence silence = {
-        .others = heard_node(round, question->link, question->node, FRESH),
-        .own = on != SLOT_NONE && round->own_heard[on][question->node][question->to.family == 6] > question->at,
-        .answered = ever && is == HOST_GONE,
-        .unfound = state->unreachable,
-    };
-    heard_beside(round, question, &silence);
-    if (!silence.others || state->unreachable || is != HOST_UNKNOWN) { /* else the next question tells */
-        reach_tell_of(round, question->vip, reach_judge(&silence));
+    if (reach_neighbours_last_reply(prober->neighbours, target->link, target->node) == tick) {
+        reach_neighbours_note_echo(prober->neighbours, target->link, target->node);
     }
 }
 
-/* An attempt at a connection, over which nothing is sent. False: too many are under way, or the kernel knows no way. */
-static bool tcp_probe(struct reach_round *round, const struct question *question)
+static void on_echo_unreachable(void *ud, const struct probe_target *target)
 {
-    const struct linger at_once = {.l_onoff = 1}; /* one that was accepted is reset, and forgotten on both sides */
+    struct vip_probe_state *state = find_vip_state(ud, target);
 
-    FOR_ALL(probe, round->tcp_probes) {
-        if (!probe->open) {
-            *probe = *question;
-            probe->at = round->tick;
-            probe->fd = socket_to(NULL, &(struct endpoint){.addr = question->to, .port = round->d->table->nodes[question->node].at.port}, SOCK_STREAM);
-            (void)setsockopt(probe->fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-            return probe->open = probe->fd >= 0;
-        }
-    }
-    return false;
-}
-
-static void look_at_tcp_probe(struct reach_round *round, struct question *probe)
-{
-    struct state *state = state_of(round, probe);
-    int outcome = socket_await(probe->fd, 0);
-
-    if (outcome == -ETIMEDOUT && round->tick - probe->at < AGAIN) {
-        return;
-    }
-    fd_close(&probe->fd);
-    probe->open = false;
-    if (!state || (state->fails == 0 && !state->tcp_only)) {
-        return; /* it has moved, or answered an echo since */
-    }
-    state->tcp_only = outcome == 0 || outcome == -ECONNREFUSED || outcome == -ECONNRESET;
-    if (state->tcp_only) {
-        take(round, probe);
-    } else {
-        conclude(round, probe, round->heard[probe->link].nodes[probe->node] != 0);
+    if (state) {
+        state->is_unreachable = true;
     }
 }
 
-static void give_up(struct reach_round *round, struct question *question)
+static void on_echo_timed_out(void *ud, const struct probe_target *target)
 {
-    struct state *state = state_of(round, question);
+    struct prober *prober = ud;
+    struct vip_probe_state *state = find_vip_state(prober, target);
 
-    question->open = false;
     if (!state) {
         return;
     }
-    state->fails = (uint8_t)MIN(state->fails + 1, FALL);
-    reach_plan(round, question->vip, 0, true);
-    doubt(round, &question->to);
-    doubt_owner(round, question);
-    if (state->fails == FALL && (state->unreachable || !tcp_probe(round, question))) {
-        conclude(round, question, has_bit(round->heard[question->link].echoes, question->node));
-    }
-}
-
-static void read_answers(struct reach_round *round)
-{
-    FOR_ALL(echo, round->echo) {
-        echo_receive(echo, OUT_MAX, on_answer, round);
-    }
-    FOR_ALL(question, round->questions) {
-        if (question->open && round->tick - question->at >= AGAIN) {
-            give_up(round, question);
-        }
-    }
-    FOR_ALL(probe, round->tcp_probes) {
-        if (probe->open) {
-            look_at_tcp_probe(round, probe);
-        }
-    }
-}
-
-/* ---------------------------------------------------------------- questions */
-
-/* Returns the number of the slot that the next probe of this kind overwrites. */
-static unsigned allocate_probe(struct reach_round *round, const struct question *about)
-{
-    if (about->vip == SLOT_NONE && about->link >= EAGER_LINKS_MAX) {
-        return OUT_MAX + round->next_link_probe++ % LINK_PROBES_MAX;
-    }
-    return round->next_question++ % OUT_MAX;
-}
-
-/* `about`: whom, by which interface, and for which VIP or own address. */
-static bool ask(struct reach_round *round, const struct question *about)
-{
-    unsigned number = allocate_probe(round, about);
-    struct question *question = find_probe(round, number);
-    const struct state *state = state_of(round, about);
-
-    *question = *about;
-    question->token = daemon_random();
-    question->at = round->tick;
-    const struct echo_tag tag = {.number = (uint16_t)number, .token = question->token, .repeated = state && state->fails > 0};
-    return question->open = reach_echo(round, &question->to, NULL, &tag) == 0;
-}
-
-/* Whether the VIP took one of this tick's questions. */
-static bool look_at_vip(struct reach_round *round, int vip)
-{
-    const struct table *table = round->d->table;
-    const struct vip *v = &table->vips[vip];
-
-    if ((int32_t)(round->tick - round->states[vip].due) < 0) {
-        return false;
-    }
-    reach_plan(round, vip, EVERY, false);
-    if (!vip_is_there(v) || v->owner == SLOT_NONE) {
-        return false;
-    }
-    if (v->owner == round->self) {
-        return reach_look_at_own(round, vip);
-    }
-    int link = has_bit(reach_askers(table, vip), round->self) ? reach_link(table, round->self, &v->address.addr) : SLOT_NONE;
-    const struct question question = {.vip = (int16_t)vip, .node = v->owner, .link = (int16_t)link, .moved = v->moved, .to = v->address.addr};
-    if (link != SLOT_NONE && !(round->states[vip].tcp_only && tcp_probe(round, &question)) && !ask(round, &question)) {
-        reach_tell_of(round, vip, REACH_UNKNOWN); /* this host has no way to it */
-    }
-    return link != SLOT_NONE;
-}
-
-static void ask_vips(struct reach_round *round)
-{
-    int end = round->d->table->vips_end;
-
-    for (int i = 0, n = 0; i < end && n < SOON; i++) {
-        int vip = round->next_soon = round->next_soon + 1 < end ? round->next_soon + 1 : 0;
-        if (!round->soon[vip / 64]) {
-            i += 63 - vip % 64;
-            round->next_soon = vip | 63;
-        }
-        n += bits_have(round->soon, vip) && look_at_vip(round, vip);
-    }
-    for (int i = 0, n = 0; i < MIN(end, LOOKS_MAX) && n < STEADY; i++) {
-        round->next = round->next + 1 < end ? round->next + 1 : 0;
-        n += look_at_vip(round, round->next);
-    }
-}
-
-/* The next other node in turn that has an own address in the subnet of the VIP, among `*left` more; false: there is none. */
-static bool next_node(struct reach_round *round, const struct addr *vip, int *left, struct question *ret)
-{
-    while ((*left)-- > 0) {
-        ret->node = (int8_t)(round->turn++ % NODES_MAX);
-        if (ret->node != round->self && round->d->table->nodes[ret->node].used && node_address_beside(&round->d->table->nodes[ret->node], vip, &ret->to)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void ask_nodes(struct reach_round *round, int link, const struct addr *vip)
-{
-    struct question question = {.vip = SLOT_NONE, .link = (int16_t)link, .on = SLOT_NONE};
-
-    for (int n = 0, left = NODES_MAX; n < HOSTS && next_node(round, vip, &left, &question);) {
-        n += ask(round, &question);
-    }
-}
-
-/* The one place that decides whether anybody answers this node by the interface, and so whether VIPs may go there: other nodes are asked, and when they are
- * silent, the gateway and neighbours, too. True: these are. */
-static bool look_at_link(struct reach_round *round, int link)
-{
-    struct daemon *d = round->d;
-    const struct link *known = &round->node->links[link], *at = own_link(d, known->name);
-    struct heard *heard = &round->heard[link];
-    unsigned ifindex = netlink_index(d->netlink, known->name);
-
-    if (heard->ifindex != ifindex) {
-        *heard = (struct heard){.ifindex = ifindex, .vip = heard->vip, .lonely = heard->lonely};
-    }
-    bool unknown = at && at->up && !at->answered && at->alone_ms == 0, comes = unknown && !heard->unknown;
-    heard->since = comes ? round->tick : heard->since;
-    heard->unknown = unknown;
-    if (!at || !at->up || heard->vip == SLOT_NONE) { /* of one that is down the table has yet to hear */
-        links_heard(d, known->name, false, false);
-        return false;
-    }
-    const struct addr *vip = vip_addr(d, heard->vip);
-    uint32_t age = round->tick - heard->since;
-    enum host_seen is = age > 1 && heard_node(round, link, round->self, MIN(age - 1, FRESH_OWN)) ? HOST_THERE : heard_anybody(round, link, (uint64_t)age * TICK_MS);
-    if (is != HOST_UNKNOWN) {
-        links_heard(d, known->name, is == HOST_THERE, is == HOST_GONE);
-    }
-    bool is_due = link >= EAGER_LINKS_MAX || round->tick % AGAIN == 0;
-    if (comes || (is_due && !heard_node(round, link, round->self, QUIET))) {
-        ask_nodes(round, link, vip);
-    }
-    /* The kernel asks a silent neighbour only once a second: one node's own address more is looked for in each tick (reach_heard_of()). */
-    struct question next;
-    struct addr from = {0};
-    if (!at->answered && next_node(round, vip, &(int){NODES_MAX}, &next)) {
-        (void)link_address_beside(known, vip, &from);
-        probe_once(d->probe, known->name, &next.to, &from);
-    }
-    return !heard_node(round, link, round->self, FRESH_OWN / 2);
-}
-
-/* Calls look_at_link(), and sets *changed if that has changed the link's entry in this node's report. */
-static bool check_link(struct reach_round *round, int link, bool *changed)
-{
-    const struct link *reported = own_link(round->d, round->node->links[link].name);
-    if (!reported) {
-        return look_at_link(round, link);
-    }
-    bool was_answered = reported->answered;
-    int64_t was_alone_ms = reported->alone_ms;
-    bool is_quiet = look_at_link(round, link);
-
-    *changed |= reported->answered != was_answered || reported->alone_ms != was_alone_ms;
-    return is_quiet;
-}
-
-static void look_at_links(struct reach_round *round)
-{
-    int16_t quiet[LINK_NAMES_MAX];
-    unsigned n_quiet = 0;
-    bool changed = false;
-
-    for (int i = 0; i < round->node->n_links && !round->node->witness; i++) {
-        if (i >= EAGER_LINKS_MAX && (round->tick + (unsigned)i) % AGAIN != 0) {
-            continue;
-        }
-        if (check_link(round, i, &changed)) {
-            quiet[n_quiet++] = round->heard[i].vip;
-        }
-    }
-    if (n_quiet > 0) {
-        doubt(round, &round->d->table->vips[quiet[round->tick / AGAIN % n_quiet]].address.addr);
-    }
-    if (changed) {
-        TELL_CORE(round->d, EV_LINKS, .report = &round->d->report);
-    }
-}
-
-/* Other nodes' own addresses in the subnet of what is silent: whether this node is cut off, and whether the VIP's node answers at all. Where
- * there are none, the kernel's neighbours tell. */
-static void ask_hosts(struct reach_round *round)
-{
-    const struct table *table = round->d->table;
-    int link = reach_link(table, round->self, &round->silent);
-    bool doubts = round->doubt && (int32_t)(round->doubt - round->tick) >= 0 && link != SLOT_NONE;
-    struct addrs silent = {.n = 1, .of = {round->silent}};
-
-    if ((!doubts && !round->n_silent) || round->tick - round->hosts_at < AGAIN ) {
+    state->n_timeouts = (uint8_t)MIN(state->n_timeouts + 1, PROBE_TIMEOUTS_MAX);
+    reach_round_schedule(prober->round, target->vip, 0, true);
+    suspect_subnet(prober, &target->addr);
+    suspect_owner(prober, target);
+    if (state->n_timeouts < PROBE_TIMEOUTS_MAX) {
         return;
     }
-    round->hosts_at = round->tick;
-    FOR_FIRST(question, round->silent_of, round->n_silent) {
-        const struct node *node = &table->nodes[question->node];
-        int on = place_of(round, question);
-        struct question of_node = {.vip = SLOT_NONE, .node = question->node, .link = question->link};
-        of_node.on = (int16_t)(on != SLOT_NONE && link_address_beside(&node->links[on], &question->to, &of_node.to) ? on : SLOT_NONE);
-        if (of_node.on != SLOT_NONE || node_address_beside(node, &question->to, &of_node.to)) {
-            (void)ask(round, &of_node);
-        }
-        round->by_arp[question->node][question->to.family == 6] = *question;
-        if (!addr_equal(&question->to, &round->silent)) {
-            silent.of[silent.n++] = question->to;
-        }
-    }
-    round->n_silent = 0;
-    if (doubts) {
-        ask_nodes(round, link, &round->silent);
-        heard_look(round, &silent);
-    }
-}
-
-static void look_for_moves(struct reach_round *round)
-{
-    const struct table *table = round->d->table;
-
-    round->changed = table->changed;
-    FOR_FIRST(heard, round->heard, round->node->n_links) {
-        heard->vip = SLOT_NONE;
-    }
-    for (int i = 0; i < table->vips_end; i++) {
-        int link = vip_is_there(&table->vips[i]) ? reach_link(table, round->self, &table->vips[i].address.addr) : SLOT_NONE;
-        if (link != SLOT_NONE) {
-            round->heard[link].vip = (int16_t)i;
-        }
-        if (round->states[i].moved != table->vips[i].moved) {
-            round->states[i] = (struct state){.moved = table->vips[i].moved};
-            reach_plan(round, i, SETTLE, true);
-        }
-    }
-}
-
-static void on_tick(struct daemon *d)
-{
-    struct reach_round *round = d->reach;
-
-    round->tick++;
-    round->n_told = round->n_routed = 0;
-    round->self = own_slot(d);
-    if (!d->replica.caught_up || d->stopping || round->self == SLOT_NONE) {
+    if (!state->is_unreachable && reach_probes_start_tcp(prober->probes, target)) {
         return;
     }
-    round->node = &d->table->nodes[round->self];
-    read_answers(round);
-    if (round->changed != d->table->changed) {
-        look_for_moves(round);
+    report_silent_vip(prober, target,
+                      reach_neighbours_has_echoed(prober->neighbours, target->link, target->node));
+}
+
+static void on_tcp_probe_finished(void *ud, const struct probe_target *target, bool is_answered)
+{
+    struct prober *prober = ud;
+    struct vip_probe_state *state = find_vip_state(prober, target);
+
+    if (!state || (state->n_timeouts == 0 && !state->needs_tcp)) {
+        return; /* The VIP has moved, or has replied to an echo since. */
     }
-    look_at_links(round);
-    ask_hosts(round);
-    ask_vips(round);
-    if (round->n_told) {
-        TELL_CORE(d, EV_ASKED, .asked = {.list = round->told, .n = round->n_told});
+    state->needs_tcp = is_answered;
+    if (is_answered) {
+        report_replying_vip(prober, target);
+    } else {
+        uint32_t reply_tick = reach_neighbours_last_reply(prober->neighbours, target->link, target->node);
+        report_silent_vip(prober, target, reply_tick != 0);
     }
 }
 
-void reach_ride(struct daemon *d)
+static void on_router_replied(void *ud, const struct echo_tag *tag)
 {
-    if (d->reach && uv_timer_get_due_in(&d->reach->timer.timer) <= d->table->timing.interval_ms / 2) {
-        timer_repeat(d, &d->reach->timer, on_tick, TICK_MS, TICK_MS);
-        on_tick(d);
+    struct prober *prober = ud;
+
+    self_check_handle_router_reply(prober->self_check, tag);
+}
+
+static void on_own_reply_dropped(void *ud, const struct addr *own)
+{
+    struct prober *prober = ud;
+    int vip = table_vip_by_addr(prober->context->table, own);
+
+    if (vip != SLOT_NONE) {
+        self_check_note_dropped_reply(prober->self_check, vip);
     }
 }
 
-/* ---------------------------------------------------------------- begin and end */
-
-void reach_open(struct daemon *d)
+void prober_vip_claimed(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE])
 {
-    struct reach_round *round = parts_memory(d, sizeof *round);
-
-    for (int i = 0; i < 2; i++) {
-        round->echo[i] = (struct echo){.family = i ? 6 : 4, .id = (uint16_t)getpid() /* as ping does; the token tells what is whose */, .answers = true};
-        (void)!echo_open(&round->echo[i]);
-    }
-    if (log_error(LOG_NETLINK, "echo", round->echo[1].fd < 0 ? round->echo[0].fd : 0) < 0) {
-        return; /* the node does without: it asks nobody */
-    }
-    round->d = d;
-    round->secret = daemon_random();
-    d->reach = round;
-    timer_repeat(d, &round->timer, on_tick, TICK_MS, TICK_MS);
+    prober->vips[vip].claimed_by_other = !member_mac_is_of_cluster(prober->context->table, vip, mac);
 }
 
-void reach_close(struct daemon *d)
+void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE])
 {
-    if (!d->reach) {
+    const struct context *context = prober->context;
+    int self = context_own_slot(context);
+    struct addr own;
+
+    self_check_note_neighbour(prober->self_check, addr, mac);
+    if (self == SLOT_NONE) {
         return;
     }
-    worker_forget(d->workers[WORKER_KERNEL], d->reach);
-    FOR_ALL(probe, d->reach->tcp_probes) {
-        if (probe->open) {
-            fd_close(&probe->fd);
+    int link = reach_link(context->table, self, addr);
+    if (link == SLOT_NONE) {
+        return;
+    }
+    FOR_OTHERS(slot, node, context) {
+        if (node_address_beside(node, addr, &own) && addr_equal(&own, addr)) {
+            reach_neighbours_note_reply(prober->neighbours, link, slot);
         }
     }
-    FOR_ALL(echo, d->reach->echo) {
-        fd_close(&echo->fd);
+}
+
+/* ---------------------------------------------------------------- The schedule */
+
+/* Probes the VIP of another node, if this node is one of its probers. Returns whether it is. */
+static bool probe_remote_vip(struct prober *prober, int slot)
+{
+    const struct table *table = prober->context->table;
+    const struct vip *vip = &table->vips[slot];
+    int self = reach_round_own_slot(prober->round);
+
+    if (!has_bit(reach_askers(table, slot), self)) {
+        return false;
     }
-    d->reach = NULL;
+    int link = reach_link(table, self, &vip->address.addr);
+    if (link == SLOT_NONE) {
+        return false;
+    }
+    const struct probe_target target = {.addr = vip->address.addr,
+                                        .vip = (int16_t)slot,
+                                        .move_index = vip->moved,
+                                        .node = vip->owner,
+                                        .link = (int16_t)link};
+    const struct vip_probe_state *state = &prober->vips[slot];
+    if (state->needs_tcp && reach_probes_start_tcp(prober->probes, &target)) {
+        return true;
+    }
+    if (!reach_probes_send_echo(prober->probes, &target, state->n_timeouts > 0)) {
+        reach_round_add_result(prober->round, slot, REACH_UNKNOWN); /* This host has no route to the VIP. */
+    }
+    return true;
+}
+
+/* Returns whether the VIP was due and counts against the tick's limit on probes. */
+static bool probe_vip_if_due(struct prober *prober, int slot)
+{
+    const struct vip *vip = &prober->context->table->vips[slot];
+
+    if (!reach_round_is_due(prober->round, slot)) {
+        return false;
+    }
+    reach_round_schedule(prober->round, slot, PROBE_INTERVAL_TICKS, false);
+    if (!vip_is_there(vip) || vip->owner == SLOT_NONE) {
+        return false;
+    }
+    if (vip->owner == reach_round_own_slot(prober->round)) {
+        return self_check_vip(prober->self_check, slot);
+    }
+    return probe_remote_vip(prober, slot);
+}
+
+static void probe_urgent_vips(struct prober *prober)
+{
+    const uint64_t *urgent = reach_round_urgent_vips(prober->round);
+    int end = prober->context->table->vips_end;
+    int n_probed = 0;
+
+    for (int n_scanned = 0; n_scanned < end && n_probed < URGENT_PROBES_PER_TICK; n_scanned++) {
+        int vip = prober->last_urgent_vip + 1 < end ? prober->last_urgent_vip + 1 : 0;
+        prober->last_urgent_vip = vip;
+        if (urgent[vip / 64] == 0) {
+            /* The rest of this word of the bit set is skipped. */
+            n_scanned += 63 - vip % 64;
+            prober->last_urgent_vip = vip | 63;
+        } else if (bits_have(urgent, vip) && probe_vip_if_due(prober, vip)) {
+            n_probed++;
+        }
+    }
+}
+
+static void probe_routine_vips(struct prober *prober)
+{
+    int end = prober->context->table->vips_end;
+    int n_probed = 0;
+
+    for (int n_scanned = 0; n_scanned < MIN(end, VIPS_SCANNED_PER_TICK) && n_probed < ROUTINE_PROBES_PER_TICK;
+         n_scanned++) {
+        prober->last_routine_vip = prober->last_routine_vip + 1 < end ? prober->last_routine_vip + 1 : 0;
+        if (probe_vip_if_due(prober, prober->last_routine_vip)) {
+            n_probed++;
+        }
+    }
+}
+
+static void follow_table_changes(struct prober *prober)
+{
+    const struct table *table = prober->context->table;
+
+    if (prober->table_changed == table->changed) {
+        return;
+    }
+    prober->table_changed = table->changed;
+    link_check_table_changed(prober->link_check);
+    for (int vip = 0; vip < table->vips_end; vip++) {
+        if (reach_round_follow_move(prober->round, vip)) {
+            prober->vips[vip] = (struct vip_probe_state){0};
+            self_check_forget_vip(prober->self_check, vip);
+        }
+    }
+}
+
+static void run_tick(void *ud)
+{
+    struct prober *prober = ud;
+
+    if (!reach_round_begin_tick(prober->round)) {
+        return;
+    }
+    self_check_begin_tick(prober->self_check);
+    reach_probes_poll(prober->probes);
+    follow_table_changes(prober);
+    const struct addr *in_silent_subnet = link_check_run(prober->link_check);
+    if (in_silent_subnet) {
+        suspect_subnet(prober, in_silent_subnet);
+    }
+    diagnose_silence(prober);
+    probe_urgent_vips(prober);
+    probe_routine_vips(prober);
+    reach_round_end_tick(prober->round);
+}
+
+void prober_tick_if_due(struct prober *prober)
+{
+    if (prober->is_open &&
+        timer_remaining_ms(&prober->tick_timer) <= prober->context->table->timing.interval_ms / 2) {
+        timer_repeat(&prober->tick_timer, run_tick, REACH_TICK_MS, REACH_TICK_MS);
+        run_tick(prober);
+    }
+}
+
+/* ---------------------------------------------------------------- Start and stop */
+
+static const struct reach_probes_ops PROBES_OPS = {
+    .echo_answered = on_echo_answered,
+    .echo_unreachable = on_echo_unreachable,
+    .echo_timed_out = on_echo_timed_out,
+    .tcp_finished = on_tcp_probe_finished,
+    .router_replied = on_router_replied,
+    .own_reply_dropped = on_own_reply_dropped,
+};
+
+struct prober *prober_new(const struct context *context, struct own_report *own_report,
+                          struct conflict_detector *conflict)
+{
+    struct prober *prober = daemon_alloc(sizeof *prober);
+
+    prober->context = context;
+    prober->round = reach_round_new(context);
+    prober->neighbours = reach_neighbours_new(context, prober->round);
+    prober->self_check = self_check_new(context, prober->round, prober->neighbours, conflict);
+    prober->probes = reach_probes_new(context, prober->round, &PROBES_OPS, prober);
+    const struct link_check_deps deps = {.own_report = own_report,
+                                         .conflict = conflict,
+                                         .round = prober->round,
+                                         .neighbours = prober->neighbours,
+                                         .probes = prober->probes};
+    prober->link_check = link_check_new(context, &deps);
+    timer_init(&prober->tick_timer, context, prober);
+    return prober;
+}
+
+void prober_free(struct prober *prober)
+{
+    link_check_free(prober->link_check);
+    reach_probes_free(prober->probes);
+    self_check_free(prober->self_check);
+    reach_neighbours_free(prober->neighbours);
+    reach_round_free(prober->round);
+    free(prober);
+}
+
+bool prober_open(struct prober *prober)
+{
+    if (log_error(LOG_NETLINK, "echo", reach_round_open(prober->round)) < 0) {
+        return false;
+    }
+    prober->is_open = true;
+    timer_repeat(&prober->tick_timer, run_tick, REACH_TICK_MS, REACH_TICK_MS);
+    return true;
+}
+
+void prober_close(struct prober *prober)
+{
+    prober->is_open = false;
+    reach_neighbours_close(prober->neighbours);
+    reach_probes_close(prober->probes);
+    reach_round_close(prober->round);
 }

@@ -1,174 +1,381 @@
-/* What speaks against answers of VIPs that this node holds itself. */
+#include "daemon/reach/self_check.h"
 
-#include "daemon/reach/round.h"
+#include <stdlib.h>
+#include <string.h>
 
-/* ----------------------------------------------------------------
- * Clients beyond the subnet get a VIP's answers by a gateway: whether that gets them.
+#include "daemon/vip/host.h"
+#include "io/net/neighbours.h"
+#include "io/net/route.h"
+
+#define GATEWAYS_TRACKED 4
+#define GATEWAY_FAILURES_MAX 6 /* unanswered resolutions, a second apart, before a gateway counts as silent  \
+                                */
+#define GATEWAY_MAC_VALID_TICKS 50 /* The MAC address that a gateway has given is trusted this long. */
+#define DROPPED_REPLY_VALID_TICKS                                                                            \
+    150                 /* The next probe arrives sooner, unless thousands of VIPs are silent. */
+#define CLEAR_REPEATS 3 /* "The fault is gone" is reported this often, because heartbeats get lost. */
+#define CACHED_SUBNETS_PER_LINK 4
+#define ROUTED_VIPS_PER_TICK 8 /* Routers limit the rate of their own replies. */
+#define ECHO_FROM_OWN_ADDRESS                                                                                \
+    0x4000u /* The sequence number has this bit, ECHO_TO_ROUTER and the VIP's slot. */
+
+_Static_assert(VIPS_MAX <= ECHO_FROM_OWN_ADDRESS, "a VIP's slot fits below the flags of the sequence number");
+
+/* What is known about a VIP of this node. It is reset when the VIP moves. */
+struct own_vip_state
+{
+    uint32_t dropped_reply_tick;
+    uint8_t n_unanswered; /* consecutive echoes from a routed VIP without a reply */
+    bool has_own_reply;   /* A router has replied to the last echo from the node's own address. */
+    uint8_t n_clears_to_send;
+};
+
+/* The result for all VIPs of one family that are on one interface and in the subnet of `probe_link`. */
+struct cached_result
+{
+    uint32_t tick; /* 0 if there is no result */
+    unsigned ifindex;
+    int16_t probe_link;
+    uint8_t result;
+};
+
+/* A gateway through which VIPs reply to clients outside their subnet. */
+struct gateway_state
+{
+    struct next_hop hop;
+    uint8_t n_failures; /* consecutive resolutions without a reply */
+    uint32_t mac_tick;  /* when the gateway gave `mac` as its own */
+    uint8_t mac[MAC_SIZE];
+};
+
+struct self_check
+{
+    const struct context *context;
+    struct reach_round *round;
+    const struct reach_neighbours *neighbours;
+    struct conflict_detector *conflict;
+    uint64_t token_secret;
+    unsigned n_routed_in_tick;
+    struct gateway_state gateways[GATEWAYS_TRACKED];
+    unsigned next_gateway;
+    struct cached_result cache[LINK_NAMES_MAX][CACHED_SUBNETS_PER_LINK][2];
+    struct own_vip_state vips[VIPS_MAX];
+};
+
+struct self_check *self_check_new(const struct context *context, struct reach_round *round,
+                                  const struct reach_neighbours *neighbours,
+                                  struct conflict_detector *conflict)
+{
+    struct self_check *check = daemon_alloc(sizeof *check);
+
+    check->context = context;
+    check->round = round;
+    check->neighbours = neighbours;
+    check->conflict = conflict;
+    check->token_secret = daemon_random();
+    return check;
+}
+
+void self_check_free(struct self_check *check)
+{
+    free(check);
+}
+
+void self_check_begin_tick(struct self_check *check)
+{
+    check->n_routed_in_tick = 0;
+}
+
+void self_check_forget_vip(struct self_check *check, int vip)
+{
+    check->vips[vip] = (struct own_vip_state){0};
+}
+
+void self_check_note_dropped_reply(struct self_check *check, int vip)
+{
+    check->vips[vip].dropped_reply_tick = reach_round_tick(check->round);
+}
+
+/* ---------------------------------------------------------------- The gateway to clients outside the subnet
  *
- * Happy path: the kernel has the gateway's hardware address, by its own questions. Failure modes: it asked in vain, again and again: the gateway is
- * silent, which may be so for all nodes; somebody wrote the address down, and the gateway says another one: what is sent there is lost. A gateway
- * that says nothing of itself is taken at that entry's word. */
+ * Two faults are detected. The gateway does not reply to ARP or ND, which may be so for all nodes. Or the
+ * kernel has a static neighbour entry, and the gateway gives another MAC address. */
 
-#define SILENT_AFTER 6 /* looks, a second apart */
-#define SAID_TICKS 50  /* for which it counts what the gateway said of itself */
-
-struct egress
+struct gateway_lookup
 {
     struct route_packet packet;
     struct neighbour gateway;
 };
 
-static int find_egress(void *arg)
+/* Finds a packet's next hop, and that hop's neighbour entry. Runs on the requester's thread. */
+static int look_up_gateway(void *arg)
 {
-    struct egress *egress = arg;
-    const struct next_hop *hop = &egress->packet.hop;
-    int err = route_follow(&egress->packet);
+    struct gateway_lookup *lookup = arg;
+    const struct next_hop *hop = &lookup->packet.hop;
 
-    return err || hop->via.family == 0 ? err : neighbour_find((unsigned)hop->ifindex, &hop->via, &egress->gateway);
+    int err = route_follow(&lookup->packet);
+    if (err != 0 || hop->via.family == 0) {
+        return err;
+    }
+    return neighbour_find((unsigned)hop->ifindex, &hop->via, &lookup->gateway);
 }
 
-static struct far_gateway *gateway_of(struct reach_round *round, const struct next_hop *hop)
+/* Returns the state of that gateway. A new gateway replaces the oldest one. */
+static struct gateway_state *track_gateway(struct self_check *check, const struct next_hop *hop)
 {
-    FOR_ALL(gateway, round->gateways) {
+    FOR_ALL(gateway, check->gateways) {
         if (gateway->hop.ifindex == hop->ifindex && addr_equal(&gateway->hop.via, &hop->via)) {
             return gateway;
         }
     }
-    struct far_gateway *gateway = &round->gateways[round->next_gateway++ % FAR_GATEWAYS];
-    *gateway = (struct far_gateway){.hop = *hop};
+    struct gateway_state *gateway = &check->gateways[check->next_gateway++ % GATEWAYS_TRACKED];
+    *gateway = (struct gateway_state){.hop = *hop};
     return gateway;
 }
 
-static enum reach look_at_gateway(struct reach_round *round, const struct addr *vip)
+void self_check_note_neighbour(struct self_check *check, const struct addr *addr, const uint8_t mac[MAC_SIZE])
 {
-    struct daemon *d = round->d;
-    struct egress egress = {.packet = {.from = *vip, .to = *host_far_from(vip)}};
-    const struct next_hop *hop = &egress.packet.hop;
-
-    if (requester_ask(d->requester, find_egress, &egress, sizeof egress) || hop->via.family == 0) {
-        return REACH_UNKNOWN;
-    }
-    struct far_gateway *gateway = gateway_of(round, hop);
-    if (egress.gateway.is < NEIGHBOUR_KNOWN) {
-        gateway->fails = (uint8_t)MIN(gateway->fails + (egress.gateway.is == NEIGHBOUR_SOUGHT), SILENT_AFTER);
-        (void)reach_echo(round, &hop->via, NULL, NULL);
-        return gateway->fails == SILENT_AFTER ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
-    }
-    gateway->fails = 0;
-    if (egress.gateway.is == NEIGHBOUR_KNOWN) {
-        return REACH_UNKNOWN;
-    }
-    probe_once(d->probe, mirror_name(netlink_mirror(d->netlink), hop->ifindex), &hop->via, &(struct addr){0});
-    return gateway->said && round->tick - gateway->said <= SAID_TICKS && memcmp(gateway->mac, egress.gateway.mac, MAC_SIZE) != 0 ? REACH_NO_GATEWAY : REACH_UNKNOWN;
-}
-
-/* ---------------------------------------------------------------- a VIP on a link */
-
-/* What speaks against answers of this node by one of its interfaces, `on`: the same for all VIPs there that are in the subnet of `link`, by which
- * it asks others. */
-static enum reach look_at_link(struct reach_round *round, int vip, int link, const struct link *on)
-{
-    struct daemon *d = round->d;
-    const struct addr *addr = vip_addr(d, vip);
-    struct own_link *own = &round->heard[on - round->node->links].own[link % OWN_CACHE_SLOTS][addr->family == 6];
-    uint64_t askers = reach_askers(d->table, vip);
-    struct addr to, beside;
-
-    if (own->at && own->link == link && round->tick - own->at < AGAIN) {
-        return (enum reach)own->reach;
-    }
-    while (askers && !node_address_beside(&d->table->nodes[__builtin_ctzll(askers)], addr, &to)) {
-        askers &= askers - 1;
-    }
-    if (!askers) {
-        return REACH_UNKNOWN;
-    }
-    bool alone = !heard_node(round, link, round->self, FRESH_OWN) && heard_anybody(round, link, UINT64_MAX) == HOST_GONE;
-    enum reach reach = !host_has_route(addr, &to) || host_route_strays(d, round->node, addr, &to)               ? REACH_NO_ROUTE
-                       : !host_answers_arp(d, on->name, addr, node_address_beside(round->node, addr, &beside)) ? REACH_NO_ARP
-                       : !host_accepts_packet(d, on->name, &to, addr, true)                                    ? REACH_DROPPED
-                       : alone                                                                                 ? REACH_ALONE
-                       : !host_has_route(addr, host_far_from(addr))                                            ? REACH_NO_GATEWAY
-                                                                                                               : look_at_gateway(round, addr);
-    *own = (struct own_link){.at = round->tick, .link = (int16_t)link, .reach = (uint8_t)reach};
-    return reach;
-}
-
-/* ----------------------------------------------------------------
- * Whether routers take the route to a routed VIP. BGP does not tell the sender of a route that it was refused, so the owner sends its routers an echo
- * from the VIP: the answer comes back only by that route.
- *
- * Happy path: one of them answers. Failure modes: none does, so they are asked from the node's own address, too. If they answer that, again and again, they
- * do not pass the VIP; if not, they answer no echoes, and nothing is known. */
-
-#define OF_OWN_ADDRESS 0x4000u /* in the number of an echo, beside REACH_OF_ROUTER and the VIP's slot */
-#define ROUTED 8               /* VIPs in one tick: routers limit what they answer themselves */
-
-_Static_assert(VIPS_MAX <= OF_OWN_ADDRESS && OUT_MAX + LINK_PROBES_MAX <= REACH_OF_ROUTER, "the number tells what an echo is about");
-
-void reach_router_answers(struct reach_round *round, const struct echo_tag *tag)
-{
-    int vip = tag->number % VIPS_MAX;
-    struct state *state = &round->states[vip];
-
-    if (tag->token != round->secret + state->moved || state->fails == 0) {
-        return; /* late, a stranger's, or that of another router */
-    }
-    state->compared = tag->number & OF_OWN_ADDRESS;
-    if (!state->compared) {
-        state->fails = 0;
-        reach_plan(round, vip, EVERY, false);
-        reach_tell_of(round, vip, REACH_ANSWERED);
-    }
-}
-
-static bool ask_routers(struct reach_round *round, int vip)
-{
-    const struct addr *addr = &round->d->table->vips[vip].address.addr;
-    struct state *state = &round->states[vip];
-    bool has_turn = round->n_routed < ROUTED, in_vain = state->fails > 1 && !state->compared;
-
-    reach_plan(round, vip, !has_turn ? 0 : in_vain ? EVERY : AGAIN, true);
-    if (!has_turn) {
-        return false;
-    }
-    round->n_routed++;
-    if (in_vain || state->fails > FALL) {
-        reach_tell_of(round, vip, in_vain ? REACH_UNKNOWN : REACH_NOT_PASSED);
-    }
-    state->fails = in_vain ? 0 : (uint8_t)MIN(state->fails + 1, FALL + 1);
-    state->compared = false;
-    for (unsigned own = 0; !in_vain && own <= (state->fails > 1); own++) {
-        const struct echo_tag tag = {.number = (uint16_t)(REACH_OF_ROUTER | own * OF_OWN_ADDRESS | (unsigned)vip), .token = round->secret + state->moved};
-        FOR_FIRST(router, round->node->neighbors, round->node->n_neighbors) {
-            const struct echo_source source = {.from = own ? (struct addr){0} : *addr, .ifindex = netlink_index(round->d->netlink, router->dev)};
-            if (router->up && router->at.addr.family == addr->family) {
-                (void)reach_echo(round, &router->at.addr, &source, &tag); /* as if it were lost */
-            }
+    FOR_ALL(gateway, check->gateways) {
+        if (addr_equal(&gateway->hop.via, addr)) {
+            gateway->mac_tick = reach_round_tick(check->round);
+            memcpy(gateway->mac, mac, MAC_SIZE);
         }
     }
-    return !in_vain;
 }
 
-/* ---------------------------------------------------------------- either */
-
-bool reach_look_at_own(struct reach_round *round, int vip)
+static enum reach check_unresolved_gateway(struct self_check *check, const struct gateway_state *gateway)
 {
-    const struct table *table = round->d->table;
-    const struct vip *v = &table->vips[vip];
-    struct state *state = &round->states[vip];
-    int link = reach_link(table, round->self, &v->address.addr);
-    const struct link *on = table_link_for(table, round->self, v);
-    bool is_here = netlink_has(round->d->netlink, &v->address.addr);
+    reach_round_touch_neighbour(check->round, &gateway->hop.via);
+    return gateway->n_failures == GATEWAY_FAILURES_MAX ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
+}
 
-    if (!is_here || v->settings.bgp || link == SLOT_NONE || !on) {
-        return is_here && v->settings.bgp && ask_routers(round, vip);
+/* A static entry counts as right as long as the gateway does not contradict it. */
+static enum reach check_static_gateway_entry(struct self_check *check, const struct gateway_state *gateway,
+                                             const uint8_t static_mac[MAC_SIZE])
+{
+    const char *dev = mirror_name(netlink_mirror(check->context->netlink), gateway->hop.ifindex);
+
+    conflict_solicit(check->conflict, dev, &gateway->hop.via, &(struct addr){0});
+    if (reach_round_is_recent(check->round, gateway->mac_tick, GATEWAY_MAC_VALID_TICKS) &&
+        memcmp(gateway->mac, static_mac, MAC_SIZE) != 0) {
+        return REACH_NO_GATEWAY;
     }
-    enum reach reach = state->mute_at && round->tick - state->mute_at <= MUTE_FOR ? REACH_MUTE : look_at_link(round, vip, link, on);
-    if (reach == REACH_UNKNOWN && state->own == 0) {
+    return REACH_UNKNOWN;
+}
+
+/* Returns the fault of the VIP's gateway, or REACH_UNKNOWN if none is found. */
+static enum reach find_gateway_fault(struct self_check *check, const struct addr *vip)
+{
+    struct gateway_lookup lookup = {.packet = {.from = *vip, .to = *host_remote_address(vip)}};
+
+    int err = requester_ask(check->context->requester, look_up_gateway, &lookup, sizeof lookup);
+    if (err != 0 || lookup.packet.hop.via.family == 0) {
+        return REACH_UNKNOWN;
+    }
+    struct gateway_state *gateway = track_gateway(check, &lookup.packet.hop);
+    switch (lookup.gateway.is) {
+    case NEIGHBOUR_NONE:
+        return check_unresolved_gateway(check, gateway);
+    case NEIGHBOUR_SOUGHT:
+        gateway->n_failures = (uint8_t)MIN(gateway->n_failures + 1, GATEWAY_FAILURES_MAX);
+        return check_unresolved_gateway(check, gateway);
+    case NEIGHBOUR_KNOWN:
+        gateway->n_failures = 0;
+        return REACH_UNKNOWN;
+    case NEIGHBOUR_FIXED:
+        gateway->n_failures = 0;
+        return check_static_gateway_entry(check, gateway, lookup.gateway.mac);
+    }
+    abort();
+}
+
+/* ---------------------------------------------------------------- A VIP in the subnet of an interface */
+
+/* Finds the address from which one of the other nodes probes the VIP. Returns false if there is none. */
+static bool find_prober_address(const struct table *table, int vip, struct addr *ret)
+{
+    FOR_BITS(node, reach_askers(table, vip)) {
+        if (node_address_beside(&table->nodes[node], &table->vips[vip].address.addr, ret)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_alone_on_link(const struct self_check *check, int link)
+{
+    int self = reach_round_own_slot(check->round);
+
+    return !reach_neighbours_any_node_replied(check->neighbours, link, self, OWN_PROOF_TICKS) &&
+           reach_neighbours_find_any_host(check->neighbours, link, UINT64_MAX) == HOST_ABSENT;
+}
+
+/* Returns why a VIP on the interface `dev` cannot reply to `prober`, or REACH_UNKNOWN if no fault is found.
+ */
+static enum reach find_reply_fault(struct self_check *check, const struct addr *vip,
+                                   const struct addr *prober, const char *dev, int probe_link)
+{
+    const struct context *context = check->context;
+    const struct node *self = reach_round_own_node(check->round);
+    struct addr own;
+
+    if (!host_has_route(vip, prober) || host_misroutes_subnet(context, self, vip, prober)) {
+        return REACH_NO_ROUTE;
+    }
+    if (!host_answers_arp(context, dev, vip, node_address_beside(self, vip, &own))) {
+        return REACH_NO_ARP;
+    }
+    if (!host_accepts_packet(context, dev, prober, vip, true)) {
+        return REACH_DROPPED;
+    }
+    if (is_alone_on_link(check, probe_link)) {
+        return REACH_ALONE;
+    }
+    if (!host_has_route(vip, host_remote_address(vip))) {
+        return REACH_NO_GATEWAY;
+    }
+    return find_gateway_fault(check, vip);
+}
+
+/* Calls find_reply_fault() at most once in PROBE_TIMEOUT_TICKS for each interface, subnet and family. */
+static enum reach find_reply_fault_cached(struct self_check *check, int vip, int probe_link,
+                                          const struct link *carrier)
+{
+    const struct addr *addr = context_vip_addr(check->context, vip);
+    int position = (int)(carrier - reach_round_own_node(check->round)->links);
+    unsigned ifindex = reach_neighbours_ifindex(check->neighbours, position);
+    struct cached_result *cached =
+        &check->cache[position][probe_link % CACHED_SUBNETS_PER_LINK][addr->family == 6];
+    struct addr prober;
+
+    if (cached->ifindex == ifindex && cached->probe_link == probe_link &&
+        reach_round_is_recent(check->round, cached->tick, PROBE_TIMEOUT_TICKS - 1)) {
+        return (enum reach)cached->result;
+    }
+    if (!find_prober_address(check->context->table, vip, &prober)) {
+        return REACH_UNKNOWN;
+    }
+    enum reach result = find_reply_fault(check, addr, &prober, carrier->name, probe_link);
+    *cached = (struct cached_result){.tick = reach_round_tick(check->round),
+                                     .ifindex = ifindex,
+                                     .probe_link = (int16_t)probe_link,
+                                     .result = (uint8_t)result};
+    return result;
+}
+
+static bool check_vip_on_link(struct self_check *check, int vip)
+{
+    const struct table *table = check->context->table;
+    struct own_vip_state *state = &check->vips[vip];
+    int self = reach_round_own_slot(check->round);
+    int probe_link = reach_link(table, self, &table->vips[vip].address.addr);
+    const struct link *carrier = table_link_for(table, self, &table->vips[vip]);
+
+    if (probe_link == SLOT_NONE || !carrier) {
         return false;
     }
-    state->own = reach == REACH_UNKNOWN ? (uint8_t)(state->own - 1) : TAKE_BACK;
-    reach_tell_of(round, vip, reach);
+    enum reach result = REACH_MUTE;
+    if (!reach_round_is_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
+        result = find_reply_fault_cached(check, vip, probe_link, carrier);
+    }
+    if (result != REACH_UNKNOWN) {
+        state->n_clears_to_send = CLEAR_REPEATS;
+    } else if (state->n_clears_to_send > 0) {
+        state->n_clears_to_send--;
+    } else {
+        return false;
+    }
+    reach_round_add_result(check->round, vip, result);
     return true;
+}
+
+/* ---------------------------------------------------------------- A routed VIP
+ *
+ * BGP does not tell the sender of a route that it was rejected. So the owner sends its routers an echo from
+ * the VIP, whose reply can only return by that route. If none returns, it also sends echoes from its own
+ * address. Routers that reply only to those do not route the VIP. About routers that reply to neither,
+ * nothing is known. */
+
+static uint64_t make_router_token(const struct self_check *check, int vip)
+{
+    return check->token_secret + reach_round_move_index(check->round, vip);
+}
+
+void self_check_handle_router_reply(struct self_check *check, const struct echo_tag *tag)
+{
+    int vip = tag->number % VIPS_MAX;
+    struct own_vip_state *state = &check->vips[vip];
+
+    if (tag->token != make_router_token(check, vip) || state->n_unanswered == 0) {
+        return; /* The reply is late or forged, or another router has replied already. */
+    }
+    state->has_own_reply = (tag->number & ECHO_FROM_OWN_ADDRESS) != 0;
+    if (!state->has_own_reply) {
+        state->n_unanswered = 0;
+        reach_round_schedule(check->round, vip, PROBE_INTERVAL_TICKS, false);
+        reach_round_add_result(check->round, vip, REACH_ANSWERED);
+    }
+}
+
+static void send_router_echoes(struct self_check *check, int vip, bool is_from_own_address)
+{
+    const struct addr *addr = context_vip_addr(check->context, vip);
+    const struct node *self = reach_round_own_node(check->round);
+    unsigned flags = is_from_own_address ? ECHO_TO_ROUTER | ECHO_FROM_OWN_ADDRESS : ECHO_TO_ROUTER;
+    const struct echo_tag tag = {.number = (uint16_t)(flags | (unsigned)vip),
+                                 .token = make_router_token(check, vip)};
+
+    FOR_FIRST(router, self->neighbors, self->n_neighbors) {
+        if (!router->up || router->at.addr.family != addr->family) {
+            continue;
+        }
+        const struct echo_source source = {.from = is_from_own_address ? (struct addr){0} : *addr,
+                                           .ifindex = netlink_index(check->context->netlink, router->dev)};
+        /* An echo that cannot be sent counts as lost. */
+        (void)reach_round_send_echo(check->round, &router->at.addr, &source, &tag);
+    }
+}
+
+static bool check_routed_vip(struct self_check *check, int vip)
+{
+    struct own_vip_state *state = &check->vips[vip];
+
+    if (check->n_routed_in_tick == ROUTED_VIPS_PER_TICK) {
+        reach_round_schedule(check->round, vip, 0, true);
+        return false;
+    }
+    check->n_routed_in_tick++;
+
+    bool routers_ignore_echoes = state->n_unanswered > 1 && !state->has_own_reply;
+    state->has_own_reply = false;
+    if (routers_ignore_echoes) {
+        state->n_unanswered = 0;
+        reach_round_schedule(check->round, vip, PROBE_INTERVAL_TICKS, true);
+        reach_round_add_result(check->round, vip, REACH_UNKNOWN);
+        return false;
+    }
+    reach_round_schedule(check->round, vip, PROBE_TIMEOUT_TICKS, true);
+    if (state->n_unanswered > PROBE_TIMEOUTS_MAX) {
+        reach_round_add_result(check->round, vip, REACH_NOT_PASSED);
+    } else {
+        state->n_unanswered++;
+    }
+    send_router_echoes(check, vip, false);
+    if (state->n_unanswered > 1) {
+        send_router_echoes(check, vip, true);
+    }
+    return true;
+}
+
+bool self_check_vip(struct self_check *check, int vip)
+{
+    const struct vip *entry = &check->context->table->vips[vip];
+
+    if (!context_host_has_vip(check->context, entry)) {
+        return false;
+    }
+    if (entry->settings.bgp) {
+        return check_routed_vip(check, vip);
+    }
+    return check_vip_on_link(check, vip);
 }

@@ -1,400 +1,604 @@
-/* Health checks of the backends of services, on every node that may hold one of their VIPs: so the results are there before the VIP is, and
- * tell of the way that packets will take from here.
- *
- * Happy path: the table has a service, each of its backends gets a timer, each run's result goes through damping (`fall`, `rise`), and a
- * verdict that changes is told to the data path and to the leader. Failure modes: a run cannot be started, or the one
- * before is still there: that counts as a failure; a backend leaves the service: its run is given up; another leader: it is told all anew;
- * the leader is not reached: the next second brings another report, and what it knows of a silent node it forgets. */
-
 #include "daemon/services/backends.h"
 
-#include "table/service_pool.h"
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
+#include "io/check/check.h"
 #include "table/service_text.h"
 
-#define SILENT_RISE 10 /* passes in a row, at least, of a check that passes by silence */
-#define REPORT_MS 1000u     /* from report to report, at most, while something changes */
+#define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
+#define UNANSWERED_SHARE 3          /* Unanswered connections are reported if one in this many is one. */
+#define UDP_JITTER_PERCENT 25
 
-/* ------------------------------------------------------------------ running checks */
-
-static const struct service *service_of(const struct watched *watched)
+struct checked_backend
 {
-    return &watched->d->table->services[watched->service];
+    struct handles handles;
+    uv_timer_t timer;
+    struct backends *backends;
+    int service;
+    struct backend_status status;
+    struct service_check check; /* the definition with which the timer was started */
+    struct check_run *run;
+    bool takes_no_connections; /* The backend is drained or removed. */
+    bool is_removed;           /* A removed backend is checked as long as it has connections. */
+
+    /* These are for a service in direct mode, whose backends must have its VIPs. */
+    uint8_t vip;                 /* the position in the service of the VIP that is tested */
+    bool checks_at_vip;          /* The check connects to that VIP, at the backend's MAC address. */
+    struct check_run *vip_probe; /* a separate test of the VIP, for a check that makes no connection */
+    bool probes_own_address;     /* That test is at its second step. */
+    bool lacks_vip;              /* That test has found the VIP missing. */
+
+    uint64_t counted_ms;
+    uint64_t window_start_ms;
+    uint64_t flows_at_window[2]; /* the total of flows one to two windows ago, and at the window's start */
+};
+
+struct checked_service
+{
+    struct service_status status;
+    struct checked_backend *backends[BACKENDS_MAX];
+};
+
+struct backends
+{
+    const struct context *context;
+    struct datapath *datapath;
+    struct timer wake_timer;
+    uint64_t table_changed;   /* table->changed as of the last poll */
+    uint64_t caught_up_index; /* Services that were created up to this index are not fresh. */
+    bool checks_any;
+    int services_end; /* one past the highest slot in use; the memory after it stays untouched */
+    struct checked_service services[SERVICES_MAX];
+};
+
+static const struct service *get_service(const struct checked_backend *backend)
+{
+    return &backend->backends->context->table->services[backend->service];
 }
 
-/* Of UDP, a refusal says that nobody listens, and silence says little: a host answers about one datagram a second so (icmp_ratelimit),
- * for all of its ports together. */
-static bool is_silent(const struct watched *watched)
+static struct checked_backend *find_backend(const struct checked_service *service, const struct endpoint *at)
 {
-    return service_of(watched)->check.kind == SERVICE_CHECK_PORT && service_of(watched)->protocol == SERVICE_UDP;
-}
-
-/* Its last run was refused, or one of the last few, which one silent run does not undo. */
-static bool was_refused(const struct watched *watched)
-{
-    return watched->failing || (watched->damping.verdict == DAMPING_FAILS && watched->silences < SILENT_RISE);
-}
-
-/* How many silent runs in a row say that somebody listens: the more ports of that host fail, the more refusals go to others. */
-static uint8_t silent_rise(const struct watched *watched)
-{
-    unsigned failing = 1;
-
-    FOR_FIRST(of, watched->d->backends->services, watched->d->backends->end) {
-        FOR_FIRST(other, of->backends, of->n) {
-            failing += *other != watched && was_refused(*other) && addr_equal(&(*other)->at.addr, &watched->at.addr) && is_silent(*other);
-        }
-    }
-    return (uint8_t)MIN(failing * SILENT_RISE, UINT8_MAX);
-}
-
-/* One pass is enough for what is not known yet: it waits to be used. */
-void backends_take(struct watched *watched, bool passed, const char *detail)
-{
-    const struct service_check *check = &service_of(watched)->check;
-    struct damping *damping = &watched->damping;
-    const bool silent = is_silent(watched), refused = damping->row > 0 && !damping->last; /* the run before, and it was not the last word */
-    uint8_t least = silent ? silent_rise(watched) : 1, rise = MAX(check->rise, least);
-    watched->checks.runs++;
-    watched->checks.failures += !passed;
-    watched->silences = !silent || !passed ? 0 : (uint8_t)MIN(watched->silences + 1, UINT8_MAX);
-    if (silent && passed && refused && damping->verdict != DAMPING_FAILS && watched->silences < rise) {
-        return; /* it does not interrupt a row of refusals */
-    }
-    rise = damping->verdict == DAMPING_UNKNOWN ? 1 : rise;
-    watched->failing = !passed;
-    int64_t now_ms = (int64_t)daemon_now_ms();
-    const bool news = damping_result(damping, passed, check->fall, rise, now_ms), waits = passed && damping->verdict == DAMPING_FAILS;
-    if (!waits) {
-        TEXT_COPY(watched->why, detail);
-    } else if (damping_hold_ms(damping) > now_ms) {
-        TEXT_COPY(watched->why, "it passes again, but failed too often: it is held down");
-    } else if (!silent) { /* else what was refused last says more */
-        TEXT_COPY(watched->why, "it passes again, but not often enough in a row yet");
-    }
-    if (news) {
-        watched->d->services->is_stale = true;
-        timer_start(watched->d, &watched->d->backends->telling, pump_continue, NEXT_TURN); /* behind which the data path looks */
-        watched->checks.changes++;
-        watched->since_ms = daemon_wall_ms();
-        log_write(damping->verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS, "service=%s backend=%s why=\"%s\"", service_of(watched)->name,
-                  service_endpoint_text(&watched->at, (char[ENDPOINT_TEXT_MAX]){0}), LOG_QUOTED(watched->why));
-    }
-}
-
-/* ------------------------------------------------------------------
- * Backends in mode direct have the VIP as well, which a check of their own address would not notice. So a check that makes a connection makes it to a VIP,
- * at the backend's link address.
- *
- * Beside one that makes none (a UDP port, which may be silent, or a program) such a connection is tried: whoever has the VIP answers it, if only by refusing
- * it. If nobody does, one to the backend's own address is tried, and if that one is answered, the VIP is missing; if not, as behind a firewall, nothing is
- * known, which does not count against the backend. */
-
-/* Chooses the service's next VIP of the backend's family, of which it has one (service_sound()); with step 0 the present one, if that is still there. */
-static void choose_vip(struct watched *watched, int step)
-{
-    const struct service *service = service_of(watched);
-
-    for (int i = 0; i < service->n_vips; i++) {
-        uint8_t next = (uint8_t)((watched->vip + step + i) % service->n_vips);
-        if (watched->d->table->vips[service->vips[next]].address.addr.family == watched->at.addr.family) {
-            watched->vip = next;
-            return;
-        }
-    }
-}
-
-/* Where it is asked: at that port, or else at the one that it serves. */
-static struct endpoint asked_at(const struct watched *watched, uint16_t port)
-{
-    return (struct endpoint){.addr = watched->at.addr, .port = port ? port : watched->at.port ? watched->at.port : service_of(watched)->ports[0]};
-}
-
-static int on_opening(void *ud, const struct endpoint *own)
-{
-    const struct watched *watched = ud;
-    const struct service *service = service_of(watched);
-    const struct endpoint at = asked_at(watched, watched->as_vip ? service->check.port : 0);
-    const struct endpoint vip = {.addr = watched->d->table->vips[service->vips[watched->vip]].address.addr, .port = at.port};
-
-    return balance_probe(watched->d->services->balance, own, &at, &vip);
-}
-
-static void on_probed(void *ud, bool passed, const char *detail);
-
-/* For the VIP, from `own`, this host's address on the link; or, with NULL, for the backend's own address. */
-static void probe(struct watched *watched, const struct addr *own)
-{
-    const struct endpoint at = asked_at(watched, 0);
-    struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = watched->check.timeout_ms};
-
-    endpoint_format(&at, spec.target);
-    watched->probes_host = !own;
-    check_start(&watched->probe, &watched->d->loop, &(struct check_job){.spec = &spec, .own = own, .opening = on_opening}, on_probed, watched);
-}
-
-static void on_probed(void *ud, bool passed, const char *detail)
-{
-    struct watched *watched = ud;
-    bool silent = !passed && streq(detail, CHECK_SILENT);
-
-    if (silent && !watched->probes_host) {
-        check_abandon(&watched->probe);
-        probe(watched, NULL);
-    } else {
-        watched->lacks_vip = watched->probes_host && !silent;
-    }
-}
-
-/* ------------------------------------------------------------------ a run */
-
-/* Each VIP in its turn; one that is missing is asked for again. */
-static void on_result(void *ud, bool passed, const char *detail)
-{
-    struct watched *watched = ud;
-    bool missing = watched->as_vip ? !passed && streq(detail, CHECK_SILENT) : passed && watched->lacks_vip;
-
-    if (watched->as_vip && passed) {
-        choose_vip(watched, 1);
-    }
-    backends_take(watched, passed && !missing, missing ? "no answer at the VIP's address: is it on the backend's lo?" : detail);
-}
-
-/* The service's check as one that io/check runs. */
-static struct check_spec spec_for(const struct watched *watched, const struct endpoint *at)
-{
-    const struct service_check *check = &service_of(watched)->check;
-    struct check_spec spec = {.timeout_ms = check->timeout_ms};
-
-    TEXT_COPY(spec.name, service_of(watched)->name);
-    spec.kind = check->kind == SERVICE_CHECK_HTTP ? CHECK_HTTP : check->kind == SERVICE_CHECK_EXEC ? CHECK_EXEC : is_silent(watched) ? CHECK_PING : CHECK_TCP;
-    if (spec.kind == CHECK_HTTP) {
-        TEXT_PRINT(spec.target, "http://%s%s", ENDPOINT_TEXT(at), check->target);
-    } else {
-        TEXT_COPY(spec.target, spec.kind == CHECK_EXEC ? check->target : spec.kind == CHECK_PING ? ADDR_TEXT(&at->addr) : ENDPOINT_TEXT(at));
-    }
-    return spec;
-}
-
-static void on_due(uv_timer_t *timer)
-{
-    struct watched *watched = timer->data;
-    struct daemon *d = watched->d;
-    const struct endpoint at = asked_at(watched, service_of(watched)->check.port), served = asked_at(watched, 0);
-    const struct check_spec spec = spec_for(watched, &at);
-    bool is_direct = service_of(watched)->mode == SERVICE_DIRECT && d->services->balance && !d->services->trouble[0] &&
-                     table_node_by_addr(d->table, &at.addr) == SLOT_NONE;
-    const struct addr *own = is_direct ? services_own_beside(d, &at.addr) : NULL;
-
-    watched->as_vip = own && (spec.kind == CHECK_TCP || spec.kind == CHECK_HTTP);
-    watched->lacks_vip &= own != NULL;
-    if (watched->as_vip) {
-        choose_vip(watched, 0);
-    } else if (own && !watched->probe) {
-        choose_vip(watched, !watched->lacks_vip);
-        probe(watched, own);
-    }
-    if (is_silent(watched)) { /* not always behind another one, which gets all of that host's refusals */
-        uv_timer_set_repeat(timer, watched->check.every_ms * (75 + daemon_random() % 51) / 100);
-    }
-    const struct check_job job = {.spec = &spec, .dir = d->config->checks_dir, .node = d->name, .backend = ENDPOINT_TEXT(&served), .udp_port = at.port,
-                                  .launcher = d->launcher, .own = watched->as_vip ? own : NULL, .opening = on_opening};
-    check_start(&watched->run, &d->loop, &job, on_result, watched);
-}
-
-/* ------------------------------------------------------------------ following the table */
-
-struct watched *backends_find(const struct watched_service *of, const struct endpoint *at)
-{
-    FOR_FIRST(watched, of->backends, of->n) {
-        if (endpoint_equal(&(*watched)->at, at)) {
-            return *watched;
+    FOR_FIRST(backend, service->backends, service->status.n_backends) {
+        if (endpoint_equal(&(*backend)->status.at, at)) {
+            return *backend;
         }
     }
     return NULL;
 }
 
-static void ask_or_rest(struct watched *watched)
+/* ---------------------------------------------------------------- Results */
+
+/* Returns the kind of node check that carries out the service's check. */
+static enum check_kind choose_check_kind(const struct service *service)
 {
-    if (watched->leaving && watched->open == 0) {
-        uv_timer_stop(&watched->timer);
-    } else if (!uv_is_active((const uv_handle_t *)&watched->timer)) {
-        uv_timer_start(&watched->timer, on_due, watched->run ? watched->check.every_ms : 0, watched->check.every_ms);
+    switch (service->check.kind) {
+    case SERVICE_CHECK_PORT:
+        return service->protocol == SERVICE_UDP ? CHECK_PING : CHECK_TCP;
+    case SERVICE_CHECK_TCP:
+        return CHECK_TCP;
+    case SERVICE_CHECK_HTTP:
+        return CHECK_HTTP;
+    case SERVICE_CHECK_EXEC:
+        return CHECK_EXEC;
+    }
+    abort();
+}
+
+static bool is_udp_port_check(const struct checked_backend *backend)
+{
+    return choose_check_kind(get_service(backend)) == CHECK_PING;
+}
+
+/* Counts the other UDP ports of the backend's host that have been refused lately. */
+static unsigned count_other_refused_ports(const struct checked_backend *backend)
+{
+    unsigned n_refused = 0;
+
+    FOR_FIRST(service, backend->backends->services, backend->backends->services_end) {
+        for (int i = 0; i < service->status.n_backends; i++) {
+            const struct checked_backend *other = service->backends[i];
+            if (other != backend && backend_health_was_refused(&other->status.health) &&
+                addr_equal(&other->status.at.addr, &backend->status.at.addr) && is_udp_port_check(other)) {
+                n_refused++;
+            }
+        }
+    }
+    return n_refused;
+}
+
+/* Any event makes the dispatcher poll the services, which then write their maps. */
+static void wake_dispatcher(void *ud)
+{
+    const struct backends *backends = ud;
+
+    POST_EVENT(backends->context, EV_CONTINUE);
+}
+
+static void record_result(struct checked_backend *backend, bool has_passed, const char *detail)
+{
+    struct backend_health *health = &backend->status.health;
+    struct backend_result result = {.has_passed = has_passed,
+                                    .detail = detail,
+                                    .now_ms = (int64_t)daemon_now_ms(),
+                                    .passes_by_silence = is_udp_port_check(backend)};
+    char endpoint[ENDPOINT_TEXT_MAX];
+
+    if (result.passes_by_silence) {
+        result.n_other_refused_ports = count_other_refused_ports(backend);
+    }
+    if (!backend_health_add_result(health, &get_service(backend)->check, &result)) {
+        return;
+    }
+    datapath_mark_stale(backend->backends->datapath);
+    timer_start(&backend->backends->wake_timer, wake_dispatcher, NEXT_TURN);
+    backend->status.verdict_since_ms = daemon_wall_ms();
+    log_write(health->damping.verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS,
+              "service=%s backend=%s why=\"%s\"", get_service(backend)->name,
+              service_endpoint_text(&backend->status.at, endpoint), LOG_QUOTED(health->why));
+}
+
+/* ---------------------------------------------------------------- Backends in direct mode
+ *
+ * Such a backend must have the service's VIPs, which a check of its own address would not notice. So a check
+ * that connects does so to a VIP, at the backend's MAC address.
+ *
+ * Other checks get a separate TCP probe of the VIP, which a host that has the VIP accepts or refuses. If that
+ * probe times out and one of the backend's own address does not, the VIP is missing. If both time out, as
+ * behind a firewall, that does not count against the backend. */
+
+/* Selects a VIP of the backend's address family, of which a valid service has at least one. With `moves_on`
+ * it is the next such VIP; otherwise the current one stays if it still fits. */
+static void select_vip(struct checked_backend *backend, bool moves_on)
+{
+    const struct service *service = get_service(backend);
+    int first = moves_on ? backend->vip + 1 : backend->vip;
+
+    for (int i = 0; i < service->n_vips; i++) {
+        uint8_t position = (uint8_t)((first + i) % service->n_vips);
+        const struct addr *vip = context_vip_addr(backend->backends->context, service->vips[position]);
+        if (vip->family == backend->status.at.addr.family) {
+            backend->vip = position;
+            return;
+        }
     }
 }
+
+/* Returns the backend's address with `port` or, if that is 0, with the port at which it serves. */
+static struct endpoint make_endpoint(const struct checked_backend *backend, uint16_t port)
+{
+    struct endpoint endpoint = backend->status.at;
+
+    if (port != 0) {
+        endpoint.port = port;
+    } else if (endpoint.port == 0) {
+        endpoint.port = get_service(backend)->ports[0];
+    }
+    return endpoint;
+}
+
+/* Makes the eBPF program send the connection from the socket `own` to the selected VIP. */
+static int redirect_to_vip(void *ud, const struct endpoint *own)
+{
+    const struct checked_backend *backend = ud;
+    const struct service *service = get_service(backend);
+    const struct endpoint at = make_endpoint(backend, backend->checks_at_vip ? service->check.port : 0);
+    const struct endpoint vip = {
+        .addr = *context_vip_addr(backend->backends->context, service->vips[backend->vip]), .port = at.port};
+
+    return balance_probe(datapath_balance(backend->backends->datapath), own, &at, &vip);
+}
+
+static void on_vip_probe_result(void *ud, bool has_passed, const char *detail);
+
+/* Probes the VIP from `own`, this host's address on the link. With NULL, it probes the backend's own address.
+ */
+static void start_vip_probe(struct checked_backend *backend, const struct addr *own)
+{
+    const struct endpoint at = make_endpoint(backend, 0);
+    struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = backend->check.timeout_ms};
+    const struct check_job job = {.spec = &spec, .own = own, .opening = redirect_to_vip};
+
+    endpoint_format(&at, spec.target);
+    backend->probes_own_address = !own;
+    check_start(&backend->vip_probe, backend->backends->context->loop, &job, on_vip_probe_result, backend);
+}
+
+static void on_vip_probe_result(void *ud, bool has_passed, const char *detail)
+{
+    struct checked_backend *backend = ud;
+    bool has_timed_out = !has_passed && streq(detail, CHECK_SILENT);
+
+    if (has_timed_out && !backend->probes_own_address) {
+        check_abandon(&backend->vip_probe);
+        start_vip_probe(backend, NULL);
+    } else {
+        backend->lacks_vip = backend->probes_own_address && !has_timed_out;
+    }
+}
+
+/* Returns this host's address on the backend's link, or NULL if the backend's VIPs are not to be tested. */
+static const struct addr *find_direct_source(const struct checked_backend *backend)
+{
+    const struct context *context = backend->backends->context;
+    const struct datapath *datapath = backend->backends->datapath;
+
+    if (get_service(backend)->mode != SERVICE_DIRECT || !datapath_balance(datapath) ||
+        datapath_error(datapath)[0] != '\0') {
+        return NULL;
+    }
+    if (table_node_by_addr(context->table, &backend->status.at.addr) != SLOT_NONE) {
+        return NULL;
+    }
+    return datapath_find_own_address(context, &backend->status.at.addr);
+}
+
+/* ---------------------------------------------------------------- Runs of checks */
+
+static void on_check_result(void *ud, bool has_passed, const char *detail)
+{
+    struct checked_backend *backend = ud;
+    bool lacks_vip = has_passed && backend->lacks_vip;
+
+    if (backend->checks_at_vip) {
+        lacks_vip = !has_passed && streq(detail, CHECK_SILENT);
+        if (has_passed) {
+            select_vip(backend, true); /* The VIPs take turns, but one that is missing is tested again. */
+        }
+    }
+    if (lacks_vip) {
+        record_result(backend, false, "no answer at the VIP's address: is it on the backend's lo?");
+    } else {
+        record_result(backend, has_passed, detail);
+    }
+}
+
+/* Translates the service's check for one backend. Returns whether the check makes a TCP connection. */
+static bool make_check_spec(const struct service *service, const struct endpoint *at, struct check_spec *ret)
+{
+    *ret = (struct check_spec){.kind = choose_check_kind(service), .timeout_ms = service->check.timeout_ms};
+    TEXT_COPY(ret->name, service->name);
+
+    switch (ret->kind) {
+    case CHECK_HTTP:
+        TEXT_PRINT(ret->target, "http://%s%s", ENDPOINT_TEXT(at), service->check.target);
+        return true;
+    case CHECK_TCP:
+        TEXT_COPY(ret->target, ENDPOINT_TEXT(at));
+        return true;
+    case CHECK_EXEC:
+        TEXT_COPY(ret->target, service->check.target);
+        return false;
+    case CHECK_PING:
+        TEXT_COPY(ret->target, ADDR_TEXT(&at->addr));
+        return false;
+    case CHECK_PROCESS:
+    case CHECK_FILE:
+        break; /* No check of a service maps to these. */
+    }
+    abort();
+}
+
+static void run_check(uv_timer_t *timer)
+{
+    struct checked_backend *backend = timer->data;
+    const struct context *context = backend->backends->context;
+    const struct endpoint checked = make_endpoint(backend, get_service(backend)->check.port);
+    const struct endpoint served = make_endpoint(backend, 0);
+    const struct addr *own = find_direct_source(backend);
+    struct check_spec spec;
+
+    bool makes_connection = make_check_spec(get_service(backend), &checked, &spec);
+    backend->checks_at_vip = own && makes_connection;
+    if (!own) {
+        backend->lacks_vip = false;
+    } else if (makes_connection) {
+        select_vip(backend, false);
+    } else if (!backend->vip_probe) {
+        select_vip(backend, !backend->lacks_vip);
+        start_vip_probe(backend, own);
+    }
+    if (is_udp_port_check(backend)) {
+        /* Without jitter, the check of another port could always come first, and get all of the host's
+         * refusals. */
+        uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
+        uv_timer_set_repeat(timer, backend->check.every_ms * percent / 100);
+    }
+    const struct check_job job = {.spec = &spec,
+                                  .dir = context->config->checks_dir,
+                                  .node = context->name,
+                                  .backend = ENDPOINT_TEXT(&served),
+                                  .udp_port = checked.port,
+                                  .launcher = context->launcher,
+                                  .own = backend->checks_at_vip ? own : NULL,
+                                  .opening = redirect_to_vip};
+    check_start(&backend->run, context->loop, &job, on_check_result, backend);
+}
+
+/* Starts the backend's timer, or stops it if the backend is removed and has no connections. */
+static void update_check_timer(struct checked_backend *backend)
+{
+    if (backend->is_removed && backend->status.n_open == 0) {
+        uv_timer_stop(&backend->timer);
+    } else if (!uv_is_active((const uv_handle_t *)&backend->timer)) {
+        uv_timer_start(&backend->timer, run_check, backend->run ? backend->check.every_ms : 0,
+                       backend->check.every_ms);
+    }
+}
+
+/* ---------------------------------------------------------------- Changes of the table */
 
 static bool is_same_check(const struct service_check *a, const struct service_check *b)
 {
-    return a->kind == b->kind && a->port == b->port && a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && !strcmp(a->target, b->target);
+    return a->kind == b->kind && a->port == b->port && a->every_ms == b->every_ms &&
+           a->timeout_ms == b->timeout_ms && streq(a->target, b->target);
 }
 
-/* Of the service's backend at that place. */
-static void follow_backend(struct watched *watched, const struct service *service, int i)
+/* Adapts the check to the backend at that position of the service. */
+static void update_backend(struct checked_backend *backend, const struct service *service, int position)
 {
-    bool rests = i >= service->n_backends || service->backends[i].draining;
+    struct backend_health *health = &backend->status.health;
+    bool is_removed = position >= service->n_backends;
+    bool takes_no_connections = is_removed || service->backends[position].draining;
 
-    if (watched->rests && !rests) { /* it was drained or taken out, and most likely restarted or replaced: what was found before says nothing of it now */
-        watched->damping = (struct damping){0};
-        watched->d->backends->services[watched->service].fresh = false;
-        uv_timer_stop(&watched->timer);
+    if (backend->takes_no_connections && !takes_no_connections) {
+        /* A backend that returns has most likely been restarted or replaced, so earlier results are void. */
+        health->damping = (struct damping){0};
+        backend->backends->services[backend->service].status.is_fresh = false;
+        uv_timer_stop(&backend->timer);
     }
-    watched->rests = rests;
-    watched->leaving = i >= service->n_backends; /* the next count says whether it has any */
-    if (!is_same_check(&watched->check, &service->check)) {
-        watched->check = service->check;
-        watched->failing = false;
-        watched->why[0] = '\0';
-        uv_timer_stop(&watched->timer);
+    backend->takes_no_connections = takes_no_connections;
+    backend->is_removed = is_removed;
+    if (!is_same_check(&backend->check, &service->check)) {
+        backend->check = service->check;
+        health->has_last_run_failed = false;
+        health->why[0] = '\0';
+        uv_timer_stop(&backend->timer);
     }
-    if (!watched->leaving) {
-        ask_or_rest(watched);
-    }
-}
-
-/* Those that stay keep what is known of them. */
-static void follow(struct daemon *d, int slot, const struct service *service)
-{
-    struct watched_service *of = &d->backends->services[slot];
-    const struct watched_service before = *of;
-
-    of->n = 0;
-    for (int i = 0; service && i < service_n_known(service); i++) {
-        struct watched *watched = backends_find(&before, &service->backends[i].at);
-        if (!watched && (watched = HANDLES_NEW(struct watched, &d->loop, NULL))) {
-            watched->d = d;
-            watched->service = slot;
-            watched->at = service->backends[i].at;
-            handles_timer(watched, &watched->timer);
-        }
-        if (watched) { /* else there is no memory: it stays unknown until the service changes */
-            of->backends[of->n++] = watched;
-            follow_backend(watched, service, i);
-        }
-    }
-    FOR_FIRST(watched, before.backends, before.n) {
-        if (!backends_find(of, &(*watched)->at)) {
-            check_abandon(&(*watched)->run);
-            check_abandon(&(*watched)->probe);
-            handles_close(*watched);
-        }
+    if (!is_removed) { /* For a removed backend, the next count of its connections decides. */
+        update_check_timer(backend);
     }
 }
 
-/* Whether this node may hold one of its VIPs. */
-static bool is_wanted(const struct daemon *d, const struct service *service)
+/* Returns NULL without memory. */
+static struct checked_backend *create_backend(struct backends *backends, int service,
+                                              const struct endpoint *at)
 {
-    int self = own_slot(d);
-    for (int i = 0; i < service->n_vips && self != SLOT_NONE && !d->table->nodes[self].witness; i++) {
-        uint64_t nodes = d->table->vips[service->vips[i]].settings.nodes;
-        if (!nodes || has_bit(nodes, self)) {
-            return true;
-        }
+    struct checked_backend *backend = HANDLES_NEW(struct checked_backend, backends->context->loop, NULL);
+
+    if (!backend) {
+        return NULL;
     }
-    return false;
+    backend->backends = backends;
+    backend->service = service;
+    backend->status.at = *at;
+    handles_timer(backend, &backend->timer);
+    return backend;
 }
 
-void backends_poll(struct daemon *d)
+static void destroy_backend(struct checked_backend *backend)
 {
-    struct backends *b = d->backends;
-    bool any = false;
+    check_abandon(&backend->run);
+    check_abandon(&backend->vip_probe);
+    handles_close(backend);
+}
 
-    if (timer_runs(&b->timer) && !b->leader) {
-        backends_tick(d);
+/* Checks the backends that the service now has. Those that it had before keep their results. */
+static void update_service_backends(struct backends *backends, int slot, const struct service *service)
+{
+    struct checked_service *checked = &backends->services[slot];
+    const struct checked_service before = *checked;
+
+    checked->status.n_backends = 0;
+    for (int i = 0; i < service_n_known(service); i++) {
+        struct checked_backend *backend = find_backend(&before, &service->backends[i].at);
+        if (!backend) {
+            backend = create_backend(backends, slot, &service->backends[i].at);
+        }
+        if (!backend) {
+            continue; /* Its health stays unknown until the service changes. */
+        }
+        checked->backends[checked->status.n_backends++] = backend;
+        update_backend(backend, service, i);
     }
-    if (b->seen == d->table->changed || !core_caught_up(d->core)) {
+    FOR_FIRST(backend, before.backends, before.status.n_backends) {
+        if (!find_backend(checked, &(*backend)->status.at)) {
+            destroy_backend(*backend);
+        }
+    }
+}
+
+static void stop_checking_service(struct checked_service *checked)
+{
+    FOR_FIRST(backend, checked->backends, checked->status.n_backends) {
+        destroy_backend(*backend);
+    }
+    checked->status = (struct service_status){0};
+}
+
+/* Returns the service in that slot if this node may hold one of its VIPs. Otherwise returns NULL. */
+static const struct service *find_service_to_check(const struct context *context, int slot)
+{
+    const struct table *table = context->table;
+    const struct service *service = &table->services[slot];
+    int self = context_own_slot(context);
+
+    if (slot >= table->services_end || service->name[0] == '\0' || self == SLOT_NONE ||
+        table->nodes[self].witness) {
+        return NULL;
+    }
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        uint64_t allowed_nodes = table->vips[*vip].settings.nodes;
+        if (allowed_nodes == 0 || has_bit(allowed_nodes, self)) {
+            return service;
+        }
+    }
+    return NULL;
+}
+
+/* `service` is NULL if the slot is not to be checked. */
+static void update_service(struct backends *backends, int slot, const struct service *service)
+{
+    struct checked_service *checked = &backends->services[slot];
+
+    if (checked->status.changed_index == (service ? service->changed : 0)) {
         return;
     }
-    b->begun = b->begun ? b->begun : d->table->applied;
-    b->seen = d->table->changed;
-    for (int i = 0; i < MAX(b->end, d->table->services_end); i++) {
-        const struct service *service = &d->table->services[i];
-        struct watched_service *of = &b->services[i];
-        service = i < d->table->services_end && service->name[0] && is_wanted(d, service) ? service : NULL;
-        any |= service != NULL;
-        if (of->changed == (service ? service->changed : 0)) {
-            continue;
-        }
-        if (!service || of->created != service->created) {
-            follow(d, i, NULL);
-            *of = (struct watched_service){0};
-        }
-        if (service) {
-            of->fresh |= !of->created && service->created > b->begun;
-            of->created = service->created;
-            of->changed = service->changed;
-            follow(d, i, service);
-        }
-        d->services->is_stale = true;
+    if (!service || checked->status.created_index != service->created) {
+        stop_checking_service(checked);
     }
-    b->end = d->table->services_end;
-    if (!any) {
-        timer_stop(&b->timer);
-    } else if (!timer_runs(&b->timer)) {
-        timer_repeat(d, &b->timer, backends_tick, REPORT_MS / 10, REPORT_MS);
+    if (service) {
+        if (checked->status.created_index == 0 && service->created > backends->caught_up_index) {
+            checked->status.is_fresh = true;
+        }
+        checked->status.created_index = service->created;
+        checked->status.changed_index = service->changed;
+        update_service_backends(backends, slot, service);
     }
+    datapath_mark_stale(backends->datapath);
 }
 
-struct service_health backends_health(const struct daemon *d, int service)
+void backends_poll(struct backends *backends)
 {
-    const struct service *at = &d->table->services[service];
-    const struct watched_service *of = &d->backends->services[service];
-    struct service_health health = {.fresh = of->fresh};
+    const struct context *context = backends->context;
 
-    for (int i = 0; i < service_n_known(at); i++) {
-        const struct watched *watched = backends_find(of, &at->backends[i].at);
-        health.passing |= (uint32_t)(watched && watched->damping.verdict == DAMPING_PASSES) << i;
-        health.failing |= (uint32_t)(watched && watched->damping.verdict == DAMPING_FAILS) << i;
+    if (backends->table_changed == context->table->changed || !core_caught_up(context->core)) {
+        return;
+    }
+    if (backends->caught_up_index == 0) {
+        backends->caught_up_index = context->table->applied;
+    }
+    backends->table_changed = context->table->changed;
+    backends->checks_any = false;
+    for (int slot = 0; slot < MAX(backends->services_end, context->table->services_end); slot++) {
+        const struct service *service = find_service_to_check(context, slot);
+        backends->checks_any |= service != NULL;
+        update_service(backends, slot, service);
+    }
+    backends->services_end = context->table->services_end;
+}
+
+/* ---------------------------------------------------------------- Counts of flows */
+
+/* Some clients always vanish before the reply. Returns `n_unanswered` if that is a considerable share of the
+ * recent flows, and otherwise 0. `n_flows` is the backend's total since the start. */
+static uint32_t filter_unanswered(struct checked_backend *backend, uint32_t n_unanswered, uint64_t n_flows,
+                                  uint64_t now_ms)
+{
+    if (backend->window_start_ms == 0) {
+        backend->flows_at_window[1] = n_flows - MIN(n_unanswered, n_flows);
+    }
+    if (backend->window_start_ms == 0 || now_ms >= backend->window_start_ms + UNANSWERED_WINDOW_MS) {
+        backend->flows_at_window[0] = backend->flows_at_window[1];
+        backend->flows_at_window[1] = n_flows;
+        backend->window_start_ms = now_ms;
+    }
+    return (uint64_t)n_unanswered * UNANSWERED_SHARE + backend->flows_at_window[0] >= n_flows ? n_unanswered
+                                                                                              : 0;
+}
+
+void backends_store_count(struct backends *backends, const struct balance_count *count, uint64_t index)
+{
+    struct checked_service *checked = &backends->services[count->service];
+    struct checked_backend *backend = find_backend(checked, &count->at);
+    uint64_t now_ms = daemon_now_ms();
+
+    /* A count that began before a drain says nothing about that drain. */
+    checked->status.counted_index = MIN(checked->status.changed_index, index);
+    if (!backend) {
+        return;
+    }
+    struct backend_status *status = &backend->status;
+    uint64_t elapsed_ms = now_ms - backend->counted_ms;
+    uint64_t n_new_flows = MAX(count->total, status->traffic.flows) - status->traffic.flows;
+    status->flows_per_s =
+        status->is_counted && elapsed_ms > 0 ? (uint32_t)(n_new_flows * 1000 / elapsed_ms) : 0;
+    status->n_open = count->open;
+    /* A repeated SYN makes a connection look new for two seconds. It stays counted while it has no reply. */
+    uint32_t n_still_unanswered = MIN(status->n_unanswered, count->awaiting);
+    status->n_unanswered =
+        filter_unanswered(backend, MAX(count->unanswered, n_still_unanswered), count->total, now_ms);
+    status->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
+    status->is_counted = true;
+    backend->counted_ms = now_ms;
+    update_check_timer(backend);
+}
+
+/* ---------------------------------------------------------------- Queries */
+
+bool backends_any_checked(const struct backends *backends)
+{
+    return backends->checks_any;
+}
+
+struct service_health backends_health(const struct backends *backends, int service)
+{
+    const struct service *in_table = &backends->context->table->services[service];
+    const struct checked_service *checked = &backends->services[service];
+    struct service_health health = {.fresh = checked->status.is_fresh};
+
+    for (int i = 0; i < service_n_known(in_table); i++) {
+        const struct checked_backend *backend = find_backend(checked, &in_table->backends[i].at);
+        if (!backend) {
+            continue;
+        }
+        switch (backend->status.health.damping.verdict) {
+        case DAMPING_UNKNOWN:
+            break;
+        case DAMPING_PASSES:
+            health.passing |= UINT32_C(1) << i;
+            break;
+        case DAMPING_FAILS:
+            health.failing |= UINT32_C(1) << i;
+            break;
+        }
     }
     return health;
 }
 
-#define MARK_MS 60000u /* for as long a connection without an answer counts as open */
-
-/* Some clients always vanish before they are answered: how many do not get an answer, if those are a good part of the latest ones. */
-static uint32_t judge_unanswered(struct watched *watched, uint32_t unanswered, uint64_t flows, uint64_t now_ms)
+const struct service_status *backends_service_status(const struct backends *backends, int service)
 {
-    if (!watched->marked_ms || now_ms >= watched->marked_ms + MARK_MS) {
-        watched->marks[0] = watched->marked_ms ? watched->marks[1] : flows - MIN(unanswered, flows);
-        watched->marks[1] = flows;
-        watched->marked_ms = now_ms;
-    }
-    return (uint64_t)unanswered * 3 + watched->marks[0] >= flows ? unanswered : 0;
+    return &backends->services[service].status;
 }
 
-void backends_counted(struct daemon *d, const struct balance_count *count, uint64_t index)
+const struct backend_status *backends_status_at(const struct backends *backends, int service, int position)
 {
-    struct watched_service *of = &d->backends->services[count->service];
-    struct watched *watched = backends_find(of, &count->at);
-    uint64_t now_ms = daemon_now_ms();
-
-    of->counted = MIN(of->changed, index); /* what was counted before a drain says nothing of it */
-    if (!watched) {
-        return;
-    }
-    uint64_t ms = now_ms - watched->counted_ms, more = MAX(count->total, watched->traffic.flows) - watched->traffic.flows;
-    watched->rate = watched->counted_ms && ms ? (uint32_t)(more * 1000 / ms) : 0;
-    watched->open = count->open;
-    /* A repeated SYN makes a connection look new for two seconds. It stays counted while it has no answer. */
-    uint32_t still_unanswered = MIN(watched->unanswered, count->awaiting);
-    watched->unanswered = judge_unanswered(watched, MAX(count->unanswered, still_unanswered), count->total, now_ms);
-    watched->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
-    watched->counted_ms = now_ms;
-    ask_or_rest(watched);
+    return &backends->services[service].backends[position]->status;
 }
 
-/* ------------------------------------------------------------------ begin and end */
-
-void backends_open(struct daemon *d)
+const struct backend_status *backends_find_status(const struct backends *backends, int service,
+                                                  const struct endpoint *at)
 {
-    d->backends = parts_memory(d, sizeof *d->backends);
+    const struct checked_service *checked = &backends->services[service];
+
+    if (checked->status.created_index != backends->context->table->services[service].created) {
+        return NULL;
+    }
+    const struct checked_backend *backend = find_backend(checked, at);
+    return backend ? &backend->status : NULL;
 }
 
-void backends_close(struct daemon *d)
+/* ---------------------------------------------------------------- Start and stop */
+
+struct backends *backends_new(const struct context *context, struct datapath *datapath)
 {
-    for (int i = 0; i < d->backends->end; i++) {
-        follow(d, i, NULL);
-    }
-    FOR_ALL(heard, d->backends->heard) {
-        free(*heard);
-        *heard = NULL;
+    struct backends *backends = daemon_alloc(sizeof *backends);
+
+    backends->context = context;
+    backends->datapath = datapath;
+    timer_init(&backends->wake_timer, context, backends);
+    return backends;
+}
+
+void backends_free(struct backends *backends)
+{
+    free(backends);
+}
+
+void backends_close(struct backends *backends)
+{
+    FOR_FIRST(checked, backends->services, backends->services_end) {
+        stop_checking_service(checked);
     }
 }

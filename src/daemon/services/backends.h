@@ -1,74 +1,68 @@
-#ifndef VIPD_DAEMON_BACKENDS_PRIVATE_H
-#define VIPD_DAEMON_BACKENDS_PRIVATE_H
+#ifndef VIPD_DAEMON_SERVICES_BACKENDS_H
+#define VIPD_DAEMON_SERVICES_BACKENDS_H
 
-/* Between backends.c (the checks, as the table wants them) and backends_report.c (what the leader and clients are told of them). */
+/* Runs the health checks of the backends of services.
+ *
+ * Every node that may hold one of a service's VIPs checks its backends. So the results exist before the VIP
+ * arrives, and test the path that packets would take from here. They never go into the Raft log. */
 
-#include "daemon/services/services.h"
-#include "io/check/check.h"
+#include "api/service/service.h"
+#include "daemon/context.h"
+#include "daemon/services/backend_health.h"
+#include "daemon/services/datapath.h"
+#include "table/service_pool.h"
 
-/* One backend. */
-struct watched
+/* What this node knows about one backend. */
+struct backend_status
 {
-    struct handles handles;
-    struct daemon *d;
-    int service;
     struct endpoint at;
-    uv_timer_t timer;
-    struct service_check check; /* by which it is asked */
-    struct check_run *run;
-    bool failing; /* the last run failed */
-    struct damping damping;
-    uint8_t silences; /* runs in a row that passed as nobody refused them */
-    int64_t since_ms; /* Unix, of its verdict */
-    bool rests;   /* it gets no new connections, as somebody wants it so */
-    bool leaving; /* it was taken out of the service, and is asked as long as it has connections */
-    bool as_vip; /* it is asked for a VIP, which it has, too */
-    uint8_t vip; /* ... for this one of the service's */
-    struct check_run *probe; /* whether it has that VIP, where its check asks for something else */
-    bool probes_host;        /* ... asks its own address, not the VIP */
-    bool lacks_vip;          /* ... found that last */
-    struct api_backend_checks checks;
-    uint32_t open, rate;
-    uint32_t unanswered;
+    struct backend_health health;
+    int64_t verdict_since_ms; /* Unix time */
+    bool is_counted;          /* The following numbers have been read from the flow table. */
+    uint32_t n_open;
+    uint32_t n_unanswered;
+    uint32_t flows_per_s;
     struct api_traffic traffic;
-    uint64_t counted_ms;
-    uint64_t marks[2], marked_ms; /* traffic.flows one to two minutes ago, and less than one */
-    char why[API_BACKEND_WHY_SIZE];
 };
 
-struct watched_service
+/* What this node knows about one service. The indexes are those of the Raft log. */
+struct service_status
 {
-    uint64_t created, changed; /* 0 = none */
-    uint64_t counted;          /* `changed` when the data path last counted */
-    bool fresh;
-    uint8_t n;
-    struct watched *backends[BACKENDS_MAX];
-    struct api_service told; /* to the leader */
-    uint64_t told_ms;
+    uint64_t created_index; /* 0 if this node does not check the service */
+    uint64_t changed_index; /* the definition that is being checked */
+    uint64_t counted_index; /* the definition that was in force when the flows were last counted */
+    bool is_fresh;          /* The service was created while this node was running. */
+    uint8_t n_backends;
 };
 
-struct heard
-{
-    uint64_t at_ms;
-    struct api_service said;
-};
+struct backends;
 
-struct backends
-{
-    uint64_t seen;    /* table->changed */
-    uint64_t begun;   /* the index at which this node was up to date first: services from before are not new to it */
-    uint64_t leader;  /* that was told; 0 = the present one was not */
-    struct timer timer;
-    struct timer telling; /* the data path is told of the verdicts of this moment */
-    int end;          /* one past the highest slot that is looked at: what is behind takes no memory */
-    struct watched_service services[SERVICES_MAX];
-    struct heard *heard[NODES_MAX]; /* SERVICES_MAX of them each; NULL: that node has said nothing yet */
-    struct api_service own;         /* for backends_describe() */
-};
+struct backends *backends_new(const struct context *context, struct datapath *datapath);
+void backends_free(struct backends *backends);
 
-void backends_take(struct watched *watched, bool passed, const char *detail); /* what a run of its check found */
-/* NULL: this node does not look at it. */
-struct watched *backends_find(const struct watched_service *of, const struct endpoint *at);
-daemon_fn backends_tick; /* backends_report.c: tells the leader what is new */
+/* Stops all checks. */
+void backends_close(struct backends *backends);
+
+/* Starts and stops checks if the table has changed since the last call. */
+void backends_poll(struct backends *backends);
+
+/* Returns whether this node checks any service. */
+bool backends_any_checked(const struct backends *backends);
+
+/* Returns which backends pass and which fail, by their positions in the table's current service. */
+struct service_health backends_health(const struct backends *backends, int service);
+
+/* Stores the flows of a backend. `index` is the last applied log index when the counting began. */
+void backends_store_count(struct backends *backends, const struct balance_count *count, uint64_t index);
+
+/* Returns the status of the service in that slot. */
+const struct service_status *backends_service_status(const struct backends *backends, int service);
+
+/* Returns the status of a service's backend. `position` is below the service's `n_backends`. */
+const struct backend_status *backends_status_at(const struct backends *backends, int service, int position);
+
+/* Returns the status of the service's backend with that endpoint, or NULL if this node does not check it. */
+const struct backend_status *backends_find_status(const struct backends *backends, int service,
+                                                  const struct endpoint *at);
 
 #endif

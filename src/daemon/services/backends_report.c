@@ -1,122 +1,240 @@
-/* What is told of the backends that this node checks: to the leader, by reports, and to clients that ask. The leader remembers what others
- * reported for SILENT_MS. */
+#include "daemon/services/backends_report.h"
 
-#include "daemon/services/backends.h"
-#include "daemon/vip/kernel.h"
+#include <stdlib.h>
+#include <string.h>
 
-#define REPORT_AGAIN_MS 5000u /* from report to report, at most, while nothing changes */
-#define REPORT_BYTES ((size_t)1 << 17) /* of the values of one */
-#define SILENT_MS 15000u    /* a node that said nothing for so long is not quoted any more */
+#include "daemon/cluster/forward.h"
+#include "daemon/timer.h"
 
-/* `changed` says that the kernel forwards by it and has counted since; where it cannot, what the table has is all there is. A backend is not up
- * before this node could send it anything. */
-static void describe(const struct daemon *d, const struct watched_service *of, struct api_service *ret)
+#define FIRST_REPORT_DELAY_MS 100
+#define REPORT_INTERVAL_MS 1000u /* while something changes */
+#define REPORT_REPEAT_MS 5000u   /* while nothing changes */
+#define REPORT_EXPIRY_MS 15000u  /* The leader ignores a report that is older than this. */
+#define REPORT_ARENA_BYTES ((size_t)128 << 10)
+#define NO_SERVICES_PREFIX "its node has no services: "
+
+/* One node's report about one service, and when it was sent or received. */
+struct timed_report
 {
-    const char *trouble = d->services->trouble;
+    uint64_t at_ms;
+    struct api_service service;
+};
 
-    memset(ret, 0, sizeof *ret);
-    ret->created = of->created;
-    ret->changed = of->counted ? of->counted : trouble[0] ? of->changed : 0;
-    ret->checked = of->changed;
-    ret->fresh = of->fresh;
-    for (; ret->n < of->n; ret->n++) {
-        const struct watched *watched = of->backends[ret->n];
-        struct api_backend *backend = &ret->backends[ret->n];
-        bool passes = watched->damping.verdict == DAMPING_PASSES, early = passes && !attachment_serves(d);
-        backend->at = watched->at;
-        backend->verdict = early || trouble[0] || watched->damping.verdict == DAMPING_UNKNOWN ? API_VERDICT_UNKNOWN : passes ? API_VERDICT_PASSES : API_VERDICT_FAILS;
-        backend->since_ms = watched->since_ms;
-        backend->failing = watched->failing || trouble[0];
-        backend->open = watched->open;
-        backend->rate = watched->rate;
-        backend->unanswered = watched->unanswered;
-        if (trouble[0]) {
-            TEXT_PRINT(backend->why, "its node has no services: %.*s", (int)sizeof backend->why - 27, trouble);
-        } else {
-            TEXT_COPY(backend->why, early ? "this node has not taken up the service yet" : watched->why);
-        }
+struct backends_report
+{
+    const struct context *context;
+    struct backends_report_deps deps;
+    struct timer timer;
+    uint64_t informed_leader;                 /* 0 if the current leader has had no report */
+    struct timed_report *received[NODES_MAX]; /* for each node NULL, or an array with SERVICES_MAX elements */
+    struct api_service own;                   /* the result of the last find_service_report() for this node */
+    struct timed_report sent[SERVICES_MAX];
+};
+
+struct backends_report *backends_report_new(const struct context *context,
+                                            const struct backends_report_deps *deps)
+{
+    struct backends_report *report = daemon_alloc(sizeof *report);
+
+    report->context = context;
+    report->deps = *deps;
+    timer_init(&report->timer, context, report);
+    return report;
+}
+
+void backends_report_free(struct backends_report *report)
+{
+    FOR_ALL(received, report->received) {
+        free(*received);
+    }
+    free(report);
+}
+
+static enum api_verdict translate_verdict(enum damping_verdict verdict)
+{
+    switch (verdict) {
+    case DAMPING_UNKNOWN:
+        return API_VERDICT_UNKNOWN;
+    case DAMPING_PASSES:
+        return API_VERDICT_PASSES;
+    case DAMPING_FAILS:
+        return API_VERDICT_FAILS;
+    }
+    abort();
+}
+
+/* A backend does not count as up before this node could forward to it. */
+static void describe_backend(const struct backends_report *report, const struct backend_status *status,
+                             struct api_backend *ret)
+{
+    const char *error = datapath_error(report->deps.datapath);
+
+    ret->at = status->at;
+    ret->verdict = translate_verdict(status->health.damping.verdict);
+    ret->since_ms = status->verdict_since_ms;
+    ret->failing = status->health.has_last_run_failed;
+    ret->open = status->n_open;
+    ret->rate = status->flows_per_s;
+    ret->unanswered = status->n_unanswered;
+    if (error[0] != '\0') {
+        ret->verdict = API_VERDICT_UNKNOWN;
+        ret->failing = true;
+        TEXT_PRINT(ret->why, NO_SERVICES_PREFIX "%.*s", (int)(sizeof ret->why - sizeof NO_SERVICES_PREFIX),
+                   error);
+    } else if (ret->verdict == API_VERDICT_PASSES && !attachment_serves(report->deps.attachment)) {
+        ret->verdict = API_VERDICT_UNKNOWN;
+        TEXT_COPY(ret->why, "this node has not taken up the service yet");
+    } else {
+        TEXT_COPY(ret->why, status->health.why);
     }
 }
 
-/* Each service of which there is something new, or that was not told for a while. */
-void backends_tick(struct daemon *d)
+static void describe_service(const struct backends_report *report, int slot, struct api_service *ret)
 {
-    struct backends *b = d->backends;
-    uint64_t leader = requests_leader(d), now_ms = daemon_now_ms();
+    const struct service_status *status = backends_service_status(report->deps.backends, slot);
 
-    for (int i = 0; leader && i < d->table->services_end; i++) {
-        struct watched_service *of = &b->services[i];
-        AUTO_ARENA(arena, REPORT_BYTES);
-        struct api_service now;
-        if (!of->created || of->created != d->table->services[i].created) {
-            continue;
-        }
-        describe(d, of, &now);
-        if (b->leader != leader || now_ms >= of->told_ms + REPORT_AGAIN_MS || memcmp(&now, &of->told, sizeof now) != 0) {
-            of->told = now;
-            of->told_ms = requests_tell(d, "service.report", api_report_args(&arena, d->table->services[i].name, &now), &arena) ? now_ms : 0;
-        }
+    memset(ret, 0, sizeof *ret); /* Reports are compared with memcmp(). */
+    ret->created = status->created_index;
+    ret->checked = status->changed_index;
+    ret->fresh = status->is_fresh;
+    /* `changed` is the definition by which the kernel forwards and has counted. A node that cannot forward
+     * has nothing to wait for. */
+    ret->changed = status->counted_index;
+    if (status->counted_index == 0 && datapath_error(report->deps.datapath)[0] != '\0') {
+        ret->changed = status->changed_index;
     }
-    b->leader = leader ? leader : b->leader;
-}
-
-void backends_tell_anew(struct daemon *d, uint64_t leader)
-{
-    if (!leader || leader == d->backends->leader) {
-        d->backends->leader = 0;
+    ret->n = status->n_backends;
+    for (int i = 0; i < status->n_backends; i++) {
+        describe_backend(report, backends_status_at(report->deps.backends, slot, i), &ret->backends[i]);
     }
 }
 
-void backends_reported(struct daemon *d, uint64_t from, const struct control_request *request)
+/* Sends the report about one service if it has changed, is due again, or `is_forced`. */
+static void send_service_report(struct backends_report *report, int slot, bool is_forced)
 {
-    struct backends *b = d->backends;
-    struct api_service said;
-    int node = table_node_by_id(d->table, from), service = api_report_read(d->table, request, &said);
-    if (node == SLOT_NONE || service == SLOT_NONE) {
+    const struct service *service = &report->context->table->services[slot];
+    uint64_t created_index = backends_service_status(report->deps.backends, slot)->created_index;
+    struct timed_report *sent = &report->sent[slot];
+    uint64_t now_ms = daemon_now_ms();
+    struct api_service current;
+
+    if (created_index == 0 || created_index != service->created) {
         return;
     }
-    b->heard[node] = b->heard[node] ? b->heard[node] : calloc(SERVICES_MAX, sizeof *b->heard[node]);
-    if (b->heard[node]) {
-        b->heard[node][service] = (struct heard){.at_ms = daemon_now_ms(), .said = said};
+    describe_service(report, slot, &current);
+    if (!is_forced && now_ms < sent->at_ms + REPORT_REPEAT_MS &&
+        memcmp(&current, &sent->service, sizeof current) == 0) {
+        return;
+    }
+    AUTO_ARENA(arena, REPORT_ARENA_BYTES);
+    const struct value *args = api_report_args(&arena, service->name, &current);
+    bool was_sent =
+        forward_notify_leader(report->context, report->deps.members, "service.report", args, &arena);
+    memcpy(&sent->service, &current, sizeof current);
+    sent->at_ms = was_sent ? now_ms : 0;
+}
+
+static void send_reports(void *ud)
+{
+    struct backends_report *report = ud;
+    uint64_t leader = forward_find_leader(report->context, report->deps.members);
+
+    if (leader == 0) {
+        return;
+    }
+    for (int slot = 0; slot < report->context->table->services_end; slot++) {
+        send_service_report(report, slot, report->informed_leader != leader);
+    }
+    report->informed_leader = leader;
+}
+
+void backends_report_poll(struct backends_report *report)
+{
+    if (!backends_any_checked(report->deps.backends)) {
+        timer_stop(&report->timer);
+    } else if (!timer_is_active(&report->timer)) {
+        timer_repeat(&report->timer, send_reports, FIRST_REPORT_DELAY_MS, REPORT_INTERVAL_MS);
+    } else if (report->informed_leader == 0) {
+        send_reports(report);
     }
 }
 
-static const struct api_service *said_of(const void *ud, int node, int service)
+void backends_report_leader_changed(struct backends_report *report)
 {
-    const struct daemon *d = ud;
-    struct backends *b = d->backends;
-    uint64_t created = d->table->services[service].created;
-    const struct heard *heard = b->heard[node] ? &b->heard[node][service] : NULL;
+    report->informed_leader = 0;
+}
 
-    if (d->table->nodes[node].id != d->self) {
-        return heard && heard->said.created == created && daemon_now_ms() < heard->at_ms + SILENT_MS ? &heard->said : NULL;
+void backends_report_peer_connected(struct backends_report *report, uint64_t id)
+{
+    if (id == report->informed_leader) {
+        report->informed_leader = 0;
     }
-    describe(d, &b->services[service], &b->own);
-    return b->own.created == created ? &b->own : NULL;
 }
 
-/* NULL: this node does not look at it. */
-static const struct watched *find(const struct daemon *d, int service, const struct endpoint *at)
+void backends_report_receive(struct backends_report *report, uint64_t from,
+                             const struct control_request *request)
 {
-    const struct watched_service *of = &d->backends->services[service];
-    return of->created == d->table->services[service].created ? backends_find(of, at) : NULL;
+    struct api_service service;
+    int node = table_node_by_id(report->context->table, from);
+    int slot = api_report_read(report->context->table, request, &service);
+
+    if (node == SLOT_NONE || slot == SLOT_NONE) {
+        return;
+    }
+    if (!report->received[node]) {
+        report->received[node] = calloc(SERVICES_MAX, sizeof *report->received[node]);
+    }
+    if (report->received[node]) {
+        report->received[node][slot] = (struct timed_report){.at_ms = daemon_now_ms(), .service = service};
+    }
 }
 
-static bool traffic_of(const void *ud, int service, const struct endpoint *at, struct api_traffic *ret)
+/* ---------------------------------------------------------------- Callbacks for answers */
+
+static const struct api_service *find_service_report(const void *ud, int node, int slot)
 {
-    const struct watched *watched = find(ud, service, at);
-    *ret = watched ? watched->traffic : (struct api_traffic){0};
-    return watched && watched->counted_ms != 0;
+    struct backends_report *report = (struct backends_report *)ud; /* It was registered without const. */
+    const struct table *table = report->context->table;
+    uint64_t created_index = table->services[slot].created;
+
+    if (table->nodes[node].id == report->context->self) {
+        describe_service(report, slot, &report->own);
+        return report->own.created == created_index ? &report->own : NULL;
+    }
+    if (!report->received[node]) {
+        return NULL;
+    }
+    const struct timed_report *received = &report->received[node][slot];
+    if (received->service.created != created_index || daemon_now_ms() >= received->at_ms + REPORT_EXPIRY_MS) {
+        return NULL;
+    }
+    return &received->service;
 }
 
-static bool checks_of(const void *ud, int service, const struct endpoint *at, struct api_backend_checks *ret)
+static bool get_backend_traffic(const void *ud, int service, const struct endpoint *at,
+                                struct api_traffic *ret)
 {
-    const struct watched *watched = find(ud, service, at);
-    *ret = watched ? watched->checks : (struct api_backend_checks){0};
-    return watched != NULL;
+    const struct backends_report *report = ud;
+    const struct backend_status *status = backends_find_status(report->deps.backends, service, at);
+
+    *ret = status ? status->traffic : (struct api_traffic){0};
+    return status && status->is_counted;
 }
 
-struct api_services backends_describe(const struct daemon *d)
+static bool get_check_counters(const void *ud, int service, const struct endpoint *at,
+                               struct api_backend_checks *ret)
 {
-    return (struct api_services){.ud = d, .of = said_of, .traffic = traffic_of, .checks = checks_of};
+    const struct backends_report *report = ud;
+    const struct backend_status *status = backends_find_status(report->deps.backends, service, at);
+
+    *ret = status ? status->health.counters : (struct api_backend_checks){0};
+    return status != NULL;
+}
+
+struct api_services backends_report_describe(struct backends_report *report)
+{
+    return (struct api_services){.ud = report,
+                                 .of = find_service_report,
+                                 .traffic = get_backend_traffic,
+                                 .checks = get_check_counters};
 }

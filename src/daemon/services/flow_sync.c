@@ -1,313 +1,532 @@
-/* The flows of services on the nodes that may hold their VIPs next, so that these go on with connections that they could not compute: those
- * from before the pool changed, and those in which the backend speaks first.
- *
- * Happy path: a node that may hold such a VIP is asked how many datagrams of this copy it has, answers that it has none, is sent all flows, and
- * hears of what begins and ends from then on (flows.c). It is asked again each second. A VIP that leaves as planned goes when the next owner
- * has said that it has all.
- *
- * Failure modes: datagrams are lost, or the node has restarted: it has fewer than were sent, and gets another copy; it does not answer: the VIP
- * leaves when its time is up, and connections of these kinds may end. */
+#include "daemon/services/flow_sync.h"
 
-#include "daemon/services/services.h"
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
 
-#define TURN_MS 20 /* while there is something to send */
-#define COPY_MS 4  /* ... and that is all of it */
-#define REST_MS 100
-#define ASK_MS 1000    /* who has all */
-#define AGAIN_MS 1000  /* between two copies, at least */
-#define ALL_PER_TURN 48 /* datagrams of a complete copy at a time ... */
-#define WAITING_MAX 256 /* ... while fewer than this wait at the slowest node, for heartbeats wait behind them */
+#include "daemon/timer.h"
 
-/* ---------------------------------------------------------------- all flows */
+/* The intervals of the module's timer. */
+#define COPYING_INTERVAL_MS 4 /* during a full copy, or while the kernel's queue is not empty */
+#define ACTIVE_INTERVAL_MS 20
+#define IDLE_INTERVAL_MS 100
 
-/* By the worker, while the loop sends what is there. */
-static void collect(void *ud, const struct flow_copy *flow)
+#define QUERY_INTERVAL_MS 1000      /* for a node that has confirmed all flows */
+#define SESSION_MIN_AGE_MS 1000     /* After a loss, a session is replaced no sooner than this. */
+#define DATAGRAMS_PER_TICK 48       /* of a full copy */
+#define DATAGRAMS_IN_FLIGHT_MAX 256 /* The receiver's heartbeats wait behind these. */
+
+/* The session in which this node sends its flows to one standby node. */
+struct send_session
 {
-    struct services *s = ud;
-    size_t n = atomic_load_explicit(&s->n_all, memory_order_relaxed);
-    if (n < BALANCE_ROOM) {
-        s->all[n] = *flow;
-        atomic_store_explicit(&s->n_all, n + 1, memory_order_release);
+    uint32_t id;             /* 0 if there is no session */
+    uint32_t n_acknowledged; /* datagrams that the node has either read or missed */
+    uint32_t n_confirmed;    /* The node has received all datagrams up to this one. */
+    bool is_accepted;        /* The node has answered a query of this session. */
+    bool has_full_copy;      /* The full copy has been sent. */
+    bool is_confirmed;       /* The node has confirmed the full copy and everything since. */
+    uint64_t started_ms;
+    uint64_t queried_ms;
+};
+
+/* The session in which another node sends its flows to this one. */
+struct receive_session
+{
+    uint32_t id;
+    uint32_t started_s;
+};
+
+/* A VIP whose release is waiting. */
+struct pending_release
+{
+    uint16_t vip;
+    int next_owner;    /* SLOT_NONE if the VIP is disabled or deleted */
+    uint32_t n_needed; /* The next owner must confirm this many datagrams. */
+    uint64_t move_index;
+    uint64_t started_ms;
+    uint64_t deadline_ms;
+    uint32_t hook_timeout_ms;
+};
+
+/* Reads all flows from the kernel. The loop already sends the first `n_flows` of them while the job runs. */
+struct copy_job
+{
+    struct job job;
+    const struct balance *balance;
+    struct flow_copy *flows; /* has room for BALANCE_ROOM */
+    atomic_size_t n_flows;
+};
+
+struct flow_sync
+{
+    const struct context *context;
+    struct flow_sync_deps deps;
+    struct timer timer;
+    struct send_session sending[NODES_MAX];
+    struct receive_session receiving[NODES_MAX];
+
+    struct copy_job copy;
+    uint64_t copy_receivers; /* the slots of the nodes that are being sent the full copy */
+    size_t n_copy_sent;      /* flows */
+
+    int n_releases;
+    struct pending_release releases[SERVED_VIPS_MAX];
+};
+
+static uint32_t count_sent(const struct flow_sync *sync, int node)
+{
+    return flows_count_sent(sync->deps.flows, node);
+}
+
+/* ---------------------------------------------------------------- The full copy */
+
+static void append_flow_to_copy(void *ud, const struct flow_copy *flow)
+{
+    struct copy_job *job = ud;
+    size_t n_flows = atomic_load_explicit(&job->n_flows, memory_order_relaxed);
+
+    if (n_flows < BALANCE_ROOM) {
+        job->flows[n_flows] = *flow;
+        atomic_store_explicit(&job->n_flows, n_flows + 1, memory_order_release);
     }
 }
 
-static void copy_all(void *ud)
+static void run_copy_job(void *data)
 {
-    struct services *s = ud;
-    (void)!balance_each(s->balance, collect, s); /* of those that are missing they hear when they are used again */
+    struct copy_job *job = data;
+
+    /* Flows that an error leaves out are sent as updates when they are next used. */
+    (void)!balance_each(job->balance, append_flow_to_copy, job);
 }
 
-static void end_copy(struct services *s)
+/* Starts a full copy for the nodes that need one. */
+static void begin_full_copy(struct flow_sync *sync)
 {
-    free(s->all);
-    s->all = NULL;
-    s->n_all = s->sent_all = 0;
-    FOR_BITS(node, s->all_to) {
-        s->copies[node].told = true;
-        FOR_FIRST(leaving, s->leaving, s->n_leaving) { /* datagrams are counted anew with each copy */
-            leaving->sent = leaving->to == node ? s->copies[node].sent : leaving->sent;
+    FOR_BITS(node, datapath_standby_nodes(sync->deps.datapath)) {
+        if (sync->sending[node].is_accepted && !sync->sending[node].has_full_copy) {
+            sync->copy_receivers |= UINT64_C(1) << node;
         }
     }
-    s->all_to = 0;
-}
-
-/* Datagrams on their way to the slowest of those that are sent a complete copy, or not read there yet. */
-static uint32_t waiting(const struct services *s)
-{
-    uint32_t most = 0;
-
-    FOR_BITS(node, s->all_to) {
-        most = MAX(s->copies[node].sent - s->copies[node].answered, most);
+    if (sync->copy_receivers == 0) {
+        return;
     }
-    return most;
+    /* The buffer may still exist from a copy whose receivers have all gone. */
+    if (!sync->copy.flows) {
+        sync->copy.flows = calloc(BALANCE_ROOM, sizeof *sync->copy.flows);
+    }
+    if (!sync->copy.flows) {
+        return;
+    }
+    sync->copy.balance = datapath_balance(sync->deps.datapath);
+    sync->copy.n_flows = 0;
+    sync->n_copy_sent = 0;
+    worker_queue(sync->context->workers[WORKER_TABLES], &sync->copy.job);
 }
 
-/* A complete copy for those that wait for one: begins, or goes on by some datagrams. */
-static void send_all(struct daemon *d)
+static void finish_full_copy(struct flow_sync *sync)
 {
-    struct services *s = d->services;
-    bool last = !worker_has(d->workers[WORKER_TABLES], copy_all);
-    if (!s->all_to) {
-        FOR_BITS(node, last ? s->heirs : 0) {
-            s->all_to |= (uint64_t)(s->copies[node].ready && !s->copies[node].told) << node;
+    free(sync->copy.flows);
+    sync->copy.flows = NULL;
+    sync->copy.n_flows = 0;
+    sync->n_copy_sent = 0;
+    FOR_BITS(node, sync->copy_receivers) {
+        sync->sending[node].has_full_copy = true;
+        /* Each session counts its datagrams from 0. */
+        FOR_FIRST(release, sync->releases, sync->n_releases) {
+            if (release->next_owner == node) {
+                release->n_needed = count_sent(sync, node);
+            }
         }
-        s->all = s->all || !s->all_to ? s->all : calloc(BALANCE_ROOM, sizeof *s->all); /* what is not touched takes no memory */
-        if (s->all_to && s->all) {
-            s->n_all = s->sent_all = 0; /* of one that nobody waits for any more */
-            worker_run(d->workers[WORKER_TABLES], copy_all, NULL, s);
+    }
+    sync->copy_receivers = 0;
+}
+
+/* Returns the number of unacknowledged datagrams of the slowest receiver of the full copy. */
+static uint32_t count_datagrams_in_flight(const struct flow_sync *sync)
+{
+    uint32_t n_max = 0;
+
+    FOR_BITS(node, sync->copy_receivers) {
+        n_max = MAX(count_sent(sync, node) - sync->sending[node].n_acknowledged, n_max);
+    }
+    return n_max;
+}
+
+/* Starts a full copy, or sends the next datagrams of the current one. */
+static void advance_full_copy(struct flow_sync *sync)
+{
+    bool is_read = !job_is_pending(&sync->copy.job);
+
+    if (sync->copy_receivers == 0) {
+        if (is_read) {
+            begin_full_copy(sync);
         }
         return;
     }
-    size_t n = atomic_load_explicit(&s->n_all, memory_order_acquire);
-    for (int i = 0; i < ALL_PER_TURN && s->sent_all + (last ? 0 : FLOWS_MAX - 1) < n && waiting(s) < WAITING_MAX; i++) {
-        s->sent_all += flows_send(d, s->all_to, s->all + s->sent_all, n - s->sent_all);
+    size_t n_flows = atomic_load_explicit(&sync->copy.n_flows, memory_order_acquire);
+    size_t n_flows_min = is_read ? 1 : FLOWS_MAX; /* While the job runs, only full datagrams are sent. */
+    for (int i = 0; i < DATAGRAMS_PER_TICK; i++) {
+        size_t n_left = n_flows - sync->n_copy_sent;
+        if (n_left < n_flows_min || count_datagrams_in_flight(sync) >= DATAGRAMS_IN_FLIGHT_MAX) {
+            break;
+        }
+        sync->n_copy_sent += flows_send_datagram(sync->deps.flows, sync->copy_receivers,
+                                                 sync->copy.flows + sync->n_copy_sent, n_left);
     }
-    if (last && s->sent_all == n) {
-        end_copy(s);
+    if (is_read && sync->n_copy_sent == n_flows) {
+        finish_full_copy(sync);
     }
 }
 
-/* ---------------------------------------------------------------- who has them */
+/* ---------------------------------------------------------------- Sessions */
 
-/* It is sent again, if it is lost. */
-static void send_mark(struct daemon *d, int node, struct flows_mark mark)
+static void send_mark(struct flow_sync *sync, int node, const struct flows_mark *mark)
 {
     uint8_t bytes[FLOWS_MARK_SIZE];
-    members_tell_flows(d, node, bytes, flows_encode_mark(&mark, d->table->cluster_id, bytes));
+    size_t len = flows_encode_mark(mark, sync->context->table->cluster_id, bytes);
+
+    datagrams_send_flows(sync->deps.datagrams, node, bytes, len);
 }
 
-static void ask(struct daemon *d, int node)
+/* Asks the node how many datagrams of the session it has received. */
+static void send_query(struct flow_sync *sync, int node)
 {
-    struct flows_copied *copy = &d->services->copies[node];
-
-    copy->asked_ms = daemon_now_ms();
-    send_mark(d, node, (struct flows_mark){.copy = copy->copy, .sent = copy->sent});
+    sync->sending[node].queried_ms = daemon_now_ms();
+    send_mark(sync, node,
+              &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent(sync, node)});
 }
 
-static void begin(struct flows_copied *copy)
+static void begin_session(struct flow_sync *sync, int node)
 {
-    const struct flows_copied from = *copy;
-    *copy = (struct flows_copied){.copy = (uint32_t)daemon_random() | 1, .began_ms = daemon_now_ms(), .heard = from.heard, .got = from.got, .since_s = from.since_s};
+    sync->sending[node] =
+        (struct send_session){.id = (uint32_t)daemon_random() | 1, .started_ms = daemon_now_ms()};
+    flows_reset_sent(sync->deps.flows, node);
 }
 
-/* It is asked anew, as it may be another run of that node. */
-static void forget(struct services *s, int node)
+static void invalidate_session(struct send_session *session)
 {
-    struct flows_copied *copy = &s->copies[node];
-    copy->copy = 0;
-    copy->ready = copy->told = copy->known = false;
-    s->all_to &= ~(1ull << node);
+    session->id = 0;
+    session->is_accepted = false;
+    session->has_full_copy = false;
+    session->is_confirmed = false;
 }
 
-void copies_reached(struct daemon *d, uint64_t id)
+/* Ends the session, and takes the node out of a running full copy. */
+static void drop_standby_node(struct flow_sync *sync, int node)
 {
-    struct services *s = d->services;
-    int node = table_node_by_id(d->table, id);
-    if (s->balance && !d->stopping && node != SLOT_NONE) {
-        forget(s, node);
-        copies_soon(d);
+    invalidate_session(&sync->sending[node]);
+    sync->copy_receivers &= ~(UINT64_C(1) << node);
+}
+
+void flow_sync_peer_connected(struct flow_sync *sync, uint64_t id)
+{
+    int node = table_node_by_id(sync->context->table, id);
+
+    if (datapath_balance(sync->deps.datapath) && !context_is_stopping(sync->context) && node != SLOT_NONE) {
+        drop_standby_node(sync, node);
+        flow_sync_wake(sync);
     }
 }
 
-/* Whether an answer is waited for. */
-static bool follow(struct daemon *d, int node)
+/* Starts, queries or ends the session with a standby node. Returns whether it is waiting for an answer. */
+static bool maintain_session(struct flow_sync *sync, int node)
 {
-    const struct node *at = &d->table->nodes[node];
-    struct flows_copied *copy = &d->services->copies[node];
-    if (!at->used || at->status != NODE_ADMITTED || !peers_is_connected(d->peers, at->id)) {
-        forget(d->services, node);
+    const struct node *member = &sync->context->table->nodes[node];
+    const struct send_session *session = &sync->sending[node];
+
+    if (!member->used || member->status != NODE_ADMITTED ||
+        !peers_is_connected(members_peers(sync->deps.members), member->id)) {
+        drop_standby_node(sync, node);
         return false;
     }
-    if (!copy->copy) {
-        begin(copy);
+    if (session->id == 0) {
+        begin_session(sync, node);
     }
-    bool waits = !copy->ready || (copy->told && !copy->known) || (d->services->all_to >> node & 1);
-    if (waits || (copy->known && daemon_now_ms() >= copy->asked_ms + ASK_MS)) {
-        ask(d, node);
+    bool is_waiting = !session->is_accepted || (session->has_full_copy && !session->is_confirmed) ||
+                      has_bit(sync->copy_receivers, node);
+    if (is_waiting || (session->is_confirmed && daemon_now_ms() >= session->queried_ms + QUERY_INTERVAL_MS)) {
+        send_query(sync, node);
     }
-    return waits;
+    return is_waiting;
 }
 
-static void release(struct daemon *d, const struct leaving *leaving)
+uint32_t flow_sync_receiving_since_s(const struct flow_sync *sync, int node)
 {
-    const struct vip *vip = &d->table->vips[leaving->vip];
-    if (table_hook(d->table, vip, HOOK_BEFORE_RELEASE)) {
-        struct action action = {.type = ACT_HOOK, .hook = {.vip = leaving->vip, .point = HOOK_BEFORE_RELEASE, .cause = HOOK_MOVED,
-                                                           .moved = leaving->moved, .within_ms = leaving->within_ms}};
-        hooks_ask(d, &action);
+    return sync->receiving[node].started_s;
+}
+
+/* ---------------------------------------------------------------- Releases that wait */
+
+/* Runs the user's hook before the release or, if there is none, tells the core to go on. */
+static void continue_release(struct flow_sync *sync, const struct pending_release *release)
+{
+    const struct table *table = sync->context->table;
+
+    if (!table_hook(table, &table->vips[release->vip], HOOK_BEFORE_RELEASE)) {
+        POST_EVENT(sync->context, EV_HOOK,
+                   .hook = {.vip = release->vip, .point = HOOK_BEFORE_RELEASE, .moved = release->move_index});
         return;
     }
-    TELL_CORE(d, EV_HOOK, .hook = {.vip = leaving->vip, .point = HOOK_BEFORE_RELEASE, .moved = leaving->moved});
+    const struct action action = {.type = ACT_HOOK,
+                                  .hook = {.vip = release->vip,
+                                           .point = HOOK_BEFORE_RELEASE,
+                                           .cause = HOOK_MOVED,
+                                           .moved = release->move_index,
+                                           .within_ms = release->hook_timeout_ms}};
+    hooks_queue(sync->deps.hooks, &action);
 }
 
-static bool has_all(const struct services *s, const struct leaving *leaving)
+static bool is_release_ready(const struct flow_sync *sync, const struct pending_release *release)
 {
-    if (leaving->to == SLOT_NONE) {
-        return s->none_ends_ms > leaving->since_ms;
+    if (release->next_owner == SLOT_NONE) {
+        return flow_counter_resets_done_ms(sync->deps.counter) > release->started_ms;
     }
-    const struct flows_copied *copy = &s->copies[leaving->to];
-    return copy->known && (int32_t)(copy->confirmed - leaving->sent) >= 0;
+    const struct send_session *session = &sync->sending[release->next_owner];
+    return session->is_confirmed && (int32_t)(session->n_confirmed - release->n_needed) >= 0;
 }
 
-/* Those whose next owner has the flows, and those that cannot wait any longer. */
-static void let_go(struct daemon *d)
+/* Continues the releases that are ready or whose deadline has passed. */
+static void continue_due_releases(struct flow_sync *sync)
 {
-    struct services *s = d->services;
-    for (int i = 0; i < s->n_leaving;) {
-        const struct leaving leaving = s->leaving[i];
-        if (has_all(s, &leaving) || daemon_now_ms() >= leaving.by_ms) {
-            s->leaving[i] = s->leaving[--s->n_leaving];
-            release(d, &leaving);
-        } else {
+    for (int i = 0; i < sync->n_releases;) {
+        const struct pending_release release = sync->releases[i];
+        if (!is_release_ready(sync, &release) && daemon_now_ms() < release.deadline_ms) {
             i++;
+            continue;
         }
+        sync->n_releases--;
+        sync->releases[i] = sync->releases[sync->n_releases];
+        continue_release(sync, &release);
     }
 }
 
-/* Whether the VIP's connections have to be copied to its next owner, or ended. Its last service may have gone with it. */
-static bool has_flows(const struct services *s, const struct vip *vip, int slot)
+/* Returns whether the VIP has connections that must be copied to its next owner, or reset. */
+static bool must_delay_release(const struct flow_sync *sync, int slot)
 {
-    bool served = false;
+    const struct datapath *datapath = sync->deps.datapath;
+    const struct vip *vip = &sync->context->table->vips[slot];
+    int n_served;
+    const struct served_vip *served = datapath_vips(datapath, &n_served);
+    bool is_served = false;
 
-    FOR_FIRST(at, s->vips, s->n_vips) {
-        served |= at->slot == slot;
+    if (!datapath_balance(datapath)) {
+        return false;
     }
-    return vip->owner != SLOT_NONE ? served && has_bit(s->heirs, vip->owner) : (vip->deleted || !vip->settings.enabled) && (served || s->ends);
-}
-
-void copies_hold(struct daemon *d, const struct action *action)
-{
-    struct services *s = d->services;
-    const struct vip *vip = &d->table->vips[action->hook.vip];
-    struct leaving leaving = {.vip = action->hook.vip, .to = vip->owner, .moved = action->hook.moved, .within_ms = action->hook.within_ms};
-    if (!s->balance || !has_flows(s, vip, action->hook.vip) || s->n_leaving == SERVICES_MAX * SERVICE_VIPS_MAX) {
-        release(d, &leaving);
-        return;
+    for (int i = 0; i < n_served; i++) {
+        is_served |= served[i].slot == slot;
     }
-    leaving.since_ms = daemon_now_ms();
-    leaving.by_ms = leaving.since_ms + (table_hook(d->table, vip, HOOK_BEFORE_RELEASE) ? leaving.within_ms / 2 : leaving.within_ms);
     if (vip->owner != SLOT_NONE) {
-        (void)flows_tell(d, FLOWS_LEAVE_US);
-        leaving.sent = s->copies[vip->owner].sent;
-        s->copies[vip->owner].known = false; /* it may have restarted since it was asked last */
+        return is_served && has_bit(datapath_standby_nodes(datapath), vip->owner);
+    }
+    /* The VIP's last service may have been deleted together with it. */
+    return (vip->deleted || !vip->settings.enabled) &&
+           (is_served || balance_ends(datapath_balance(datapath)));
+}
+
+void flow_sync_before_release(struct flow_sync *sync, const struct action *action)
+{
+    const struct table *table = sync->context->table;
+    const struct vip *vip = &table->vips[action->hook.vip];
+    struct pending_release release = {.vip = action->hook.vip,
+                                      .next_owner = vip->owner,
+                                      .move_index = action->hook.moved,
+                                      .hook_timeout_ms = action->hook.within_ms};
+
+    if (!must_delay_release(sync, release.vip) || sync->n_releases == SERVED_VIPS_MAX) {
+        continue_release(sync, &release);
+        return;
+    }
+    /* A user's hook keeps half of the time that the core waits. */
+    bool has_hook = table_hook(table, vip, HOOK_BEFORE_RELEASE) != NULL;
+    release.started_ms = daemon_now_ms();
+    release.deadline_ms =
+        release.started_ms + (has_hook ? action->hook.within_ms / 2 : action->hook.within_ms);
+    if (vip->owner != SLOT_NONE) {
+        (void)flows_send_updates(sync->deps.flows, FLOWS_LEAVE_BUDGET_US); /* The timer sends what is left. */
+        release.n_needed = count_sent(sync, vip->owner);
+        sync->sending[vip->owner].is_confirmed =
+            false; /* The node may have restarted since the last query. */
     } else {
-        s->ends_s[leaving.vip] = (uint32_t)(leaving.since_ms / 1000) + BALANCE_ENDS_S;
-        s->table = UINT64_MAX; /* the kernel's program is told with this turn */
-        flows_end(d);
+        datapath_begin_resets(sync->deps.datapath, release.vip);
+        flow_counter_hurry(sync->deps.counter);
     }
-    s->leaving[s->n_leaving++] = leaving;
-    copies_soon(d); /* one question is about all VIPs of this turn */
+    sync->releases[sync->n_releases++] = release;
+    flow_sync_wake(sync); /* One query then covers all VIPs that leave in this iteration. */
 }
 
-static void answer(struct daemon *d, int node, const struct flows_mark *mark)
+/* ---------------------------------------------------------------- Received datagrams */
+
+static void answer_query(struct flow_sync *sync, int node, const struct flows_mark *query)
 {
-    struct services *s = d->services;
-    struct flows_copied *copy = &s->copies[node];
-    if (!s->refused && (!s->balance || !d->replica.caught_up)) {
-        return; /* it could not take them yet; it is asked again */
+    struct receive_session *session = &sync->receiving[node];
+    bool is_refused = datapath_is_refused(sync->deps.datapath);
+
+    if (!is_refused && (!datapath_balance(sync->deps.datapath) || !sync->context->caught_up)) {
+        return; /* This node cannot store flows yet. The query will be repeated. */
     }
-    if (copy->heard != mark->copy) {
-        copy->heard = mark->copy;
-        copy->got = 0;
-        copy->since_s = (uint32_t)(daemon_now_ms() / 1000);
+    if (session->id != query->copy) {
+        session->id = query->copy;
+        session->started_s = (uint32_t)(daemon_now_ms() / 1000);
+        flows_reset_received(sync->deps.flows, node);
     }
-    const struct flows_mark back = {.answer = true, .copy = mark->copy, .sent = mark->sent,
-                                    .got = s->refused ? mark->sent : copy->got}; /* services do not work here: that is all it will have */
-    send_mark(d, node, back);
+    /* A node that cannot run services confirms everything, because more copies would not help it. */
+    uint32_t n_received = is_refused ? query->sent : flows_count_received(sync->deps.flows, node);
+    send_mark(
+        sync, node,
+        &(struct flows_mark){.answer = true, .copy = query->copy, .sent = query->sent, .got = n_received});
 }
 
-void copies_heard(struct daemon *d, int node, const struct flows_mark *mark)
+static void handle_answer(struct flow_sync *sync, int node, const struct flows_mark *answer)
 {
-    struct services *s = d->services;
-    if (!mark->answer) {
-        answer(d, node, mark);
+    struct send_session *session = &sync->sending[node];
+
+    if (session->id == 0 || answer->copy != session->id) {
         return;
     }
-    struct flows_copied *copy = &s->copies[node];
-    if (!copy->copy || mark->copy != copy->copy) {
+    if (!session->is_accepted) {
+        /* The node has counted none of the datagrams that it got before this session's first query. */
+        session->is_accepted = true;
+        session->n_acknowledged = 0;
+        flows_reset_sent(sync->deps.flows, node);
+        flow_sync_wake(sync);
         return;
     }
-    if (!copy->ready) {
-        copy->ready = true;
-        copy->sent = copy->answered = 0; /* what it was sent before it has not counted */
-        copies_soon(d);
-        return;
+    if ((int32_t)(answer->sent - session->n_acknowledged) > 0 &&
+        (int32_t)(count_sent(sync, node) - answer->sent) >= 0) {
+        session->n_acknowledged = answer->sent;
     }
-    bool newer = (int32_t)(mark->sent - copy->answered) > 0 && (int32_t)(copy->sent - mark->sent) >= 0;
-    copy->answered = newer ? mark->sent : copy->answered;
-    if (mark->got < mark->sent) {
-        bool under_way = s->all_to >> node & 1; /* another number for its rest would make that look complete */
-        if (!under_way && (s->n_leaving > 0 || daemon_now_ms() >= copy->began_ms + AGAIN_MS)) {
-            begin(copy);
+    if (answer->got < answer->sent) {
+        /* A session that began in the middle of a full copy would take the rest of it for the whole. */
+        bool may_restart =
+            sync->n_releases > 0 || daemon_now_ms() >= session->started_ms + SESSION_MIN_AGE_MS;
+        if (may_restart && !has_bit(sync->copy_receivers, node)) {
+            begin_session(sync, node);
         }
-    } else if (copy->told) {
-        copy->known = true;
-        copy->confirmed = mark->sent;
-        let_go(d);
+    } else if (session->has_full_copy) {
+        session->is_confirmed = true;
+        session->n_confirmed = answer->sent;
+        continue_due_releases(sync);
     }
 }
 
-static void on_timer(struct daemon *d)
+void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size_t len)
 {
-    struct services *s = d->services;
-    uint64_t sent = datagram_counters(d->datagram)->sent;
-    bool more = flows_tell(d, FLOWS_TURN_US), waits = datagram_counters(d->datagram)->sent != sent, holds_any = false;
+    uint64_t cluster_id = sync->context->table->cluster_id;
+    struct flow_copy flows[FLOWS_MAX];
+    struct flows_mark mark;
+    size_t n_flows;
 
-    FOR_FIRST(vip, s->vips, s->n_vips) {
-        holds_any |= vip->state == BALANCE_HERE || vip->state == BALANCE_ALONG;
-    }
-    if (s->heirs && holds_any) {
-        send_all(d);
-        FOR_BITS(node, s->heirs) {
-            waits |= follow(d, node);
+    if (flows_decode_mark(bytes, len, cluster_id, &mark) == 0) {
+        if (mark.answer) {
+            handle_answer(sync, node, &mark);
+        } else {
+            answer_query(sync, node, &mark);
         }
+    } else if (flows_decode(bytes, len, cluster_id, flows, &n_flows) == 0) {
+        flows_receive(sync->deps.flows, node, flows, n_flows);
     } else {
-        FOR_ALL(copy, s->copies) {
-            copy->copy = 0; /* who holds it next tells them all */
-            copy->ready = copy->told = copy->known = false;
-        }
+        sync->context->counters->malformed++;
     }
-    let_go(d);
-    const bool ends = balance_ends(s->balance);
-    if (ends) {
-        flows_count(d);
-    }
-    FOR_FIRST(leaving, s->leaving, s->n_leaving) {
-        if (leaving->to != SLOT_NONE && (leaving == s->leaving || leaving->to != leaving[-1].to)) {
-            ask(d, leaving->to);
-        }
-    }
-    timer_start(d, &s->news_timer, on_timer, s->all_to || more ? COPY_MS : waits || ends || s->n_leaving ? TURN_MS : REST_MS);
 }
 
-void copies_soon(struct daemon *d)
+/* ---------------------------------------------------------------- The timer */
+
+static bool forwards_any_vip(const struct datapath *datapath)
 {
-    timer_start(d, &d->services->news_timer, on_timer, 0);
+    int n_vips;
+    const struct served_vip *vips = datapath_vips(datapath, &n_vips);
+
+    FOR_FIRST(vip, vips, n_vips) {
+        if (vip->state == BALANCE_HERE || vip->state == BALANCE_ALONG) {
+            return true;
+        }
+    }
+    return false;
 }
 
-void copies_stop(struct services *s)
+/* Returns whether any session is waiting for an answer. */
+static bool maintain_all_sessions(struct flow_sync *sync)
 {
-    s->n_leaving = 0; /* the core waits no longer than it said */
-    end_copy(s);
-    memset(s->copies, 0, sizeof s->copies);
+    uint64_t standby_nodes = datapath_standby_nodes(sync->deps.datapath);
+    bool is_waiting = false;
+
+    if (standby_nodes == 0 || !forwards_any_vip(sync->deps.datapath)) {
+        FOR_ALL(session, sync->sending) {
+            invalidate_session(session); /* The next forwarder sends its own full copy. */
+        }
+        return false;
+    }
+    advance_full_copy(sync);
+    FOR_BITS(node, standby_nodes) {
+        is_waiting |= maintain_session(sync, node);
+    }
+    return is_waiting;
+}
+
+/* Consecutive releases to the same node share one query. */
+static void query_next_owners(struct flow_sync *sync)
+{
+    int previous_owner = SLOT_NONE;
+
+    FOR_FIRST(release, sync->releases, sync->n_releases) {
+        if (release->next_owner != SLOT_NONE && release->next_owner != previous_owner) {
+            send_query(sync, release->next_owner);
+        }
+        previous_owner = release->next_owner;
+    }
+}
+
+static void run_sync_tick(void *ud)
+{
+    struct flow_sync *sync = ud;
+    uint64_t n_sent_before = datagrams_counters(sync->deps.datagrams)->sent;
+    bool has_more_updates = flows_send_updates(sync->deps.flows, FLOWS_ROUTINE_BUDGET_US);
+    bool has_sent_updates = datagrams_counters(sync->deps.datagrams)->sent != n_sent_before;
+    bool is_waiting = maintain_all_sessions(sync);
+
+    continue_due_releases(sync);
+    bool is_resetting = balance_ends(datapath_balance(sync->deps.datapath));
+    if (is_resetting) {
+        flow_counter_start(sync->deps.counter);
+    }
+    query_next_owners(sync);
+
+    uint64_t interval_ms = IDLE_INTERVAL_MS;
+    if (sync->copy_receivers != 0 || has_more_updates) {
+        interval_ms = COPYING_INTERVAL_MS;
+    } else if (has_sent_updates || is_waiting || is_resetting || sync->n_releases > 0) {
+        interval_ms = ACTIVE_INTERVAL_MS;
+    }
+    timer_start(&sync->timer, run_sync_tick, interval_ms);
+}
+
+void flow_sync_wake(struct flow_sync *sync)
+{
+    timer_start(&sync->timer, run_sync_tick, 0);
+}
+
+void flow_sync_stop(struct flow_sync *sync)
+{
+    timer_stop(&sync->timer);
+    worker_cancel(sync->context->workers[WORKER_TABLES], &sync->copy.job);
+    sync->n_releases = 0;
+    finish_full_copy(sync);
+    memset(sync->sending, 0, sizeof sync->sending);
+    memset(sync->receiving, 0, sizeof sync->receiving);
+}
+
+struct flow_sync *flow_sync_new(const struct context *context, const struct flow_sync_deps *deps)
+{
+    struct flow_sync *sync = daemon_alloc(sizeof *sync);
+
+    sync->context = context;
+    sync->deps = *deps;
+    sync->copy.job = (struct job){.work = run_copy_job, .data = &sync->copy};
+    timer_init(&sync->timer, context, sync);
+    return sync;
+}
+
+void flow_sync_free(struct flow_sync *sync)
+{
+    free(sync);
 }

@@ -1,8 +1,15 @@
+/* vipd --clean: removes what a daemon that was killed has left in the kernel. */
 
+#include "daemon/tools/clean.h"
 
-#include "daemon/daemon.h"
+#include <stdio.h>
+#include <string.h>
+#include <uv.h>
+
 #include "io/balance/balance.h"
+#include "io/fence/fence.h"
 #include "io/net/gateway.h"
+#include "io/net/netlink.h"
 
 static void removed(void *ud, const struct addr *addr, const char *dev)
 {
@@ -40,9 +47,14 @@ int clean_all(void)
     if (addresses) {
         fprintf(stderr, "vipd: addresses are left: %s\n", strerror(-addresses));
     }
-    int closed = rv ? 0 : fence_close(fence, false);
-    int services = rv || addresses ? 0 : balance_remove_all();
-    int fences = rv || addresses ? 0 : fence_remove_all();
+    int closed = 0, services = 0, fences = 0;
+    if (rv == 0) {
+        closed = fence_close(fence, false);
+    }
+    if (rv == 0 && addresses == 0) {
+        services = balance_remove_all();
+        fences = fence_remove_all();
+    }
     if (services) {
         fprintf(stderr, "vipd: the programs of services are left: %s\n", fence_error());
     }

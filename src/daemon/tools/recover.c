@@ -7,7 +7,17 @@
  * because the lost majority had not told it yet is lost; so the survivor with the highest term and index is the one to
  * recover. */
 
-#include "daemon/daemon.h"
+#include "daemon/tools/recover.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/context.h"
+#include "io/net/sockaddr.h"
+#include "io/raft/replica.h"
+#include "io/store/store.h"
+#include "wire/command.h"
 #include "wire/snapshot.h"
 
 #define ANSWER_MS 500 /* for the connection to a member that should be off */
@@ -25,28 +35,40 @@ struct recovery
 
 /* ---------------------------------------------------------------- what the directory has */
 
-static int apply_entry(struct recovery *r, const struct consensus_entry *entry)
+static int apply_configuration(struct recovery *r, const struct consensus_entry *entry)
+{
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+    unsigned n = 0;
+    int rv = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
+    if (!rv) {
+        replica_configured(r->table, entry->index, servers, n);
+    }
+    return rv;
+}
+
+static int apply_command(struct recovery *r, const struct consensus_entry *entry)
 {
     struct command command;
     struct outcome outcome;
-    if (entry->type == CONSENSUS_BARRIER) {
-        table_skip(r->table, entry->index);
-        return 0;
-    }
-    if (entry->type == CONSENSUS_CHANGE) {
-        struct consensus_server servers[CONSENSUS_SERVERS_MAX];
-        unsigned n = 0;
-        int rv = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
-        if (!rv) {
-            replica_configured(r->table, entry->index, servers, n);
-        }
-        return rv;
-    }
     int rv = command_decode(entry->data, entry->len, r->scratch, COMMAND_SCRATCH_BYTES, &command);
     if (!rv) {
         table_apply(r->table, entry->index, &command, &outcome);
     }
     return rv;
+}
+
+static int apply_entry(struct recovery *r, const struct consensus_entry *entry)
+{
+    switch (entry->type) {
+    case CONSENSUS_BARRIER:
+        table_skip(r->table, entry->index);
+        return 0;
+    case CONSENSUS_CHANGE:
+        return apply_configuration(r, entry);
+    case CONSENSUS_COMMAND:
+        return apply_command(r, entry);
+    }
+    return -EBADMSG;
 }
 
 static int make_table(struct recovery *r)
@@ -74,7 +96,10 @@ static int load(struct recovery *r)
     char text[STORE_TEXT_SIZE] = "";
     struct store_options options = {.path = r->config->data, .cluster = r->config->cluster, .node = r->config->node};
     int rv = store_open(&options, &r->store, text);
-    if ((rv = rv ? rv : store_load(r->store, &r->state, text))) {
+    if (rv == 0) {
+        rv = store_load(r->store, &r->state, text);
+    }
+    if (rv != 0) {
         fprintf(stderr, "vipd: %s\n", text);
         return rv == -EBUSY ? 3 : 1;
     }
@@ -170,13 +195,24 @@ static int write_all(struct recovery *r)
     struct consensus_job job = {.number = 1, .set_vote = true, .term = snapshot.term, .truncate_from = 1, .snapshot = &snapshot}, *jobs[] = {&job};
     AUTO_FREE void *configuration = NULL, *data = NULL;
     int rv = consensus_founding(&alone, 1, &configuration, &snapshot.configuration_len);
-
-    rv = rv ? rv : replica_snapshot(r->table, &data, &snapshot.len);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = replica_snapshot(r->table, &data, &snapshot.len);
+    if (rv != 0) {
+        return rv;
+    }
     snapshot.configuration = configuration;
     snapshot.data = data;
-    rv = rv ? rv : store_write(r->store, jobs, 1);
-    rv = rv ? rv : store_set(r->store, "members", "", 0);
-    return rv ? rv : store_set_u64(r->store, "cluster-id", r->table->cluster_id);
+    rv = store_write(r->store, jobs, 1);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = store_set(r->store, "members", "", 0);
+    if (rv != 0) {
+        return rv;
+    }
+    return store_set_u64(r->store, "cluster-id", r->table->cluster_id);
 }
 
 static int recover(struct recovery *r)
@@ -193,11 +229,28 @@ static int recover(struct recovery *r)
     return 0;
 }
 
+/* Returns the exit status. */
+static int recover_if_confirmed(struct recovery *r, const char *yes)
+{
+    if (!yes) {
+        return explain(r);
+    }
+    if (!names_all(r, yes)) {
+        return 2;
+    }
+    if (!all_are_silent(r)) {
+        return 3;
+    }
+    return recover(r);
+}
+
 int recover_run(const struct config *config, const char *yes)
 {
     struct recovery r = {.config = config};
     int status = load(&r);
-    status = status ? status : !yes ? explain(&r) : !names_all(&r, yes) ? 2 : !all_are_silent(&r) ? 3 : recover(&r);
+    if (status == 0) {
+        status = recover_if_confirmed(&r, yes);
+    }
     store_close(r.store);
     free(r.table);
     free(r.scratch);

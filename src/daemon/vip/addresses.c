@@ -1,25 +1,46 @@
-/* The addresses of the VIPs that this node holds: added and removed as the core asks, which waits for the kernel's answer (N3); announced; and renewed, so
- * that they go away by themselves if this process never comes back. What else becomes of them is the pass of brought.c. */
+#include "daemon/vip/addresses.h"
 
-#include "daemon/vip/kernel.h"
-#include "daemon/own_report.h"
-#include "daemon/services/services.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
+#include "io/net/announce.h"
 #include "table/vmac.h"
 
-#define RENEW_TICK_MS 20 /* from one portion of a round to the next */
 #define BATCH_MAX NETLINK_RENEW_MAX
-#define BUDGET_MS 8      /* away from the loop with addresses, at a time */
-#define RENEW_PER_S 80   /* VIPs of the table for each second that addresses live longer, beyond three */
-#define RENEW_IPV4_US 10 /* for each pair of them, as the kernel walks those that it has for each that is renewed */
-#define RENEW_IPV6_US 75
+#define BATCH_BUDGET_MS 8          /* The loop waits at most this long for one batch. */
+#define RENEW_BATCH_INTERVAL_MS 20 /* between the batches of one round of renewals */
+#define RENEWALS_PER_LIFETIME 3
+#define LIFETIME_MIN_S 3
+#define LIFETIME_MARGIN_S 2
+#define VIPS_PER_LIFETIME_S 80 /* The lifetime grows by one second for this many VIPs in the table. */
 
-static struct netlink_item items[BATCH_MAX];
+/* To renew one address the kernel walks the list of all, so the lifetime also grows by this much for each
+ * pair of VIPs. */
+#define LIFETIME_PER_IPV4_PAIR_US 10
+#define LIFETIME_PER_IPV6_PAIR_US 75
 
-/* ----------------------------------------------------------------
- * Which interface carries a VIP: the one whose network contains it or, for a VIP with a virtual MAC address, one with that address on it, which comes and
- * goes with the VIP. */
+struct addresses
+{
+    const struct context *context;
+    struct addresses_deps deps;
+    const struct addresses_ops *ops;
+    void *ud;
+    struct announce *announce;
+    struct timer renew_timer;
+    int next_renewed_slot;        /* The next batch of renewals begins at this VIP. */
+    uint32_t shortest_lifetime_s; /* among those given since the current round of renewals began */
+    struct netlink_item batch[BATCH_MAX];
+};
 
-/* Chooses the form of a VIP's address by the host's own addresses on the interface (docs/design/addresses.md). */
+/* ---------------------------------------------------------------- The interface and form of an address
+ *
+ * A VIP goes on the interface whose network contains it. A VIP with a virtual MAC address goes on a macvlan
+ * device on top of that interface, which is created and deleted with the address. */
+
+/* Chooses the form of a VIP's address by the host's own addresses on the interface
+ * (docs/design/addresses.md). */
 static void choose_form(const struct link *link, struct netlink_item *item)
 {
     const struct prefix *vip = &item->address;
@@ -27,7 +48,8 @@ static void choose_form(const struct link *link, struct netlink_item *item)
     bool has_own_in_vip_subnet = false;
 
     if (addr_zone(&vip->addr) != 0) {
-        item->with_subnet_length = true; /* It stays deprecated, so the host's own link-local address remains the source. */
+        item->with_subnet_length =
+            true; /* It stays deprecated, so the host's own link-local address remains the source. */
         return;
     }
     if (vip->len == 0 || !prefix_is_subnet(vip)) {
@@ -40,273 +62,455 @@ static void choose_form(const struct link *link, struct netlink_item *item)
             has_own_in_vip_subnet |= prefix_contains(vip, &own->addr);
         }
     }
-    bool shares_subnet_with_host = has_own_in_vip_subnet || (has_own_address && link_carries(link, &vip->addr));
+    bool shares_subnet_with_host =
+        has_own_in_vip_subnet || (has_own_address && link_carries(link, &vip->addr));
     item->with_subnet_length = !shares_subnet_with_host;
     item->preferred = !has_own_address;
 }
 
-/* Its name and the VIP's address; *ret_mac: the virtual one, if it has one. */
-static struct netlink_item carrier_of(const struct daemon *d, int slot, const struct link *link, uint8_t ret_mac[MAC_SIZE])
+/* Returns the request for a VIP's address on `link`, which may be NULL. If the VIP has a virtual MAC address,
+ * `ret_mac` receives it. */
+static struct netlink_item describe_address(const struct addresses *addresses, int slot,
+                                            const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
-    const struct vip *vip = &d->table->vips[slot];
-    struct netlink_item item = {.address = vip->address, .keeps_form = d->keeps_form[slot]};
+    const struct vip *vip = &addresses->context->table->vips[slot];
+    struct netlink_item item = {.address = vip->address,
+                                .keeps_form = adopt_keeps_form(addresses->deps.adopt, slot)};
 
-    if (link) {
-        choose_form(link, &item);
+    if (!link) {
+        return item;
     }
-    if (link && vip->settings.vmac) {
+    choose_form(link, &item);
+    if (vip->settings.vmac) {
         vmac_make(&vip->address.addr, vip->settings.vmac, ret_mac);
         netlink_vmac_name((unsigned)slot, ret_mac, item.dev);
-    } else if (link) {
+    } else {
         TEXT_COPY(item.dev, link->name);
     }
     return item;
 }
 
-/* Sees to it that it is there. 0, or -errno; -EOPNOTSUPP: without the kernel fence the host would answer with its own MAC address as well. */
-static int make_carrier(struct daemon *d, int slot, struct netlink_item *ret)
+/* Fills in the request for a VIP's address, and creates its macvlan device if it needs one.
+ * Returns 0 or a negative errno. */
+static int prepare_interface(struct addresses *addresses, int slot, struct netlink_item *ret)
 {
-    const struct link *link = core_link_for(d->core, slot);
+    const struct context *context = addresses->context;
+    const struct link *link = core_link_for(context->core, slot);
     uint8_t mac[MAC_SIZE];
 
-    *ret = carrier_of(d, slot, link, mac);
-    return !link || !d->table->vips[slot].settings.vmac ? 0 : d->fence ? netlink_vmac_add(d->netlink, ret->dev, link->name, mac, &ret->reason) : -EOPNOTSUPP;
+    *ret = describe_address(addresses, slot, link, mac);
+    if (!link || !context->table->vips[slot].settings.vmac) {
+        return 0;
+    }
+    if (!fence_map_fence(addresses->deps.map)) {
+        return -EOPNOTSUPP; /* Without the packet fence the host would also answer with its own MAC address.
+                             */
+    }
+    return netlink_vmac_add(context->netlink, ret->dev, link->name, mac, &ret->reason);
 }
 
-/* ---------------------------------------------------------------- announcements, for as long as this node may hold the VIP */
+/* ---------------------------------------------------------------- Announcements */
 
-static bool may_announce(void *ud, uint16_t vip)
+static bool may_announce(void *ud, uint16_t slot)
 {
-    struct daemon *d = ud;
-    const struct link *link = core_link_for(d->core, vip);
+    const struct addresses *addresses = ud;
+    const struct context *context = addresses->context;
+    const struct link *link = core_link_for(context->core, slot);
 
-    return !d->stopping && link && link->up && may_hold(d, vip);
+    return !context_is_stopping(context) && link && link->up && context_may_hold(context, slot);
 }
 
-void addresses_announce(struct daemon *d, uint16_t slot)
+static void probe_for_conflict(void *ud, uint16_t slot)
 {
-    const struct settings *settings = &d->table->settings;
-    const struct vip *vip = &d->table->vips[slot];
+    struct addresses *addresses = ud;
+
+    conflict_probe_held_vip(addresses->deps.conflict, slot);
+}
+
+static int list_clients(void *ud, uint16_t slot, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+{
+    const struct addresses *addresses = ud;
+
+    return conflict_list_clients(addresses->deps.conflict, slot, at, ret);
+}
+
+void addresses_announce(struct addresses *addresses, uint16_t slot)
+{
+    const struct context *context = addresses->context;
+    const struct settings *settings = &context->table->settings;
+    const struct vip *vip = &context->table->vips[slot];
+    uint8_t mac[MAC_SIZE];
+    const struct netlink_item item =
+        describe_address(addresses, slot, core_link_for(context->core, slot), mac);
+
+    /* BGP or a cloud provider directs the traffic of the VIPs that are not announced. */
+    if (item.dev[0] == '\0' || !vip_is_announced(vip)) {
+        return;
+    }
     const struct announce_burst burst = {.count = settings->announce_count,
                                          .interval_ms = settings->announce_interval_ms,
                                          .refresh_ms = settings->announce_refresh_ms,
                                          .per_s = settings->announce_rate};
-    const struct netlink_item on = carrier_of(d, slot, core_link_for(d->core, slot), (uint8_t[MAC_SIZE]){0});
-    /* of others their routers or their provider know where they are */
-    int rv = on.dev[0] && vip_is_announced(vip) ? announce_start(d->announce, slot, on.dev, &vip->address.addr, &burst) : 0;
-
-    if (rv < 0) {
-        log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", vip->name, strerror(-rv));
+    int err = announce_start(addresses->announce, slot, item.dev, &vip->address.addr, &burst);
+    if (err < 0) {
+        log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", vip->name, strerror(-err));
     }
 }
 
-void addresses_announce_on(struct daemon *d, const char *name)
+void addresses_defend(struct addresses *addresses, uint16_t slot)
 {
-    announce_again(d->announce, name);
-    FOR_USED_VIPS(slot, vip, d->table) {
-        const struct link *link = vip->settings.vmac ? core_link_for(d->core, slot) : NULL;
-        if (link && streq(link->name, name) && host_has_vip(d, vip)) {
-            addresses_announce(d, (uint16_t)slot);
+    announce_once(addresses->announce, slot);
+}
+
+void addresses_stop_announcing(struct addresses *addresses, uint16_t slot)
+{
+    announce_stop(addresses->announce, slot);
+}
+
+void addresses_announce_link(struct addresses *addresses, const char *dev)
+{
+    const struct context *context = addresses->context;
+
+    announce_again(addresses->announce, dev);
+    FOR_USED_VIPS(slot, vip, context->table) {
+        if (!vip->settings.vmac) {
+            continue;
+        }
+        const struct link *link = core_link_for(context->core, slot);
+        if (link && streq(link->name, dev) && context_host_has_vip(context, vip)) {
+            addresses_announce(addresses, (uint16_t)slot);
         }
     }
 }
 
-/* ---------------------------------------------------------------- renewals */
-
-/* Seconds. With the kernel fence the lease's end is kept elsewhere, and this is for hosts whose daemon never comes back:
- * longer where there are many, so that renewing costs little, 0.3 % of a processor even where one node has all of them.
- * Without the fence it is the last line: as short as whole seconds permit. */
-static uint32_t valid_s(const struct daemon *d)
+void addresses_announce_new_mac(struct addresses *addresses, const char *dev)
 {
-    uint64_t n6 = d->n_vips6, n4 = (uint64_t)d->table->n_vips - n6, walks = (n4 * n4 * RENEW_IPV4_US + n6 * n6 * RENEW_IPV6_US) / 1000000;
+    const struct netlink *netlink = addresses->context->netlink;
+    const struct report *report = own_report_get(addresses->deps.own_report);
 
-    return d->fence ? (uint32_t)MAX(MAX((n4 + n6) / RENEW_PER_S, walks), 3) : d->table->timing.promise_ms / 1000 + 2;
-}
-
-/* valid_s(), for addresses that get it now. The fence knows when what it was told of is gone, should nobody renew it. */
-static uint32_t give_lifetime(struct daemon *d)
-{
-    uint32_t s = valid_s(d);
-
-    d->shortest_s = MIN(s, d->shortest_s);
-    if (d->fence) {
-        fence_set_lifetime(d->fence, daemon_now() + (s + 2ull) * 1000 * MS);
+    /* VIPs may refer to the interface by any of its names. */
+    FOR_FIRST(link, report->links, report->n_links) {
+        if (netlink_index(netlink, link->name) == netlink_index(netlink, dev)) {
+            announce_again(addresses->announce, link->name);
+        }
     }
-    return s;
 }
 
-static daemon_fn on_renew;
-
-/* The next round comes after a third of the shortest lifetime. */
-static void on_renewed(void *ud)
+void addresses_update_metrics(const struct addresses *addresses)
 {
-    struct daemon *d = ud;
-    timer_start(d, &d->renew_timer, on_renew, d->renew_at ? RENEW_TICK_MS : MIN(valid_s(d), d->shortest_s) * 1000ull / 3);
+    struct api_metrics *metrics = addresses->context->metrics;
+
+    metrics->announcements = announce_stats(addresses->announce).sent;
+    metrics->announcements_failed = announce_stats(addresses->announce).failed;
 }
 
-/* Whatever goes wrong shows as an address that is gone, which netlink reports and the core mends. */
-static void on_renew(struct daemon *d)
+/* ---------------------------------------------------------------- Lifetimes and renewals */
+
+/* Returns the lifetime of an address in seconds.
+ *
+ * Without the packet fence only the lifetime limits how long a dead daemon's host answers, so it is as short
+ * as whole seconds permit. With the fence it merely cleans up. It then grows with the number of VIPs, so that
+ * renewals take about 0.3 % of a processor even if one node holds all of them. */
+static uint32_t compute_lifetime_s(const struct addresses *addresses)
 {
+    const struct table *table = addresses->context->table;
+
+    if (!fence_map_fence(addresses->deps.map)) {
+        return table->timing.promise_ms / 1000 + LIFETIME_MARGIN_S;
+    }
+    uint64_t n_ipv6 = fence_map_count_ipv6(addresses->deps.map);
+    uint64_t n_ipv4 = (uint64_t)table->n_vips - n_ipv6;
+    uint64_t linear_s = (n_ipv4 + n_ipv6) / VIPS_PER_LIFETIME_S;
+    uint64_t quadratic_us =
+        n_ipv4 * n_ipv4 * LIFETIME_PER_IPV4_PAIR_US + n_ipv6 * n_ipv6 * LIFETIME_PER_IPV6_PAIR_US;
+    return (uint32_t)MAX(MAX(linear_s, quadratic_us / 1000000), LIFETIME_MIN_S);
+}
+
+/* Returns the lifetime for addresses that are added or renewed now, and tells the fence when they will have
+ * expired. */
+static uint32_t grant_lifetime_s(struct addresses *addresses)
+{
+    struct fence *fence = fence_map_fence(addresses->deps.map);
+    uint32_t lifetime_s = compute_lifetime_s(addresses);
+
+    addresses->shortest_lifetime_s = MIN(lifetime_s, addresses->shortest_lifetime_s);
+    if (fence) {
+        fence_set_lifetime(fence, daemon_now() + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
+    }
+    return lifetime_s;
+}
+
+static uint64_t renewal_interval_ms(uint32_t lifetime_s)
+{
+    return (uint64_t)lifetime_s * 1000 / RENEWALS_PER_LIFETIME;
+}
+
+static void renew_next_batch(void *ud);
+
+static void on_batch_renewed(void *ud)
+{
+    struct addresses *addresses = ud;
+    uint64_t delay_ms = RENEW_BATCH_INTERVAL_MS;
+
+    if (addresses->next_renewed_slot == 0) {
+        uint32_t lifetime_s = compute_lifetime_s(addresses);
+        delay_ms = renewal_interval_ms(MIN(lifetime_s, addresses->shortest_lifetime_s));
+    }
+    timer_start(&addresses->renew_timer, renew_next_batch, delay_ms);
+}
+
+/* Puts the next held addresses into addresses->batch. Returns their number. */
+static int collect_renewals(struct addresses *addresses)
+{
+    const struct context *context = addresses->context;
+    time_ns now = daemon_now();
+    int slot = addresses->next_renewed_slot;
     int n = 0;
 
-    if (d->renew_at == 0) {
-        d->shortest_s = UINT32_MAX;
-        brought_repair_some(d); /* the kernel removes some routes without a word */
-    }
-    for (time_ns now = daemon_now(); d->renew_at < d->table->vips_end && n < BATCH_MAX; d->renew_at++) {
-        const struct vip *vip = &d->table->vips[d->renew_at];
-        if (vip->used && core_link_for(d->core, d->renew_at) && core_may_hold(d->core, d->renew_at, now) && host_has_vip(d, vip)) {
-            items[n++].address = vip->address;
+    for (; slot < context->table->vips_end && n < BATCH_MAX; slot++) {
+        const struct vip *vip = &context->table->vips[slot];
+        if (vip->used && core_link_for(context->core, slot) && core_may_hold(context->core, slot, now) &&
+            context_host_has_vip(context, vip)) {
+            addresses->batch[n++].address = vip->address;
         }
     }
-    d->renew_at = d->renew_at < d->table->vips_end ? d->renew_at : 0;
-    uint32_t s = give_lifetime(d); /* also if none is renewed: the fence has to know of those that an earlier run left */
-    if (n == 0 || !netlink_renew(d->netlink, items, n, s, on_renewed, d)) {
-        on_renewed(d);
+    addresses->next_renewed_slot = slot < context->table->vips_end ? slot : 0;
+    return n;
+}
+
+/* A failed renewal needs no handling: the address expires, netlink reports that, and the core adds it again.
+ */
+static void renew_next_batch(void *ud)
+{
+    struct addresses *addresses = ud;
+
+    if (addresses->next_renewed_slot == 0) {
+        addresses->shortest_lifetime_s = UINT32_MAX;
+        addresses->ops->renewal_begins(addresses->ud);
+    }
+    int n = collect_renewals(addresses);
+    /* The fence needs the lifetime even for an empty batch, because of addresses from an earlier process. */
+    uint32_t lifetime_s = grant_lifetime_s(addresses);
+    if (n == 0 || !netlink_renew(addresses->context->netlink, addresses->batch, n, lifetime_s,
+                                 on_batch_renewed, addresses)) {
+        on_batch_renewed(addresses);
     }
 }
 
-void addresses_renew_in_time(struct daemon *d, bool at_once)
+static void renew_within(struct addresses *addresses, uint64_t delay_ms)
 {
-    if (timer_runs(&d->renew_timer)) { /* not while the worker renews */
-        timer_within(d, &d->renew_timer, on_renew, at_once ? RENEW_TICK_MS : valid_s(d) * 1000ull / 3);
+    /* The timer is inactive while the worker renews a batch. */
+    if (timer_is_active(&addresses->renew_timer)) {
+        timer_within(&addresses->renew_timer, renew_next_batch, delay_ms);
     }
 }
 
-int addresses_open(struct daemon *d)
+void addresses_reschedule_renewal(struct addresses *addresses)
 {
-    static const struct announce_ops OPS = {.may = may_announce, .doubt = foreign_doubt, .users = foreign_users};
-
-    timer_start(d, &d->renew_timer, on_renew, RENEW_TICK_MS);
-    return announce_init(&d->announce, &d->loop, &OPS, d);
+    renew_within(addresses, renewal_interval_ms(compute_lifetime_s(addresses)));
 }
 
-/* ---------------------------------------------------------------- what the pass asks */
-
-/* It is the address of a VIP, whoever put it there, or wrote over what this node had put there: from now on it is ours to take away,
- * and goes away by itself. */
-static void take_over(struct daemon *d, int slot, struct netlink_item *item)
+void addresses_renew_soon(struct addresses *addresses)
 {
-    int rv = netlink_address_del(d->netlink, &item->address.addr);
+    renew_within(addresses, RENEW_BATCH_INTERVAL_MS);
+}
 
-    item->result = rv ? rv : make_carrier(d, slot, item);
-    if (!item->result) {
-        guard_address_comes(d, slot);
-        (void)!netlink_add(d->netlink, item, 1, give_lifetime(d), 0);
+/* ---------------------------------------------------------------- Corrections */
+
+/* Deletes a VIP's address that is misplaced or that another program has written, and adds it again with
+ * vipd's mark and lifetime. item->result receives the outcome. */
+static void replace_address(struct addresses *addresses, int slot, struct netlink_item *item)
+{
+    struct netlink *netlink = addresses->context->netlink;
+
+    item->result = netlink_address_del(netlink, &item->address.addr);
+    if (item->result != 0) {
+        return;
     }
+    int err = prepare_interface(addresses, slot, item);
+    item->result = err;
+    if (err != 0) {
+        return;
+    }
+    fence_map_prepare_address(addresses->deps.map, slot);
+    (void)!netlink_add(netlink, item, 1, grant_lifetime_s(addresses), 0);
 }
 
-static enum netlink_form check_form(struct daemon *d, int slot, const struct link *link, const struct netlink_item *item)
+static enum netlink_form check_form(const struct context *context, int slot, const struct link *link,
+                                    const struct netlink_item *item)
 {
-    enum netlink_form form = netlink_check_form(d->netlink, item);
+    enum netlink_form form = netlink_check_form(context->netlink, item);
 
-    if (form == NETLINK_FORM_NEEDS_REPLACING || !d->table->vips[slot].settings.vmac) {
+    if (form == NETLINK_FORM_NEEDS_REPLACING || !context->table->vips[slot].settings.vmac) {
         return form;
     }
-    bool is_on_right_parent = netlink_link(d->netlink, item->dev)->parent == (int)netlink_index(d->netlink, link->name);
+    int parent = netlink_link(context->netlink, item->dev)->parent;
+    bool is_on_right_parent = parent == (int)netlink_index(context->netlink, link->name);
     return is_on_right_parent ? form : NETLINK_FORM_NEEDS_REPLACING;
 }
 
-enum netlink_form addresses_place(struct daemon *d, int slot)
+enum netlink_form addresses_correct(struct addresses *addresses, int slot)
 {
-    const struct link *link = core_link_for(d->core, slot);
+    const struct context *context = addresses->context;
+    const struct link *link = core_link_for(context->core, slot);
+    uint8_t mac[MAC_SIZE];
 
     if (!link) {
         return NETLINK_FORM_CORRECT;
     }
-    struct netlink_item item = carrier_of(d, slot, link, (uint8_t[MAC_SIZE]){0});
-    enum netlink_form form = check_form(d, slot, link, &item);
+    struct netlink_item item = describe_address(addresses, slot, link, mac);
+    enum netlink_form form = check_form(context, slot, link, &item);
 
     switch (form) {
     case NETLINK_FORM_CORRECT:
         break;
     case NETLINK_FORM_NEEDS_CONVERTING:
-        netlink_convert(d->netlink, &item, give_lifetime(d));
+        netlink_convert(context->netlink, &item, grant_lifetime_s(addresses));
         break;
     case NETLINK_FORM_NEEDS_REPLACING:
-        take_over(d, slot, &item);
+        replace_address(addresses, slot, &item);
         break;
     }
-    if (announce_is_elsewhere(d->announce, (uint16_t)slot, item.dev)) { /* its interface is another one, or has another name */
-        addresses_announce(d, (uint16_t)slot);
+    /* The VIP may have moved to another interface, or its interface may have been renamed. */
+    if (announce_is_elsewhere(addresses->announce, (uint16_t)slot, item.dev)) {
+        addresses_announce(addresses, (uint16_t)slot);
     }
     return item.result == 0 ? form : NETLINK_FORM_CORRECT;
 }
 
-/* ---------------------------------------------------------------- what the core asks */
+/* ---------------------------------------------------------------- Actions of the core */
 
-static int add_batch(struct daemon *d, const struct action *list, int n)
+/* Returns how many of the addresses were handled within the time budget. */
+static int add_batch(struct addresses *addresses, const struct action *actions, int n)
 {
-    int refused[BATCH_MAX] = {0};
+    struct netlink_item *batch = addresses->batch;
+    int interface_errors[BATCH_MAX] = {0};
 
-    services_look(d); /* whoever finds the address finds its services */
+    addresses->ops->batch_begins(addresses->ud);
     for (int i = 0; i < n; i++) {
-        d->keeps_form[list[i].vip] = false;
-        refused[i] = make_carrier(d, list[i].vip, &items[i]);
-        guard_address_comes(d, list[i].vip);
-        services_arrive(d, list[i].vip);
+        adopt_drop_form(addresses->deps.adopt, actions[i].vip);
+        interface_errors[i] = prepare_interface(addresses, actions[i].vip, &batch[i]);
+        fence_map_prepare_address(addresses->deps.map, actions[i].vip);
+        addresses->ops->before_add(addresses->ud, actions[i].vip);
     }
-    n = netlink_add(d->netlink, items, n, give_lifetime(d), BUDGET_MS);
-    for (int i = 0; i < n; i++) {
-        if (items[i].result == NETLINK_FOREIGN) {
-            take_over(d, list[i].vip, &items[i]);
+    int n_done =
+        netlink_add(addresses->context->netlink, batch, n, grant_lifetime_s(addresses), BATCH_BUDGET_MS);
+    for (int i = 0; i < n_done; i++) {
+        if (batch[i].result == NETLINK_FOREIGN) {
+            replace_address(addresses, actions[i].vip, &batch[i]);
         }
-        items[i].result = refused[i] ? refused[i] : items[i].result;
-        if (items[i].result == 0) {
-            brought_need(d, list[i].vip);
+        if (interface_errors[i] != 0) {
+            batch[i].result = interface_errors[i];
+        }
+        if (batch[i].result == 0) {
+            addresses->ops->after_add(addresses->ud, actions[i].vip);
         }
     }
-    return n;
+    return n_done;
 }
 
-static int remove_batch(struct daemon *d, const struct action *list, int n)
+/* Returns how many of the addresses were handled within the time budget. */
+static int remove_batch(struct addresses *addresses, const struct action *actions, int n)
 {
+    struct netlink *netlink = addresses->context->netlink;
+
     for (int i = 0; i < n; i++) {
-        items[i] = (struct netlink_item){.address = {.addr = list[i].addr, .len = addr_bits(&list[i].addr)}};
-        services_leave(d, &list[i].addr);
+        const struct addr *addr = &actions[i].addr;
+        addresses->batch[i] = (struct netlink_item){.address = {.addr = *addr, .len = addr_bits(addr)}};
+        addresses->ops->before_remove(addresses->ud, addr);
     }
-    n = netlink_del(d->netlink, items, n, BUDGET_MS);
-    int synced = netlink_sync(d->netlink);
-    if (synced && !requester_is_unanswered(synced)) {
-        log_write(LOG_NETLINK, "what=sync"); /* N3: the kernel's word; a resync follows by itself */
+    int n_done = netlink_del(netlink, addresses->batch, n, BATCH_BUDGET_MS);
+    /* Only the kernel's own notification proves a removal (N3). After an error the cache is read anew. */
+    int err = netlink_sync(netlink);
+    if (err != 0 && !requester_is_unanswered(err)) {
+        log_write(LOG_NETLINK, "what=sync");
     }
-    return n;
+    return n_done;
 }
 
-static void report_result(struct daemon *d, const struct netlink_item *item, bool wanted)
+/* Reports the outcome of an addition or removal to the core, the fence, the log and the cluster. */
+static void report_result(struct addresses *addresses, const struct netlink_item *item, bool is_addition)
 {
+    const struct context *context = addresses->context;
     const struct addr *addr = &item->address.addr;
-    struct event event = {.type = EV_KERNEL, .kernel = {.addr = *addr, .late = netlink_comes(d->netlink, addr), .present = netlink_has(d->netlink, addr)}};
+    struct event event = {.type = EV_KERNEL,
+                          .kernel = {.addr = *addr,
+                                     .late = netlink_comes(context->netlink, addr),
+                                     .present = netlink_has(context->netlink, addr)}};
 
     if (item->result == REQUESTER_BUSY || (item->result == REQUESTER_LATE && !event.kernel.late)) {
-        return; /* that tells nothing: the core asks again when kernel_requester_free() tells it to */
+        return; /* The outcome is unknown. The core repeats the action when the requester is free again. */
     }
-    event.kernel.failed = event.kernel.present != wanted;
-    guard_address_changed(d, addr);
-    if (wanted && event.kernel.failed && item->result < 0 && item->result != -ETIMEDOUT && item->result != -ESHUTDOWN) {
+    event.kernel.failed = event.kernel.present != is_addition;
+    fence_map_address_changed(addresses->deps.map, addr);
+
+    bool is_refused = item->result < 0 && item->result != -ETIMEDOUT && item->result != -ESHUTDOWN;
+    if (is_addition && event.kernel.failed && is_refused) {
         event.kernel.error = (uint16_t)-item->result;
-        kernel_errors_record(d, addr, true, kernel_reason_text(&item->reason, item->result));
-    } else if (wanted && item->result == 0) {
-        kernel_errors_clear(d, addr, true);
+        own_report_add_kernel_error(addresses->deps.own_report, addr, true,
+                                    kernel_reason_text(&item->reason, item->result));
+    } else if (is_addition && item->result == 0) {
+        own_report_clear_kernel_error(addresses->deps.own_report, addr, true);
     }
-    if (item->result && !event.kernel.late) {
-        log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", wanted ? "add" : "remove", PREFIX_TEXT(&item->address), item->dev,
-                  item->result < 0 ? kernel_reason_text(&item->reason, item->result) : "no such interface");
+    if (item->result != 0 && !event.kernel.late) {
+        const char *error =
+            item->result < 0 ? kernel_reason_text(&item->reason, item->result) : "no such interface";
+        log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", is_addition ? "add" : "remove",
+                  PREFIX_TEXT(&item->address), item->dev, error);
     }
-    daemon_result(d, &event);
+    context_post_result(context, &event);
 }
 
-unsigned addresses_change(struct daemon *d, const struct action *list, unsigned left)
+unsigned addresses_execute(struct addresses *addresses, const struct action *actions, unsigned n_actions)
 {
-    bool adds = list->type == ACT_ADDR_ADD;
+    bool is_addition = actions[0].type == ACT_ADDR_ADD;
     unsigned n = 0;
+    int n_done = 0;
 
-    while (n < MIN(left, BATCH_MAX) && list[n].type == list->type) {
+    while (n < MIN(n_actions, BATCH_MAX) && actions[n].type == actions[0].type) {
         n++;
     }
-    int done = !adds ? remove_batch(d, list, (int)n) : d->stopping ? 0 /* kernel_release() */ : add_batch(d, list, (int)n);
-    FOR_FIRST(item, items, done) {
-        report_result(d, item, adds);
+    if (!is_addition) {
+        n_done = remove_batch(addresses, actions, (int)n);
+    } else if (!context_is_stopping(addresses->context)) {
+        n_done = add_batch(addresses, actions, (int)n);
     }
-    return n; /* the core asks again for what there was no time for */
+    FOR_FIRST(item, addresses->batch, n_done) {
+        report_result(addresses, item, is_addition);
+    }
+    return n; /* The core repeats the actions for which the time budget did not suffice. */
+}
+
+/* ---------------------------------------------------------------- Start and stop */
+
+struct addresses *addresses_new(const struct context *context, const struct addresses_deps *deps,
+                                const struct addresses_ops *ops, void *ud)
+{
+    struct addresses *addresses = daemon_alloc(sizeof *addresses);
+
+    addresses->context = context;
+    addresses->deps = *deps;
+    addresses->ops = ops;
+    addresses->ud = ud;
+    timer_init(&addresses->renew_timer, context, addresses);
+    return addresses;
+}
+
+void addresses_free(struct addresses *addresses)
+{
+    free(addresses);
+}
+
+int addresses_open(struct addresses *addresses)
+{
+    static const struct announce_ops OPS = {
+        .may = may_announce, .doubt = probe_for_conflict, .users = list_clients};
+
+    timer_start(&addresses->renew_timer, renew_next_batch, RENEW_BATCH_INTERVAL_MS);
+    return announce_init(&addresses->announce, addresses->context->loop, &OPS, addresses);
+}
+
+void addresses_close(struct addresses *addresses)
+{
+    announce_close(addresses->announce);
 }

@@ -7,28 +7,75 @@
  * the host's interfaces, or no data of this cluster: removed before the first word; an interface that appears meanwhile: removed then. Not caught up within the longest
  * lease: removed. An address that the table has no VIP for, or that another node owns: removed, by this file or by the core. */
 
-#include "daemon/vip/kernel.h"
+#include "daemon/vip/adopt.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
 #include "table/timing.h"
 
 /* Versions that write older formats gave addresses another form. Changing it deletes an entry of the address, which programs on
  * the host notice, and a rolling upgrade promises that this does not happen. So it waits for a restart after the upgrade. */
 #define GLOBAL_SCOPE_FORMAT 6
 
+struct adopt
+{
+    const struct context *context;
+    struct fence_map *map;
+    struct addr *earlier; /* addresses that the run before this one left, sorted; NULL = none (any more) */
+    uint32_t n_earlier;
+    uint32_t adopt_ms; /* waited for the table: the longest lease that this node's file knows of, and then the table */
+    struct timer adopt_timer;
+    bool keeps_form[VIPS_MAX]; /* by VIP slot */
+};
+
+struct adopt *adopt_new(const struct context *context, struct fence_map *map)
+{
+    struct adopt *adopt = daemon_alloc(sizeof *adopt);
+
+    adopt->context = context;
+    adopt->map = map;
+    timer_init(&adopt->adopt_timer, context, adopt);
+    return adopt;
+}
+
+void adopt_free(struct adopt *adopt)
+{
+    free(adopt->earlier);
+    free(adopt);
+}
+
+uint32_t adopt_count(const struct adopt *adopt)
+{
+    return adopt->n_earlier;
+}
+
+bool adopt_keeps_form(const struct adopt *adopt, int slot)
+{
+    return adopt->keeps_form[slot];
+}
+
+void adopt_drop_form(struct adopt *adopt, int slot)
+{
+    adopt->keeps_form[slot] = false;
+}
+
 static int compare(const void *a, const void *b)
 {
     return memcmp(a, b, sizeof(struct addr));
 }
 
-bool adopt_has(const struct daemon *d, const struct addr *addr)
+bool adopt_has(const struct adopt *adopt, const struct addr *addr)
 {
-    return d->earlier && bsearch(addr, d->earlier, d->n_earlier, sizeof *addr, compare);
+    return adopt->earlier && bsearch(addr, adopt->earlier, adopt->n_earlier, sizeof *addr, compare);
 }
 
-void adopt_forget(struct daemon *d)
+void adopt_forget(struct adopt *adopt)
 {
-    free(d->earlier);
-    d->earlier = NULL;
-    d->n_earlier = 0;
+    free(adopt->earlier);
+    adopt->earlier = NULL;
+    adopt->n_earlier = 0;
 }
 
 static void say_removed(void *ud, const struct addr *addr, const char *dev)
@@ -37,85 +84,90 @@ static void say_removed(void *ud, const struct addr *addr, const char *dev)
 }
 
 /* After a failure the node ends. */
-static int check_removed(struct daemon *d, int rv)
+static int check_removed(struct adopt *adopt, int rv)
 {
     if (log_error(LOG_FATAL, "removing what an earlier run left", rv) < 0) {
-        daemon_stop(d, 1);
+        context_stop(adopt->context, 1);
     }
     return MIN(rv, 0);
 }
 
-static int remove_all(struct daemon *d)
+static int remove_all(struct adopt *adopt)
 {
-    adopt_forget(d);
-    return check_removed(d, netlink_flush_marked(d->netlink, say_removed, d)); /* N4: the lock proves that the earlier process is gone */
+    adopt_forget(adopt);
+    return check_removed(adopt, netlink_flush_marked(adopt->context->netlink, say_removed, adopt)); /* N4: the lock proves that the earlier process is gone */
 }
 
 /* An interface that appears now has no fence: the earlier run is gone, and this one does not know its VIPs yet. */
-void adopt_links_changed(struct daemon *d)
+void adopt_links_changed(struct adopt *adopt)
 {
-    if (d->earlier && !guard_earlier_everywhere()) {
-        (void)remove_all(d);
+    if (adopt->earlier && !fence_map_earlier_is_everywhere()) {
+        (void)remove_all(adopt);
     }
 }
 
-static void on_adopt_timer(struct daemon *d)
+static void on_adopt_timer(void *ud)
 {
-    uint32_t longest_ms = d->table->cluster_id ? timing_in_transit(d->table).promise_ms : 0;
+    struct adopt *adopt = ud;
+    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_in_transit(adopt->context->table).promise_ms : 0;
 
-    if (!d->replica.caught_up && longest_ms > d->adopt_ms) {
-        timer_start(d, &d->adopt_timer, on_adopt_timer, longest_ms - d->adopt_ms);
-        d->adopt_ms = longest_ms;
-    } else if (!d->replica.caught_up && d->earlier) {
-        (void)remove_all(d);
+    if (!adopt->context->caught_up && longest_ms > adopt->adopt_ms) {
+        timer_start(&adopt->adopt_timer, on_adopt_timer, longest_ms - adopt->adopt_ms);
+        adopt->adopt_ms = longest_ms;
+    } else if (!adopt->context->caught_up && adopt->earlier) {
+        (void)remove_all(adopt);
     }
 }
 
-int adopt_open(struct daemon *d)
+int adopt_open(struct adopt *adopt, bool is_member)
 {
     uint32_t n = 0;
 
-    d->earlier = d->fence && d->founded ? calloc(VIPS_MAX, sizeof *d->earlier) : NULL;
-    FOR_ADDRESSES(at, netlink_mirror(d->netlink)) { /* on whatever interface: the host answers for it on all of them */
-        if (d->earlier && at->marked && n++ < VIPS_MAX) {
-            d->earlier[d->n_earlier++] = addr_with_zone(&at->addr, at->zone);
-        }
+    if (fence_map_fence(adopt->map) && is_member) {
+        adopt->earlier = calloc(VIPS_MAX, sizeof *adopt->earlier);
     }
-    if (n == 0 || n > VIPS_MAX || !guard_earlier_everywhere()) {
-        return remove_all(d);
+    FOR_ADDRESSES(at, netlink_mirror(adopt->context->netlink)) { /* on whatever interface: the host answers for it on all of them */
+        if (!adopt->earlier || !at->marked) {
+            continue;
+        }
+        if (n < VIPS_MAX) {
+            adopt->earlier[adopt->n_earlier++] = addr_with_zone(&at->addr, at->zone);
+        }
+        n++;
+    }
+    if (n == 0 || n > VIPS_MAX || !fence_map_earlier_is_everywhere()) {
+        return remove_all(adopt);
     }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table
      * knows none of them, as that of a node which has only just joined, and they are removed a moment later. */
-    memcpy(d->kept, d->earlier, n * sizeof *d->earlier);
-    d->n_kept = n;
-    guard_write_set(d);
-    qsort(d->earlier, n, sizeof *d->earlier, compare);
+    fence_map_add_adopted(adopt->map, adopt->earlier, n);
+    qsort(adopt->earlier, n, sizeof *adopt->earlier, compare);
     log_write(LOG_ADOPT, "addresses=%u", n);
-    d->adopt_ms = MAX(d->config->timing.promise_ms, TIMING_RESTART_MS); /* The earlier run may have announced its restart. */
-    timer_start(d, &d->adopt_timer, on_adopt_timer, d->adopt_ms);
+    adopt->adopt_ms = MAX(adopt->context->config->timing.promise_ms, TIMING_RESTART_MS); /* The earlier run may have announced its restart. */
+    timer_start(&adopt->adopt_timer, on_adopt_timer, adopt->adopt_ms);
     return 0;
 }
 
-void adopt_take(struct daemon *d, struct event *event)
+void adopt_fill_event(struct adopt *adopt, struct event *event)
 {
     uint32_t n = 0;
-    timer_stop(&d->adopt_timer);
-    for (uint32_t i = 0; i < d->n_earlier; i++) {
-        struct addr addr = d->earlier[i];
-        if (!netlink_has(d->netlink, &addr)) {
+    timer_stop(&adopt->adopt_timer);
+    for (uint32_t i = 0; i < adopt->n_earlier; i++) {
+        struct addr addr = adopt->earlier[i];
+        if (!netlink_has(adopt->context->netlink, &addr)) {
             continue;
         }
-        int slot = table_vip_by_addr(d->table, &addr);
+        int slot = table_vip_by_addr(adopt->context->table, &addr);
         if (slot != SLOT_NONE) {
-            d->keeps_form[slot] = d->table->format < GLOBAL_SCOPE_FORMAT;
-            d->earlier[n++] = addr;
+            adopt->keeps_form[slot] = adopt->context->table->format < GLOBAL_SCOPE_FORMAT;
+            adopt->earlier[n++] = addr;
             continue;
         }
-        if (check_removed(d, netlink_address_del(d->netlink, &addr))) {
+        if (check_removed(adopt, netlink_address_del(adopt->context->netlink, &addr))) {
             break;
         }
-        say_removed(d, &addr, "");
+        say_removed(adopt, &addr, "");
     }
-    event->disk.earlier = d->earlier;
+    event->disk.earlier = adopt->earlier;
     event->disk.n_earlier = n;
 }

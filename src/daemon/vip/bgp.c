@@ -1,21 +1,23 @@
-/* The routers that this node announces routed VIPs to, by BIRD: its file, and what the leader learns of its sessions.
- *
- * Happy path: the cluster has an AS number; BIRD gets a file with this node's default gateways, or those that the node's file names, as neighbors, and
- * tells of its sessions. An interface with a session may carry routed VIPs, whose routes brought.c sets: BIRD finds these in the kernel, so nothing is
- * configured for a VIP.
- *
- * Failure modes: no BIRD, or no session: the interface carries no such VIPs, and they go to other nodes at once; the file cannot be written: the
- * log says why, and BIRD goes on as it was. */
+#include "daemon/vip/bgp.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/big_endian.h"
-#include "daemon/vip/kernel.h"
+#include "daemon/timer.h"
 #include "io/bgp/bird.h"
 #include "table/bgp.h"
 
-#define ASK_MS 500     /* how late the end of a session is known; that of BIRD itself is known at once */
+#define POLL_INTERVAL_MS 500 /* A lost session is noticed within this time, and the end of BIRD at once. */
 #define BGP_PORT 179
 
-struct file
+struct bird_file
 {
     char path[PATH_MAX];
     char text[BIRD_CONFIG_SIZE];
@@ -23,159 +25,245 @@ struct file
 
 struct bgp
 {
+    const struct context *context;
+    struct bgp_deps deps;
+    const struct bgp_ops *ops;
+    void *ud;
     struct bird bird;
-    struct timer timer;
-    bool anew;  /* BIRD has yet to read its file */
-    bool heard; /* of BIRD, in this run: that it does not run, too */
+    struct timer poll_timer;
+    bool must_reload; /* BIRD has not yet read the current file. */
+    bool has_polled;  /* This process knows the sessions, or that BIRD does not run. */
     struct bird_config config;
-    struct file file; /* as it was written */
-    int error;        /* the last one that was logged */
+    struct bird_file written;
+    int logged_error;
 };
 
-/* ---------------------------------------------------------------- its file */
+/* ---------------------------------------------------------------- BIRD's configuration file */
 
-static int write_file(void *arg)
+/* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
+static int write_bird_file(void *arg)
 {
-    const struct file *file = arg;
-    char folder[PATH_MAX], fresh[PATH_MAX + 8];
+    const struct bird_file *file = arg;
+    char folder[PATH_MAX];
+    char new_path[PATH_MAX + sizeof ".new"];
     size_t size = strlen(file->text);
 
     TEXT_PRINT(folder, "%.*s", (int)(strrchr(file->path, '/') - file->path), file->path);
-    TEXT_PRINT(fresh, "%s.new", file->path);
-    AUTO_CLOSE int fd = mkdir(folder, 0700) < 0 && errno != EEXIST ? -1 : open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    return fd < 0 ? -errno : write(fd, file->text, size) != (ssize_t)size ? -EIO : rename(fresh, file->path) < 0 ? -errno : 0;
+    TEXT_PRINT(new_path, "%s.new", file->path);
+    if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
+        return -errno;
+    }
+    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    if (write(fd, file->text, size) != (ssize_t)size) {
+        return -EIO;
+    }
+    if (rename(new_path, file->path) < 0) {
+        return -errno;
+    }
+    return 0;
 }
 
-static void configure(struct daemon *d)
+/* Writes the file if its text has changed. After a failure, the next poll tries again. */
+static void update_bird_file(struct bgp *bgp)
 {
-    struct bgp *bgp = d->bgp;
-    struct file file = bgp->file;
+    struct bird_file file = bgp->written;
 
     bird_config(&bgp->config, file.text);
-    int err = streq(file.text, bgp->file.text) ? REQUESTER_BUSY : requester_ask(d->requester, write_file, &file, sizeof file);
+    if (streq(file.text, bgp->written.text)) {
+        return;
+    }
+    int err = requester_ask(bgp->context->requester, write_bird_file, &file, sizeof file);
     if (err == 0 || err == REQUESTER_LATE) {
-        bgp->file = file;
-        bgp->anew = true;
-        bgp->error = 0;
-    } else if (err != REQUESTER_BUSY && err != bgp->error) { /* else with the next round, if need be */
-        bgp->error = log_error(LOG_NETLINK, "the file for BIRD", err);
+        bgp->written = file;
+        bgp->must_reload = true;
+        bgp->logged_error = 0;
+    } else if (err != REQUESTER_BUSY && err != bgp->logged_error) {
+        bgp->logged_error = log_error(LOG_NETLINK, "the file for BIRD", err);
     }
 }
 
-/* ---------------------------------------------------------------- its neighbors */
+/* ---------------------------------------------------------------- Neighbors */
 
-/* What is known of its session stays so. */
-static void add_neighbor(const struct bird_config *before, struct bird_config *config, const struct addr *addr, const char *dev)
+/* Appends a neighbor to `config`. A neighbor that was configured before keeps the state of its session. */
+static void add_neighbor(const struct bgp *bgp, struct bird_config *config, const struct addr *addr,
+                         const char *dev)
 {
     struct neighbor *neighbor = &config->neighbors[config->n++];
 
-    FOR_FIRST(known, before->neighbors, before->n) {
-        *neighbor = addr_equal(&known->at.addr, addr) ? *known : *neighbor;
+    FOR_FIRST(known, bgp->config.neighbors, bgp->config.n) {
+        if (addr_equal(&known->at.addr, addr)) {
+            *neighbor = *known;
+        }
     }
     neighbor->at = (struct endpoint){.addr = *addr, .port = BGP_PORT};
     neighbor->as = config->as;
     strncpy(neighbor->dev, dev, sizeof neighbor->dev - 1);
 }
 
-/* Those that the node's file names, each by the interface in whose subnet it is; by default the host's default gateways, of IPv4 and IPv6: half of the
- * places are for each. The router's id is the node's own IPv4 address, where it has one. */
-static void look(struct daemon *d)
+/* Adds the neighbors from the node's file, each with the interface in whose subnet it is. */
+static void add_named_neighbors(const struct bgp *bgp, struct bird_config *config)
 {
-    const struct settings *settings = &d->table->settings;
-    const struct config_bgp *own = &d->config->bgp;
-    const struct addr *listen = &d->config->listen.addr;
+    const struct config_bgp *own = &bgp->context->config->bgp;
+    const struct report *report = own_report_get(bgp->deps.own_report);
+
+    FOR_FIRST(addr, own->neighbors, own->n) {
+        const char *dev = "";
+        FOR_FIRST(link, report->links, report->n_links) {
+            if (link_carries(link, addr)) {
+                dev = link->name;
+            }
+        }
+        add_neighbor(bgp, config, addr, dev);
+    }
+}
+
+/* Adds the host's default gateways of one address family, which may fill half of the list. */
+static void add_default_gateways(const struct bgp *bgp, struct bird_config *config, int family)
+{
+    const struct gateways *gateways = host_get_gateways(bgp->deps.host, family);
+
+    FOR_FIRST(hop, gateways->hops, MIN(gateways->n, NEIGHBORS_MAX / 2)) {
+        add_neighbor(bgp, config, &hop->via,
+                     mirror_name(netlink_mirror(bgp->context->netlink), hop->ifindex));
+    }
+}
+
+/* Returns the node's IPv4 address or, if it listens on IPv6, a number derived from its data directory. */
+static uint32_t choose_router_id(const struct context *context)
+{
+    const struct addr *listen = &context->config->listen.addr;
+
+    if (listen->family == 4) {
+        return (uint32_t)big_endian_get(listen->bytes, 4);
+    }
+    return (uint32_t)context->identity | 1u;
+}
+
+static void update_bird_config(struct bgp *bgp)
+{
+    const struct settings *settings = &bgp->context->table->settings;
+    const struct config_bgp *own = &bgp->context->config->bgp;
     struct bird_config config = {.as = own->as ? own->as : settings->bgp_as,
-                                 .router_id = listen->family == 4 ? (uint32_t)big_endian_get(listen->bytes, 4) : (uint32_t)d->identity | 1u,
-                                 .hold_s = (settings->bgp_hold_ms ? settings->bgp_hold_ms : BGP_HOLD_MS) / 1000,
+                                 .router_id = choose_router_id(bgp->context),
+                                 .hold_s =
+                                     (settings->bgp_hold_ms ? settings->bgp_hold_ms : BGP_HOLD_MS) / 1000,
                                  .bfd = settings->bgp_bfd,
                                  .table = own->table,
                                  .password = own->password};
 
-    FOR_FIRST(addr, own->neighbors, own->n) {
-        const char *dev = "";
-        FOR_FIRST(link, d->report.links, d->report.n_links) {
-            dev = link_carries(link, addr) ? link->name : dev;
-        }
-        add_neighbor(&d->bgp->config, &config, addr, dev);
+    if (own->n > 0) {
+        add_named_neighbors(bgp, &config);
+    } else {
+        add_default_gateways(bgp, &config, 4);
+        add_default_gateways(bgp, &config, 6);
     }
-    FOR_FIRST(gateways, d->host_has->routes.gateways, own->n ? 0 : 2) {
-        FOR_FIRST(hop, gateways->hops, MIN(gateways->n, NEIGHBORS_MAX / 2)) {
-            add_neighbor(&d->bgp->config, &config, &hop->via, mirror_name(netlink_mirror(d->netlink), hop->ifindex));
-        }
-    }
-    d->bgp->config = config;
+    bgp->config = config;
 }
 
-static void on_told(void *ud, const struct bird_session sessions[NEIGHBORS_MAX])
+/* Stores the state of the sessions. `sessions` is NULL if BIRD does not run. */
+static void on_sessions_polled(void *ud, const struct bird_session sessions[NEIGHBORS_MAX])
 {
-    struct daemon *d = ud;
-    struct bird_config *config = &d->bgp->config;
-    bool first = !d->bgp->heard;
+    struct bgp *bgp = ud;
+    struct bird_config *config = &bgp->config;
+    const struct report *report = own_report_get(bgp->deps.own_report);
+    bool is_first_poll = !bgp->has_polled;
 
-    d->bgp->heard = true;
+    bgp->has_polled = true;
     for (unsigned i = 0; i < config->n; i++) {
         config->neighbors[i].up = sessions && sessions[i].up;
         TEXT_COPY(config->neighbors[i].why, sessions ? sessions[i].why : "BIRD does not run");
     }
-    if (first || !neighbors_equal(d->report.neighbors, d->report.n_neighbors, config->neighbors, config->n)) {
-        links_changed(d);
+    if (is_first_poll ||
+        !neighbors_equal(report->neighbors, report->n_neighbors, config->neighbors, config->n)) {
+        bgp->ops->sessions_changed(bgp->ud);
     }
 }
 
-static void on_time(struct daemon *d)
+static void poll_bird(void *ud)
 {
-    look(d);
-    brought_follow(d); /* the lease may have ended */
-    configure(d);
-    bird_ask(&d->bgp->bird, d->bgp->anew);
-    d->bgp->anew = false;
+    struct bgp *bgp = ud;
+
+    update_bird_config(bgp);
+    vip_routes_reconcile(bgp->deps.routes); /* This withdraws anycast routes if the lease has ended. */
+    update_bird_file(bgp);
+    bird_ask(&bgp->bird, bgp->must_reload);
+    bgp->must_reload = false;
 }
 
-/* A daemon that was restarted keeps its VIPs: until BIRD has said something, its sessions are as the run before left them. */
-void bgp_fill(const struct daemon *d, struct report *report)
+void bgp_fill_report(const struct bgp *bgp, struct report *report)
 {
-    const struct node *node = !d->bgp->heard && d->table->settings.bgp_as != 0 ? member_of(d, d->self) : NULL;
+    const struct context *context = bgp->context;
+    const struct node *self = context_find_node(context, context->self);
 
-    report->n_neighbors = node ? node->n_neighbors : (uint8_t)d->bgp->config.n;
-    memcpy(report->neighbors, node ? node->neighbors : d->bgp->config.neighbors, report->n_neighbors * sizeof *report->neighbors);
+    if (self && !bgp->has_polled && context->table->settings.bgp_as != 0) {
+        /* A restarted daemon must keep its VIPs, so it repeats the table's sessions until BIRD has answered.
+         */
+        report->n_neighbors = self->n_neighbors;
+        memcpy(report->neighbors, self->neighbors, report->n_neighbors * sizeof *report->neighbors);
+    } else {
+        report->n_neighbors = (uint8_t)bgp->config.n;
+        memcpy(report->neighbors, bgp->config.neighbors, report->n_neighbors * sizeof *report->neighbors);
+    }
     FOR_FIRST(neighbor, report->neighbors, report->n_neighbors) {
-        struct link *link = (struct link *)link_named(report->links, report->n_links, neighbor->dev);
+        const struct link *link = link_named(report->links, report->n_links, neighbor->dev);
         if (link && neighbor->up) {
-            link->bgp |= neighbor->at.addr.family == 6 ? LINK_IPV6 : LINK_IPV4;
+            report->links[link - report->links].bgp |= neighbor->at.addr.family == 6 ? LINK_IPV6 : LINK_IPV4;
         }
     }
 }
 
-/* ---------------------------------------------------------------- begin and end */
-
-void bgp_table_changed(struct daemon *d)
+void bgp_table_changed(struct bgp *bgp)
 {
-    bool wanted = d->table->settings.bgp_as != 0 && !d->config->witness;
+    bool is_enabled = bgp->context->table->settings.bgp_as != 0 && !bgp->context->config->witness;
 
-    if (wanted) {
-        brought_follow(d);
+    if (is_enabled) {
+        vip_routes_reconcile(bgp->deps.routes);
     }
-    if (wanted && !timer_runs(&d->bgp->timer)) {
-        timer_repeat(d, &d->bgp->timer, on_time, 0, ASK_MS);
-    } else if (!wanted && timer_runs(&d->bgp->timer)) {
-        timer_stop(&d->bgp->timer);
-        d->bgp->config.n = 0;
-        links_changed(d);
+    if (is_enabled && !timer_is_active(&bgp->poll_timer)) {
+        timer_repeat(&bgp->poll_timer, poll_bird, 0, POLL_INTERVAL_MS);
+    } else if (!is_enabled && timer_is_active(&bgp->poll_timer)) {
+        timer_stop(&bgp->poll_timer);
+        bgp->config.n = 0;
+        bgp->ops->sessions_changed(bgp->ud);
     }
 }
 
-int bgp_open(struct daemon *d)
-{
-    struct bgp *bgp = d->bgp = parts_memory(d, sizeof *bgp);
+/* ---------------------------------------------------------------- Start and stop */
 
-    bgp->bird = (struct bird){.loop = &d->loop, .told = on_told, .ud = d};
-    TEXT_PRINT(bgp->file.path, "%.1023s/bgp/bird.conf", d->config->data);
-    return TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", d->config->data) >= BIRD_PATH_SIZE ? -ENAMETOOLONG : 0;
+struct bgp *bgp_new(const struct context *context, const struct bgp_deps *deps, const struct bgp_ops *ops,
+                    void *ud)
+{
+    struct bgp *bgp = daemon_alloc(sizeof *bgp);
+
+    bgp->context = context;
+    bgp->deps = *deps;
+    bgp->ops = ops;
+    bgp->ud = ud;
+    bgp->bird = (struct bird){.loop = context->loop, .told = on_sessions_polled, .ud = bgp};
+    timer_init(&bgp->poll_timer, context, bgp);
+    return bgp;
 }
 
-void bgp_close(struct daemon *d)
+void bgp_free(struct bgp *bgp)
 {
-    if (d->bgp) {
-        bird_close(&d->bgp->bird);
+    free(bgp);
+}
+
+int bgp_open(struct bgp *bgp)
+{
+    const char *data = bgp->context->config->data;
+
+    TEXT_PRINT(bgp->written.path, "%.1023s/bgp/bird.conf", data);
+    if (TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", data) >= BIRD_PATH_SIZE) {
+        return -ENAMETOOLONG;
     }
+    return 0;
+}
+
+void bgp_close(struct bgp *bgp)
+{
+    bird_close(&bgp->bird);
 }

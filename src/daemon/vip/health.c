@@ -4,51 +4,64 @@
  * Failure modes: a run cannot be started, or the one before is still there (a process that cannot be killed, a file on a
  * dead server): that counts as a failure; the definition changes or goes: its run is given up. */
 
-#include "daemon/vip/kernel.h"
+#include "daemon/vip/health.h"
+
+#include <stdlib.h>
+
 #include "io/check/check.h"
 
 struct health_watch
 {
     struct handles handles;
     uv_timer_t timer;
-    struct daemon *d;
+    struct health_checks *health;
     uint8_t check;
     uint64_t changed; /* the definition that is watched */
     struct check_run *run;
     char detail[CHECK_DETAIL_SIZE];
 };
 
+struct health_checks
+{
+    const struct context *context;
+    const struct host *host;
+    struct health_watch *watched[CHECKS_MAX]; /* NULL: this node does not run it */
+    struct api_check checks[CHECKS_MAX];      /* their last results */
+    uint64_t checks_changed;                  /* table->changed as of the last poll */
+};
+
 static void on_result(void *ud, bool passed, const char *detail)
 {
     struct health_watch *watch = ud;
-    struct daemon *d = watch->d;
-    struct api_check_count *count = api_metrics_check(&d->metrics, d->table, watch->check);
+    struct health_checks *health = watch->health;
+    struct api_check_count *count = api_metrics_check(health->context->metrics, health->context->table, watch->check);
 
     count->runs++;
     count->failures += !passed;
     TEXT_COPY(watch->detail, detail);
-    d->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
-    TELL_CORE(d, EV_HEALTH, .health = {.check = watch->check, .changed = watch->changed, .passed = passed});
+    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
+    POST_EVENT(health->context, EV_HEALTH, .health = {.check = watch->check, .changed = watch->changed, .passed = passed});
 }
 
 static void on_due(uv_timer_t *timer)
 {
     struct health_watch *watch = timer->data;
-    struct daemon *d = watch->d;
-    const struct gateways *gateways = &d->host_has->routes.gateways[d->host_has->routes.gateways[0].n == 0];
-    const struct check_job job = {.spec = &d->table->checks[watch->check].spec,
-                                  .dir = d->config->checks_dir,
-                                  .node = d->name,
-                                  .launcher = d->launcher,
+    struct health_checks *health = watch->health;
+    bool has_ipv4_gateway = host_get_gateways(health->host, 4)->n > 0;
+    const struct gateways *gateways = host_get_gateways(health->host, has_ipv4_gateway ? 4 : 6);
+    const struct check_job job = {.spec = &health->context->table->checks[watch->check].spec,
+                                  .dir = health->context->config->checks_dir,
+                                  .node = health->context->name,
+                                  .launcher = health->context->launcher,
                                   .gateway = gateways->n > 0 ? gateways->hops : NULL};
 
-    check_start(&watch->run, &d->loop, &job, on_result, watch);
+    check_start(&watch->run, health->context->loop, &job, on_result, watch);
 }
 
 /* `changed`: the definition to watch; 0 = none. Without memory it has no results until the table changes. */
-static void follow(struct daemon *d, uint8_t check, uint64_t changed)
+static void follow(struct health_checks *health, uint8_t check, uint64_t changed)
 {
-    struct health_watch *watch = d->watched[check];
+    struct health_watch *watch = health->watched[check];
 
     if (watch && watch->changed == changed) {
         return;
@@ -57,28 +70,55 @@ static void follow(struct daemon *d, uint8_t check, uint64_t changed)
         check_abandon(&watch->run);
         handles_close(watch);
     }
-    d->checks[check] = (struct api_check){.runs = changed != 0, .detail = ""};
-    watch = d->watched[check] = changed ? HANDLES_NEW(struct health_watch, &d->loop, NULL) : NULL;
+    health->checks[check] = (struct api_check){.runs = changed != 0, .detail = ""};
+    watch = NULL;
+    if (changed != 0) {
+        watch = HANDLES_NEW(struct health_watch, health->context->loop, NULL);
+    }
+    health->watched[check] = watch;
     if (watch) {
-        watch->d = d;
+        watch->health = health;
         watch->check = check;
         watch->changed = changed;
         handles_timer(watch, &watch->timer);
-        uv_timer_start(&watch->timer, on_due, 0, d->table->checks[check].spec.every_ms);
+        uv_timer_start(&watch->timer, on_due, 0, health->context->table->checks[check].spec.every_ms);
     }
 }
 
-void health_poll(struct daemon *d)
+void health_poll(struct health_checks *health)
 {
-    for (uint8_t i = 0; i < CHECKS_MAX && d->checks_changed != d->table->changed; i++) {
-        follow(d, i, core_runs_check(d->core, i) ? d->table->checks[i].changed : 0);
+    if (health->checks_changed == health->context->table->changed) {
+        return;
     }
-    d->checks_changed = d->table->changed;
+    for (uint8_t i = 0; i < CHECKS_MAX; i++) {
+        follow(health, i, core_runs_check(health->context->core, i) ? health->context->table->checks[i].changed : 0);
+    }
+    health->checks_changed = health->context->table->changed;
 }
 
-void health_close(struct daemon *d)
+const struct api_check *health_results(const struct health_checks *health)
+{
+    return health->checks;
+}
+
+struct health_checks *health_new(const struct context *context, const struct host *host)
+{
+    struct health_checks *health = daemon_alloc(sizeof *health);
+
+    health->context = context;
+    health->host = host;
+    health->checks_changed = UINT64_MAX;
+    return health;
+}
+
+void health_free(struct health_checks *health)
+{
+    free(health);
+}
+
+void health_close(struct health_checks *health)
 {
     for (uint8_t i = 0; i < CHECKS_MAX; i++) {
-        follow(d, i, 0);
+        follow(health, i, 0);
     }
 }

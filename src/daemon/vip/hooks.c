@@ -8,11 +8,15 @@
  * its output (killed, with its group); it cannot even be killed (its place stays taken). The core waits for nobody longer than it
  * said, so nothing here can hold up a VIP for longer. For one VIP they run one after the other, in the order in which they were asked for. */
 
-#include "api/vip/hook_event.h"
+#include "daemon/vip/hooks.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/queue.h>
 
-#include "daemon/daemon.h"
+#include "api/vip/hook_event.h"
+#include "daemon/timer.h"
 #include "io/process/program.h"
 #include "table/target.h"
 
@@ -30,7 +34,7 @@
 struct hook_job
 {
     TAILQ_ENTRY(hook_job) in_queue;
-    struct daemon *d;
+    struct hooks *hooks;
     struct hook_event event;
     char program[HOOK_PROGRAM_SIZE];
     uint32_t within_ms;
@@ -50,6 +54,7 @@ struct look
 
 struct hooks
 {
+    const struct context *context;
     TAILQ_HEAD(, hook_job) queue; /* those that run or wait, in the order in which they were asked for */
     unsigned n, n_running;
     unsigned n_awaited;             /* of those that wait, how many the core waits for */
@@ -68,9 +73,9 @@ struct hooks
     struct look looks[LOOKS_MAX];
 };
 
-bool hooks_path(const struct daemon *d, const char *program, char ret[PATH_MAX])
+bool hooks_make_path(const struct config *config, const char *program, char ret[PATH_MAX])
 {
-    snprintf(ret, PATH_MAX, "%.*s/%.31s", PATH_MAX - HOOK_PROGRAM_SIZE - 2, d->config->hooks_dir, program);
+    snprintf(ret, PATH_MAX, "%.*s/%.31s", PATH_MAX - HOOK_PROGRAM_SIZE - 2, config->hooks_dir, program);
     return target_is_program(program);
 }
 
@@ -90,47 +95,66 @@ static bool is_awaited(const struct hook_job *job)
 /* `error`: as struct event has it; `why` says it, and a job that has not begun was dropped. */
 static void conclude(const struct hook_job *job, uint16_t error, const char *why)
 {
-    struct hooks *h = job->d->hooks;
+    struct hooks *h = job->hooks;
     struct record *record = &h->records[job->event.vip][job->event.point];
     const char *point = hook_point_text(job->event.point);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
     if (error) {
-        ++*(job->begun_ms ? &h->n_failed : &h->n_dropped);
-        h->dropped_ms = job->begun_ms ? h->dropped_ms : daemon_now_ms();
+        enum log_id id = is_attach(job) ? LOG_ATTACH_FAILED : LOG_HOOK_FAILED;
+        if (job->begun_ms) {
+            h->n_failed++;
+        } else {
+            id = LOG_HOOK_DROPPED;
+            h->n_dropped++;
+            h->dropped_ms = daemon_now_ms();
+        }
         record->failure = h->n_failed + h->n_dropped;
         TEXT_COPY(h->failures[record->failure % HOOKS_FAILURES_MAX], why);
-        log_write(!job->begun_ms ? LOG_HOOK_DROPPED : is_attach(job) ? LOG_ATTACH_FAILED : LOG_HOOK_FAILED, "hook=%s vip=%s program=%s why=\"%s\"", point,
-                  job->event.name, job->program, LOG_QUOTED(why));
+        log_write(id, "hook=%s vip=%s program=%s why=\"%s\"", point, job->event.name, job->program, LOG_QUOTED(why));
     } else {
         log_write(LOG_HOOK, "hook=%s vip=%s program=%s ms=%u", point, job->event.name, job->program, record->took_ms);
     }
     if (is_awaited(job)) {
-        TELL_CORE(job->d, EV_HOOK, .hook = {.vip = job->event.vip, .point = job->event.point, .moved = job->event.moved, .error = error});
+        POST_EVENT(h->context, EV_HOOK, .hook = {.vip = job->event.vip, .point = job->event.point, .moved = job->event.moved, .error = error});
     }
+}
+
+/* Returns the code by which EV_HOOK tells the core how the program has ended. */
+static uint16_t encode_result(const struct child_result *result)
+{
+    switch (result->end) {
+    case CHILD_EXITED:
+        return result->passed ? 0 : (uint16_t)(ATTACH_EXITED | (result->code & 0xff));
+    case CHILD_TIMED_OUT:
+        return ATTACH_LATE;
+    case CHILD_REFUSED:
+        return ATTACH_UNFIT;
+    case CHILD_SIGNALLED:
+    case CHILD_FLOODED:
+        return ATTACH_ENDED;
+    }
+    abort();
 }
 
 static void on_ended(void *job, const struct child_result *result)
 {
-    uint16_t exited = result->passed ? 0 : (uint16_t)(ATTACH_EXITED | (result->code & 0xff));
-
-    conclude(job, result->end == CHILD_EXITED ? exited : result->end == CHILD_TIMED_OUT ? ATTACH_LATE : result->end == CHILD_REFUSED ? ATTACH_UNFIT : ATTACH_ENDED,
-             result->why);
+    conclude(job, encode_result(result), result->why);
 }
 
 /* ---------------------------------------------------------------- the queue */
 
-static daemon_fn on_next;
+static void on_next(void *ud);
 
 /* It leaves the queue, and its program is killed. With `why` it has failed, unless it runs. */
 static void finish(struct hook_job *job, const char *why)
 {
-    struct hooks *h = job->d->hooks;
+    struct hooks *h = job->hooks;
 
     TAILQ_REMOVE(&h->queue, job, in_queue);
     h->n--;
     h->pending[job->event.vip]--;
-    timer_start(job->d, &h->next, on_next, NEXT_TURN);
+    timer_start(&h->next, on_next, NEXT_TURN);
     if (job->child) {
         child_abandon(job->child);
         h->n_running--;
@@ -152,27 +176,31 @@ static void on_gone(void *job)
 static void start(struct hook_job *job)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
-    struct daemon *d = job->d;
+    struct hooks *h = job->hooks;
     struct hook_text text;
     char path[PATH_MAX], why[CHILD_WHY_SIZE];
 
     job->begun_ms = daemon_now_ms();
-    d->hooks->n_run++;
-    hook_text(&job->event, d->name, d->config->cluster, &text);
+    h->n_run++;
+    hook_text(&job->event, h->context->name, h->context->config->cluster, &text);
     const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env},
                                     .input = text.json,
                                     .input_len = text.json_len,
                                     .timeout_ms = is_awaited(job) ? (uint32_t)(MAX(job->by_ms, job->begun_ms + 1) - job->begun_ms) : job->within_ms};
-    int rv = hooks_path(d, job->program, path) ? child_start(&job->child, d->launcher, &spec, &OPS, job) : 1;
-    if (rv) {
-        TEXT_PRINT(why, "%.150s: %s", path, strerror(-rv));
-        finish(job, rv > 0 ? HOOKS_NO_PROGRAM : why);
+    if (!hooks_make_path(h->context->config, job->program, path)) {
+        finish(job, HOOKS_NO_PROGRAM);
         return;
     }
-    d->hooks->n_running++;
-    d->hooks->n_awaited -= is_awaited(job);
-    bits_put(d->hooks->in_use, job->event.vip, true);
-    timer_start(d, &d->hooks->next, on_next, NEXT_TURN);
+    int rv = child_start(&job->child, h->context->launcher, &spec, &OPS, job);
+    if (rv) {
+        TEXT_PRINT(why, "%.150s: %s", path, strerror(-rv));
+        finish(job, why);
+        return;
+    }
+    h->n_running++;
+    h->n_awaited -= is_awaited(job);
+    bits_put(h->in_use, job->event.vip, true);
+    timer_start(&h->next, on_next, NEXT_TURN);
 }
 
 /* The next one that may start: of those that somebody waits for, or of all. */
@@ -189,15 +217,17 @@ static struct hook_job *find(struct hooks *h, bool awaited)
 }
 
 /* One program a turn of the loop: heartbeats go out in between. */
-static void on_next(struct daemon *d)
+static void on_next(void *ud)
 {
-    struct hooks *h = d->hooks;
+    struct hooks *h = ud;
 
     if (h->n_running == HOOKS_RUNNING_MAX) {
         return; /* until one is gone */
     }
     struct hook_job *job = h->n_awaited > 0 ? find(h, true) : NULL;
-    job = job ? job : find(h, false);
+    if (!job) {
+        job = find(h, false);
+    }
     if (job && daemon_now_ms() >= job->by_ms) {
         finish(job, "not run: other hooks were still at work when its time was up");
     } else if (job) {
@@ -216,13 +246,12 @@ static void end_attach(struct hooks *h, uint16_t vip)
     }
 }
 
-void hooks_ask(struct daemon *d, const struct action *action)
+void hooks_queue(struct hooks *h, const struct action *action)
 {
-    struct hooks *h = d->hooks;
-    const struct vip *vip = &d->table->vips[action->hook.vip];
+    const struct vip *vip = &h->context->table->vips[action->hook.vip];
     struct hook_job asked = {
-        .d = d, .event = {.point = action->hook.point, .cause = action->hook.cause, .moved = action->hook.moved}, .within_ms = action->hook.within_ms};
-    const struct hook *hook = is_attach(&asked) ? NULL : table_hook(d->table, vip, action->hook.point);
+        .hooks = h, .event = {.point = action->hook.point, .cause = action->hook.cause, .moved = action->hook.moved}, .within_ms = action->hook.within_ms};
+    const struct hook *hook = is_attach(&asked) ? NULL : table_hook(h->context->table, vip, action->hook.point);
 
     if (asked.within_ms == 0) {
         end_attach(h, action->hook.vip);
@@ -231,10 +260,13 @@ void hooks_ask(struct daemon *d, const struct action *action)
         return;
     }
     TEXT_COPY(asked.program, hook ? hook->program : vip->settings.attach);
-    asked.event.stopping = d->shutting || d->stopping;
-    hook_describe(d->table, action->hook.vip, core_link_for(d->core, action->hook.vip), d->name, &asked.event);
+    asked.event.stopping = h->context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(h->context);
+    hook_describe(h->context->table, action->hook.vip, core_link_for(h->context->core, action->hook.vip), h->context->name, &asked.event);
     asked.by_ms = daemon_now_ms() + (is_awaited(&asked) ? asked.within_ms : HOOKS_PATIENCE_MS);
-    struct hook_job *job = h->n - h->n_running < HOOKS_QUEUED_MAX && h->pending[action->hook.vip] < UINT8_MAX ? malloc(sizeof *job) : NULL;
+    struct hook_job *job = NULL;
+    if (h->n - h->n_running < HOOKS_QUEUED_MAX && h->pending[action->hook.vip] < UINT8_MAX) {
+        job = malloc(sizeof *job);
+    }
     if (!job) {
         conclude(&asked, ATTACH_LATE, "not run: too many hooks are waiting");
         return;
@@ -244,21 +276,20 @@ void hooks_ask(struct daemon *d, const struct action *action)
     h->n++;
     h->n_awaited += is_awaited(job);
     h->pending[action->hook.vip]++;
-    timer_start(d, &h->next, on_next, NEXT_TURN);
+    timer_start(&h->next, on_next, NEXT_TURN);
 }
 
 /* ---------------------------------------------------------------- for people */
 
 static bool last(const void *ud, int vip, enum hook_point point, struct api_hook *ret)
 {
-    const struct daemon *d = ud;
-    const struct hooks *h = d->hooks;
+    const struct hooks *h = ud;
     const struct record *record = &h->records[vip][point];
     bool known = record->failure && record->failure + HOOKS_FAILURES_MAX > h->n_failed + h->n_dropped;
 
     *ret = (struct api_hook){
         .at_ms = record->at_ms, .took_ms = record->took_ms, .failed = record->failure, .detail = known ? h->failures[record->failure % HOOKS_FAILURES_MAX] : ""};
-    return record->at_ms && addr_equal(&record->addr, vip_addr(d, vip));
+    return record->at_ms && addr_equal(&record->addr, context_vip_addr(h->context, vip));
 }
 
 /* By a process of its own: the disk may hang. */
@@ -268,9 +299,15 @@ static int look_at(const char *path)
     return program_trusted(path, why, sizeof why) && dprintf(STDOUT_FILENO, "%s", why) >= 0;
 }
 
-static void on_looked(void *look, const struct child_result *result)
+static void on_looked(void *ud, const struct child_result *result)
 {
-    TEXT_COPY(((struct look *)look)->why, result->passed ? "" : result->end == CHILD_TIMED_OUT ? "the disk with hooks-dir does not answer" : result->output);
+    struct look *look = ud;
+
+    if (result->passed) {
+        look->why[0] = '\0';
+    } else {
+        TEXT_COPY(look->why, result->end == CHILD_TIMED_OUT ? "the disk with hooks-dir does not answer" : result->output);
+    }
 }
 
 static void on_look_gone(void *look)
@@ -299,80 +336,91 @@ static struct look *look_of(struct hooks *h, const char *program)
 static bool fit(const void *ud, const char *program, char *ret_why, size_t size)
 {
     static const struct child_ops OPS = {.ended = on_looked, .gone = on_look_gone};
-    const struct daemon *d = ud;
-    struct look *look = look_of(d->hooks, program);
+    struct hooks *h = (struct hooks *)ud; /* hooks_describe() got it without const. */
+    struct look *look = look_of(h, program);
     char path[PATH_MAX];
 
-    if (look && !look->child && !d->closed && (!look->at_ms || daemon_now_ms() >= look->at_ms + (look->why[0] ? LOOK_SOON_MS : LOOK_AGAIN_MS))) {
-        (void)hooks_path(d, program, path);
-        (void)!child_start(&look->child, d->launcher, &(struct child_spec){.program = {.path = path, .instead = look_at}, .timeout_ms = LOOK_TIMEOUT_MS}, &OPS, look);
+    if (look && !look->child && !context_is_closed(h->context) && (!look->at_ms || daemon_now_ms() >= look->at_ms + (look->why[0] ? LOOK_SOON_MS : LOOK_AGAIN_MS))) {
+        (void)hooks_make_path(h->context->config, program, path);
+        (void)!child_start(&look->child, h->context->launcher, &(struct child_spec){.program = {.path = path, .instead = look_at}, .timeout_ms = LOOK_TIMEOUT_MS}, &OPS, look);
         look->at_ms = daemon_now_ms();
     }
     text_copy(ret_why, size, look ? look->why : "");
     return !ret_why[0];
 }
 
-void hooks_look(struct daemon *d)
+void hooks_check_programs(struct hooks *h)
 {
     const char *last = "";
     char why[CHILD_WHY_SIZE];
 
-    FOR_USED_VIPS(slot, vip, d->table) {
+    FOR_USED_VIPS(slot, vip, h->context->table) {
         for (int i = 0; i < HOOK_POINTS_N; i++) {
-            const struct hook *hook = table_hook(d->table, vip, (enum hook_point)i);
+            const struct hook *hook = table_hook(h->context->table, vip, (enum hook_point)i);
             if (hook && !streq(hook->program, last)) {
                 last = hook->program;
-                (void)fit(d, last, why, sizeof why);
+                (void)fit(h, last, why, sizeof why);
             }
         }
         if (vip_is_attached(vip)) {
-            (void)fit(d, vip->settings.attach, why, sizeof why);
+            (void)fit(h, vip->settings.attach, why, sizeof why);
         }
     }
 }
 
-struct api_hooks hooks_describe(const struct daemon *d)
+struct api_hooks hooks_describe(struct hooks *h)
 {
-    const struct hooks *h = d->hooks;
-
-    return (struct api_hooks){.ud = d, .last = last, .fit = fit, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
+    return (struct api_hooks){.ud = h, .last = last, .fit = fit, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
                               .dropped_lately = h->dropped_ms && daemon_now_ms() - h->dropped_ms < LATELY_MS};
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-void hooks_open(struct daemon *d)
+struct hooks *hooks_new(const struct context *context)
 {
-    d->hooks = parts_memory(d, sizeof *d->hooks);
-    TAILQ_INIT(&d->hooks->queue);
-    d->hooks->next.outlasts = d->hooks->end.outlasts = true;
+    struct hooks *h = daemon_alloc(sizeof *h);
+
+    h->context = context;
+    TAILQ_INIT(&h->queue);
+    timer_init(&h->next, context, h);
+    timer_init(&h->end, context, h);
+    h->next.runs_after_close = true;
+    h->end.runs_after_close = true;
+    return h;
 }
 
-static void give_up(struct daemon *d)
+void hooks_free(struct hooks *h)
 {
-    for (struct hook_job *job = TAILQ_FIRST(&d->hooks->queue), *next; job; job = next) {
+    free(h);
+}
+
+static void give_up(void *ud)
+{
+    struct hooks *h = ud;
+
+    for (struct hook_job *job = TAILQ_FIRST(&h->queue), *next; job; job = next) {
         next = TAILQ_NEXT(job, in_queue);
         finish(job, "not run: the daemon ends");
     }
 }
 
-void hooks_close(struct daemon *d)
+void hooks_close(struct hooks *h, bool has_addresses_left)
 {
-    FOR_ALL(look, d->hooks->looks) {
+    FOR_ALL(look, h->looks) {
         child_abandon(look->child);
     }
-    if (d->handing) {
-        give_up(d); /* what is held stays held; the next run asks for after-take again */
+    if (h->context->is_restart) {
+        give_up(h); /* what is held stays held; the next run asks for after-take again */
         return;
     }
-    FOR_USED_VIPS(slot, vip, d->table) {
-        const struct hook *hook = table_hook(d->table, vip, HOOK_AFTER_RELEASE);
+    FOR_USED_VIPS(slot, vip, h->context->table) {
+        const struct hook *hook = table_hook(h->context->table, vip, HOOK_AFTER_RELEASE);
         if (vip_is_attached(vip)) {
-            end_attach(d->hooks, (uint16_t)slot);
+            end_attach(h, (uint16_t)slot);
         }
-        if (hook && !d->left_behind && core_took(d->core, slot)) { /* released in one go, past the core */
-            hooks_ask(d, &(struct action){.hook = {.vip = (uint16_t)slot, .point = HOOK_AFTER_RELEASE, .cause = HOOK_LEASE, .moved = vip->moved, .within_ms = hook->timeout_ms}});
+        if (hook && !has_addresses_left && core_took(h->context->core, slot)) { /* released in one go, past the core */
+            hooks_queue(h, &(struct action){.hook = {.vip = (uint16_t)slot, .point = HOOK_AFTER_RELEASE, .cause = HOOK_LEASE, .moved = vip->moved, .within_ms = hook->timeout_ms}});
         }
     }
-    timer_start(d, &d->hooks->end, give_up, HOOKS_END_MS);
+    timer_start(&h->end, give_up, HOOKS_END_MS);
 }

@@ -1,258 +1,405 @@
-/* What the host itself has: its routes and rules, which a worker reads again when they may have changed, and its settings. */
+#include "daemon/vip/host.h"
 
-#include "daemon/vip/kernel.h"
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
 #include "io/net/device.h"
 #include "io/net/link_local.h"
 #include "io/net/nlsock.h"
+#include "io/net/sockaddr.h"
 #include "io/process/priority.h"
 
-/* ---------------------------------------------------------------- its routes and rules */
+#define LINKDOWN_SYSCTL "ignore_routes_with_linkdown"
+#define SOURCE_UPDATE_DELAY_MS 10 /* Changes of routes and addresses come in bursts. */
 
-static void read_routes(void *ud)
+struct host_routes
 {
-    struct host *host = ((struct daemon *)ud)->host_has;
-    struct gateways *gateways = host->next.gateways;
-
-    gateways[0].family = 4;
-    gateways[1].family = 6;
-    host->is_read = !route_read_list(&host->next.on_link) && !host_rules_read(&host->next.rules) && !route_gateways(&gateways[0]) && !route_gateways(&gateways[1]);
-}
-
-static void take_routes(void *ud)
-{
-    struct daemon *d = ud;
-    struct host *host = d->host_has;
-
-    if (host->is_read) {
-        if (memcmp(&host->next.rules, &host->routes.rules, sizeof host->next.rules) != 0) {
-            brought_soon(d); /* VIPs beside the host's addresses follow its rules for those */
-        }
-        memcpy(&host->routes, &host->next, sizeof host->next);
-        netlink_take_routes(d->netlink, &host->routes.on_link);
-    }
-}
-
-void host_look(struct daemon *d)
-{
-    if (!d->stopping && !worker_has(d->workers[WORKER_KERNEL], read_routes)) {
-        worker_run(d->workers[WORKER_KERNEL], read_routes, take_routes, d);
-    }
-}
-
-/* ----------------------------------------------------------------
- * An interface without a carrier keeps its routes, and Linux sends by the first of two interfaces in a subnet all the same: then it is told to
- * pass over that one's routes, until the carrier is back. */
-
-#define PASSING "ignore_routes_with_linkdown"
-
-struct passing
-{
-    char dev[DEV_SIZE];
-    bool on;
+    struct route_list on_link;
+    struct host_rules rules;
+    struct gateways gateways[2]; /* indexed by whether the family is IPv6 */
 };
 
-static int write_passing(void *arg)
+/* Reads the host's routes and rules. */
+struct read_routes_job
 {
-    const struct passing *passing = arg;
+    struct job job;
+    bool has_succeeded;
+    struct host_routes routes;
+};
+
+/* Installs or removes the IPv6 source routes (io/net/link_local.h). */
+struct source_routes_job
+{
+    struct job job;
+    struct nl_sock *monitor;
+    bool has_ipv6_vips;
+    bool is_subscribed; /* The monitor receives changes of IPv6 routes. */
+    int result;         /* what link_local_set() returned; unless it is 0, source routes may exist */
+};
+
+struct host
+{
+    const struct context *context;
+    const struct fence_map *map;
+    const struct host_ops *ops;
+    void *ud;
+
+    struct host_routes routes;
+    struct read_routes_job read_job;
+
+    struct source_routes_job source_job;
+    struct timer source_timer;
+    uv_poll_t source_poll;
+    int logged_source_result;
+
+    char linkdown_devs[LINKS_MAX][DEV_SIZE]; /* the interfaces on which vipd has set LINKDOWN_SYSCTL */
+};
+
+/* ---------------------------------------------------------------- The copy of routes and rules */
+
+static bool read_routes(struct host_routes *ret)
+{
+    ret->gateways[0].family = 4;
+    ret->gateways[1].family = 6;
+    if (route_read_list(&ret->on_link) != 0) {
+        return false;
+    }
+    if (host_rules_read(&ret->rules) != 0) {
+        return false;
+    }
+    if (route_gateways(&ret->gateways[0]) != 0) {
+        return false;
+    }
+    return route_gateways(&ret->gateways[1]) == 0;
+}
+
+static void run_read_routes_job(void *data)
+{
+    struct read_routes_job *job = data;
+
+    job->has_succeeded = read_routes(&job->routes);
+}
+
+static void on_routes_read(void *ud)
+{
+    struct host *host = ud;
+    const struct host_routes *routes = &host->read_job.routes;
+
+    if (!host->read_job.has_succeeded) {
+        return;
+    }
+    if (memcmp(&routes->rules, &host->routes.rules, sizeof routes->rules) != 0) {
+        host->ops->rules_changed(host->ud);
+    }
+    memcpy(&host->routes, routes, sizeof *routes);
+    netlink_take_routes(host->context->netlink, &host->routes.on_link);
+}
+
+void host_refresh_routes(struct host *host)
+{
+    if (!context_is_stopping(host->context) && !job_is_pending(&host->read_job.job)) {
+        worker_queue(host->context->workers[WORKER_KERNEL], &host->read_job.job);
+    }
+}
+
+const struct host_rules *host_get_rules(const struct host *host)
+{
+    return &host->routes.rules;
+}
+
+const struct gateways *host_get_gateways(const struct host *host, int family)
+{
+    return &host->routes.gateways[family == 6];
+}
+
+/* ---------------------------------------------------------------- Interfaces without carrier
+ *
+ * An interface that loses its carrier keeps its routes. If a second interface is in the same subnet, Linux
+ * may go on sending through the dead one. LINKDOWN_SYSCTL prevents that, and is set until the carrier
+ * returns. */
+
+struct linkdown_request
+{
+    char dev[DEV_SIZE];
+    bool ignores_routes;
+};
+
+/* Writes the sysctl for both address families. Runs on the requester's thread. */
+static int write_linkdown_sysctl(void *arg)
+{
+    const struct linkdown_request *request = arg;
+    char value = request->ignores_routes ? '1' : '0';
 
     priority_lower();
-    for (int family = 4; family <= 6; family += 2) {
-        (void)!device_set_switch(family, passing->dev, PASSING, '0' + passing->on); /* gone, or read-only in a container: then as the host has it */
-    }
+    /* The interface may be gone, or /proc/sys may be read-only. The host's own setting then stays. */
+    (void)!device_set_switch(4, request->dev, LINKDOWN_SYSCTL, value);
+    (void)!device_set_switch(6, request->dev, LINKDOWN_SYSCTL, value);
     priority_restore();
     return 0;
 }
 
-/* `noted` has the interface's name for as long as its switch is set. */
-static void pass_over(struct daemon *d, char noted[DEV_SIZE], const char *dev, bool on)
+/* Writes the sysctl, and updates `entry`, which is an element of host->linkdown_devs. */
+static void set_linkdown_sysctl(struct host *host, char entry[DEV_SIZE], const char *dev, bool ignores_routes)
 {
-    struct passing passing = {.on = on};
+    struct linkdown_request request = {.ignores_routes = ignores_routes};
 
-    TEXT_COPY(passing.dev, dev);
-    if (requester_ask(d->requester, write_passing, &passing, sizeof passing) != REQUESTER_BUSY) {
-        text_copy(noted, DEV_SIZE, on ? dev : "");
+    TEXT_COPY(request.dev, dev);
+    int err = requester_ask(host->context->requester, write_linkdown_sysctl, &request, sizeof request);
+    if (err != REQUESTER_BUSY) {
+        text_copy(entry, DEV_SIZE, ignores_routes ? dev : "");
     }
 }
 
-static char *find_passed(struct host *host, const char *dev)
+/* Returns the element of host->linkdown_devs with that name, or NULL. The name "" finds a free element. */
+static char *find_linkdown_entry(struct host *host, const char *dev)
 {
-    FOR_ALL(name, host->passed_over) {
-        if (streq(*name, dev)) {
-            return *name;
+    FOR_ALL(entry, host->linkdown_devs) {
+        if (streq(*entry, dev)) {
+            return *entry;
         }
     }
     return NULL;
 }
 
-void host_links_changed(struct daemon *d, const struct link *links, int n)
+static bool shares_subnet_with_live_link(const struct link *link, const struct link *links, int n_links)
 {
-    FOR_FIRST(link, links, n) {
-        char *set = find_passed(d->host_has, link->name), *room = find_passed(d->host_has, "");
-        bool has_twin = false; /* another interface that is up has a subnet of this one, too */
-        FOR_FIRST(other, links, link->up ? 0 : n) {
-            FOR_FIRST(own, link->prefixes, link->n_prefixes) {
-                has_twin |= other->up && prefix_is_subnet(own) && link_carries(other, &own->addr);
+    FOR_FIRST(other, links, n_links) {
+        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+            if (other->up && prefix_is_subnet(own) && link_carries(other, &own->addr)) {
+                return true;
             }
         }
-        if (set ? link->up : room && has_twin && device_switch(4, link->name, PASSING) == '0') {
-            pass_over(d, set ? set : room, link->name, !set);
+    }
+    return false;
+}
+
+void host_links_changed(struct host *host, const struct link *links, int n_links)
+{
+    FOR_FIRST(link, links, n_links) {
+        char *entry = find_linkdown_entry(host, link->name);
+        if (entry && link->up) {
+            set_linkdown_sysctl(host, entry, link->name, false);
+        }
+        if (entry || link->up || !shares_subnet_with_live_link(link, links, n_links)) {
+            continue;
+        }
+        char *free_entry = find_linkdown_entry(host, "");
+        if (free_entry && device_switch(4, link->name, LINKDOWN_SYSCTL) == '0') {
+            set_linkdown_sysctl(host, free_entry, link->name, true);
         }
     }
 }
 
-/* ----------------------------------------------------------------
- * An IPv6 host that has only link-local addresses uses those as source, and not its VIPs.
+/* ---------------------------------------------------------------- IPv6 source routes
  *
- * Happy path: when the table has an IPv6 VIP, a worker reads the host's addresses and copies its routes (io/net/link_local.h) before the VIP
- * is added. It updates the copies when IPv6 routes change, until the host has another address. Failure modes: the kernel refuses the copies:
- * this is logged once, and Linux uses the VIP as source. */
+ * A host with only link-local IPv6 addresses would use a VIP as its source address. So as soon as the table
+ * has an IPv6 VIP, a worker copies the host's routes with a link-local source, and updates the copies when
+ * the routes change. If the kernel refuses the copies, that is logged once, and Linux uses the VIP. */
 
-#define SOURCE_MS 10 /* after a change: others follow it */
-
-static void set_source(void *ud)
+static void run_source_routes_job(void *data)
 {
-    struct host *host = ((struct daemon *)ud)->host_has;
+    struct source_routes_job *job = data;
 
-    host->source.result = link_local_set(host->source.wanted);
-    if ((host->source.result == LINK_LOCAL_ACTIVE) != host->source.listens) {
-        link_local_subscribe(host->source.monitor, host->source.result == LINK_LOCAL_ACTIVE);
+    job->result = link_local_set(job->has_ipv6_vips);
+    bool is_active = job->result == LINK_LOCAL_ACTIVE;
+    if (is_active != job->is_subscribed) {
+        link_local_subscribe(job->monitor, is_active);
     }
 }
 
-static void on_source_set(void *ud)
+static void on_source_routes_set(void *ud)
 {
-    struct daemon *d = ud;
-    struct host *host = d->host_has;
+    struct host *host = ud;
+    struct source_routes_job *job = &host->source_job;
+    bool is_active = job->result == LINK_LOCAL_ACTIVE;
 
-    if (host->source.result != host->source.told) {
-        (void)log_error(LOG_NETLINK, "the host speaks as a VIP: it has no IPv6 address of its own, and its routes cannot say another", host->source.result);
+    if (job->result != host->logged_source_result) {
+        (void)log_error(
+            LOG_NETLINK,
+            "the host speaks as a VIP: it has no IPv6 address of its own, and its routes cannot say another",
+            job->result);
     }
-    host->source.told = host->source.result;
-    if ((host->source.result == LINK_LOCAL_ACTIVE) != host->source.listens) {
-        host->source.listens = !host->source.listens;
-        host_look_at_source(d); /* what happened until then */
-    }
-}
-
-static void on_source_timer(struct daemon *d)
-{
-    if (worker_has(d->workers[WORKER_KERNEL], set_source)) {
-        host_look_at_source(d);
-    } else if ((d->host_has->source.wanted = !d->config->witness && d->n_vips6 > 0) || d->host_has->source.result != 0) {
-        worker_run(d->workers[WORKER_KERNEL], set_source, on_source_set, d);
+    host->logged_source_result = job->result;
+    if (is_active != job->is_subscribed) {
+        job->is_subscribed = is_active;
+        host_schedule_source_update(host); /* Routes may have changed before the subscription began. */
     }
 }
 
-void host_look_at_source(struct daemon *d)
+static void on_source_timer(void *ud)
 {
-    if (!d->stopping) {
-        timer_within(d, &d->host_has->source.timer, on_source_timer, SOURCE_MS);
+    struct host *host = ud;
+    struct source_routes_job *job = &host->source_job;
+
+    if (job_is_pending(&job->job)) {
+        host_schedule_source_update(host);
+        return;
+    }
+    job->has_ipv6_vips = !host->context->config->witness && fence_map_count_ipv6(host->map) > 0;
+    if (job->has_ipv6_vips || job->result != 0) {
+        worker_queue(host->context->workers[WORKER_KERNEL], &job->job);
     }
 }
 
-static void on_heard(uv_poll_t *poll, int status, int events)
+void host_schedule_source_update(struct host *host)
 {
-    struct daemon *d = poll->loop->data;
-
-    if (link_local_routes_changed(d->host_has->source.monitor)) {
-        host_look_at_source(d);
+    if (!context_is_stopping(host->context)) {
+        timer_within(&host->source_timer, on_source_timer, SOURCE_UPDATE_DELAY_MS);
     }
 }
 
-/* ---------------------------------------------------------------- answers of a VIP */
-
-bool host_has_route(const struct addr *vip, const struct addr *to)
+static void on_route_monitor_readable(uv_poll_t *poll, int status, int events)
 {
-    AUTO_CLOSE int fd = socket_to(vip, &(struct endpoint){.addr = *to, .port = DISCARD_PORT}, SOCK_DGRAM);
-    return fd >= 0 || fd == -EADDRNOTAVAIL || fd == -EMFILE; /* it could not be asked */
+    struct host *host = poll->data;
+
+    if (link_local_routes_changed(host->source_job.monitor)) {
+        host_schedule_source_update(host);
+    }
 }
 
-const struct addr *host_far_from(const struct addr *addr)
+/* ---------------------------------------------------------------- Predictions about packets of a VIP */
+
+bool host_has_route(const struct addr *from, const struct addr *to)
 {
-    static const struct addr FAR[] = {{.family = 4, .bytes = {192, 0, 2, 1}}, {.family = 6, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
-    return &FAR[addr->family == 6];
+    AUTO_CLOSE int fd = socket_to(from, &(struct endpoint){.addr = *to, .port = DISCARD_PORT}, SOCK_DGRAM);
+
+    /* These two errors say nothing about the route. */
+    return fd >= 0 || fd == -EADDRNOTAVAIL || fd == -EMFILE;
 }
 
-/* False also while the kernel does not answer. */
-static bool leaves_elsewhere(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to)
+const struct addr *host_remote_address(const struct addr *addr)
+{
+    static const struct addr REMOTE_IPV4 = {.family = 4, .bytes = {192, 0, 2, 1}};
+    static const struct addr REMOTE_IPV6 = {.family = 6, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}};
+
+    return addr->family == 6 ? &REMOTE_IPV6 : &REMOTE_IPV4;
+}
+
+/* Returns whether a packet from the VIP to `to` leaves directly by an interface outside the VIP's subnet.
+ * Returns false while the kernel does not answer. */
+static bool leaves_by_other_network(const struct context *context, const struct node *self,
+                                    const struct addr *vip, const struct addr *to)
 {
     struct route_packet packet = {.from = *vip, .to = *to};
 
-    if (requester_ask(d->requester, route_follow, &packet, sizeof packet) != 0 || packet.hop.via.family != 0) {
+    if (requester_ask(context->requester, route_follow, &packet, sizeof packet) != 0) {
+        return false;
+    }
+    if (packet.hop.via.family != 0) {
         return false;
     }
     FOR_FIRST(link, self->links, self->n_links) {
-        if (packet.hop.ifindex == (int)netlink_index(d->netlink, link->name)) {
+        if (packet.hop.ifindex == (int)netlink_index(context->netlink, link->name)) {
             return !link_carries(link, vip);
         }
     }
     return true;
 }
 
-bool host_route_strays(const struct daemon *d, const struct node *self, const struct addr *vip, const struct addr *to)
+bool host_misroutes_subnet(const struct context *context, const struct node *self, const struct addr *vip,
+                           const struct addr *neighbour)
 {
-    struct addr beside = *to;
-    uint8_t *last = &beside.bytes[addr_size(to) - 1];
+    struct addr second = *neighbour;
+    uint8_t *last_byte = &second.bytes[addr_size(neighbour) - 1];
 
-    *last ^= 1;
-    *last ^= netlink_has(d->netlink, &beside) ? 3 : 0;
-    return leaves_elsewhere(d, self, vip, to) && leaves_elsewhere(d, self, vip, &beside);
+    /* The second address is next to the neighbour's, and must not be one of this host. */
+    *last_byte ^= 1;
+    if (netlink_has(context->netlink, &second)) {
+        *last_byte ^= 3;
+    }
+    return leaves_by_other_network(context, self, vip, neighbour) &&
+           leaves_by_other_network(context, self, vip, &second);
 }
 
-bool host_answers_arp(const struct daemon *d, const char *dev, const struct addr *vip, bool is_beside)
+bool host_answers_arp(const struct context *context, const char *dev, const struct addr *vip,
+                      bool has_own_address_in_subnet)
 {
-    const struct mirror_link *link = netlink_link(d->netlink, dev);
-    int ignores = vip->family == 4 ? device_switch_in_effect(dev, "arp_ignore") : '0';
-    const struct mirror_address *entry = mirror_find(netlink_mirror(d->netlink), vip);
-    bool interface_has_subnet = is_beside || (entry && entry->len < addr_bits(vip));
+    const struct mirror_link *link = netlink_link(context->netlink, dev);
 
-    return !(link && link->no_arp) && ignores != '8' && (ignores != '2' || interface_has_subnet);
+    if (link && link->no_arp) {
+        return false;
+    }
+    if (vip->family != 4) {
+        return true;
+    }
+    /* With arp_ignore 8 the kernel never answers, and with 2 only hosts in a subnet of the interface. */
+    int arp_ignore = device_switch_in_effect(dev, "arp_ignore");
+    const struct mirror_address *entry = mirror_find(netlink_mirror(context->netlink), vip);
+    bool interface_has_subnet = has_own_address_in_subnet || (entry && entry->len < addr_bits(vip));
+    return arp_ignore != '8' && (arp_ignore != '2' || interface_has_subnet);
 }
 
-bool host_accepts_packet(const struct daemon *d, const char *dev, const struct addr *from, const struct addr *vip, bool if_unknown)
+bool host_accepts_packet(const struct context *context, const char *dev, const struct addr *from,
+                         const struct addr *vip, bool if_unknown)
 {
-    struct route_packet packet = {.from = *from, .to = *vip, .comes_by = (int)netlink_index(d->netlink, dev)};
-    int err = vip->family == 4 && device_switch_in_effect(dev, "rp_filter") == '1' ? requester_ask(d->requester, route_follow, &packet, sizeof packet) : 0;
-
-    return requester_is_unanswered(err) ? if_unknown : err == 0;
+    if (vip->family != 4 || device_switch_in_effect(dev, "rp_filter") != '1') {
+        return true;
+    }
+    struct route_packet packet = {
+        .from = *from, .to = *vip, .comes_by = (int)netlink_index(context->netlink, dev)};
+    int err = requester_ask(context->requester, route_follow, &packet, sizeof packet);
+    if (requester_is_unanswered(err)) {
+        return if_unknown;
+    }
+    return err == 0;
 }
 
-/* ---------------------------------------------------------------- begin and end */
+/* ---------------------------------------------------------------- Start and stop */
 
-int host_open(struct daemon *d)
+struct host *host_new(const struct context *context, const struct fence_map *map, const struct host_ops *ops,
+                      void *ud)
 {
-    struct host *host = d->host_has = parts_memory(d, sizeof *host);
+    struct host *host = daemon_alloc(sizeof *host);
 
-    read_routes(d);
-    memcpy(&host->routes, &host->next, sizeof host->next);
-    int err = nlsock_open_monitor(&host->source.monitor);
+    host->context = context;
+    host->map = map;
+    host->ops = ops;
+    host->ud = ud;
+    host->read_job.job = (struct job){
+        .work = run_read_routes_job, .data = &host->read_job, .done = on_routes_read, .ud = host};
+    host->source_job.job = (struct job){
+        .work = run_source_routes_job, .data = &host->source_job, .done = on_source_routes_set, .ud = host};
+    timer_init(&host->source_timer, context, host);
+    return host;
+}
+
+void host_free(struct host *host)
+{
+    free(host);
+}
+
+int host_open(struct host *host)
+{
+    (void)read_routes(&host->routes); /* After a failure, the next refresh completes the copy. */
+
+    int err = nlsock_open_monitor(&host->source_job.monitor);
     if (err < 0) {
         return err;
     }
-    err = uv_poll_init(&d->loop, &host->source.poll, nl_socket_get_fd(host->source.monitor));
+    err = uv_poll_init(host->context->loop, &host->source_poll, nl_socket_get_fd(host->source_job.monitor));
     if (err < 0) {
         return err;
     }
-    return uv_poll_start(&host->source.poll, UV_READABLE, on_heard);
+    host->source_poll.data = host;
+    return uv_poll_start(&host->source_poll, UV_READABLE, on_route_monitor_readable);
 }
 
-void host_close(struct daemon *d, bool leave)
+void host_close(struct host *host, bool keeps_routes)
 {
-    struct host *host = d->host_has;
-
-    if (!host) {
-        return;
-    }
-    FOR_ALL(name, host->passed_over) {
-        if (**name) {
-            pass_over(d, *name, *name, false);
+    worker_cancel(host->context->workers[WORKER_KERNEL], &host->source_job.job);
+    worker_cancel(host->context->workers[WORKER_KERNEL], &host->read_job.job);
+    FOR_ALL(entry, host->linkdown_devs) {
+        if ((*entry)[0] != '\0') {
+            set_linkdown_sysctl(host, *entry, *entry, false);
         }
     }
-    if (host->source.result != 0 && !leave) {
-        (void)!link_local_set(false);
+    if (host->source_job.result != 0 && !keeps_routes) {
+        (void)!link_local_set(false); /* Nothing can be done about routes that stay. */
     }
-    if (uv_is_active((uv_handle_t *)&host->source.poll)) {
-        uv_poll_stop(&host->source.poll);
+    if (uv_is_active((uv_handle_t *)&host->source_poll)) {
+        uv_poll_stop(&host->source_poll);
     }
-    nlsock_close(&host->source.monitor);
+    nlsock_close(&host->source_job.monitor);
 }

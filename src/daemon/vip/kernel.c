@@ -6,281 +6,428 @@
 
 #include "daemon/vip/kernel.h"
 
-#include "daemon/services/services.h"
+#include <stdlib.h>
+
+#include "daemon/timer.h"
+#include "io/net/sockaddr.h"
 
 #define BACK_MS 10
 #define PATIENCE 4 /* of a heartbeat's interval */
 
-void kernel_lease(struct daemon *d, time_ns end)
+#define CHECK_MS 1000
+#define GONE_MS 20 /* later when a filter was removed: who works on many interfaces, or is to put his own there, gets that far first */
+
+struct kernel
 {
-    if (!d->stopping) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
-        requester_set_patience(d->requester, (int)MAX(d->table->timing.interval_ms / PATIENCE, 1));
+    const struct context *context;
+    struct kernel_deps deps;
+    const struct kernel_ops *ops;
+    void *ud;
+    struct timer back_timer, fence_timer;
+    uint64_t fenced_changed; /* table->changed as of the last update */
+    bool path_gone;   /* a route or rule of a VIP may have been removed */
+    bool taken_away;  /* an address that this node may hold was removed */
+    bool left_behind; /* the node ends and leaves addresses in the kernel: they could not be removed, or the next run takes them over */
+    struct intruder intruder;
+};
+
+void kernel_set_lease(struct kernel *kernel, time_ns end)
+{
+    if (!context_is_stopping(kernel->context)) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
+        requester_set_patience(kernel->context->requester, (int)MAX(kernel->context->table->timing.interval_ms / PATIENCE, 1));
     }
-    if (d->fence) {
-        fence_set_lease(d->fence, end);
+    struct fence *fence = fence_map_fence(kernel->deps.map);
+    if (fence) {
+        fence_set_lease(fence, end);
     }
 }
 
 /* ---------------------------------------------------------------- the node's own address */
 
-const char *kernel_dev_of(const struct daemon *d, const struct addr *addr)
+bool kernel_has_own_address(const struct kernel *kernel)
 {
-    const struct mirror_address *at = mirror_find(netlink_mirror(d->netlink), addr);
-    return at ? mirror_name(netlink_mirror(d->netlink), at->ifindex) : "";
+    const struct addr *own = &kernel->context->config->listen.addr;
+    return netlink_has(kernel->context->netlink, own) || sockaddr_is_local(own); /* netlink leaves out what is on a loopback interface */
 }
 
-bool kernel_has_own_address(const struct daemon *d)
+bool kernel_lost_own_address(const struct kernel *kernel)
 {
-    const struct addr *own = &d->config->listen.addr;
-    return netlink_has(d->netlink, own) || sockaddr_is_local(own); /* netlink leaves out what is on a loopback interface */
-}
-
-bool kernel_lost_own_address(const struct daemon *d)
-{
-    const struct mirror_address *at = mirror_find(netlink_mirror(d->netlink), &d->config->listen.addr);
+    const struct mirror_address *at = mirror_find(netlink_mirror(kernel->context->netlink), &kernel->context->config->listen.addr);
     return at && at->duplicate;
 }
 
-static void check_own_address(const struct daemon *d)
+static void check_own_address(const struct kernel *kernel)
 {
-    if (kernel_lost_own_address(d) || !kernel_has_own_address(d)) {
-        log_write(kernel_lost_own_address(d) ? LOG_ADDRESS_TAKEN : LOG_ADDRESS_GONE, "address=%s", ADDR_TEXT(&d->config->listen.addr));
+    if (kernel_lost_own_address(kernel) || !kernel_has_own_address(kernel)) {
+        log_write(kernel_lost_own_address(kernel) ? LOG_ADDRESS_TAKEN : LOG_ADDRESS_GONE, "address=%s", ADDR_TEXT(&kernel->context->config->listen.addr));
     }
+}
+
+/* ---------------------------------------------------------------- addresses that other programs add */
+
+void kernel_note_intruder(struct kernel *kernel, const struct vip *vip)
+{
+    struct intruder *intruder = &kernel->intruder;
+
+    TEXT_COPY(intruder->dev, context_dev_of(kernel->context, &vip->address.addr));
+    intruder->family = vip->address.addr.family;
+    intruder->at_ms = daemon_wall_ms();
+    TEXT_PRINT(intruder->what, "%s, the address of VIP %s, on %s", ADDR_TEXT(&vip->address.addr), vip->name, intruder->dev);
+}
+
+const struct intruder *kernel_last_intruder(const struct kernel *kernel)
+{
+    return &kernel->intruder;
 }
 
 /* ---------------------------------------------------------------- what the kernel tells */
 
-static void tell_address(struct daemon *d, const struct addr *addr)
+static void tell_address(struct kernel *kernel, const struct addr *addr)
 {
-    bool present = netlink_has(d->netlink, addr);
+    bool present = netlink_has(kernel->context->netlink, addr);
 
-    guard_address_changed(d, addr);
+    fence_map_address_changed(kernel->deps.map, addr);
     if (!present) {
-        guard_address_gone(d, addr);
+        fence_map_address_gone(kernel->deps.map, addr);
     }
     /* of one that an earlier run left the core learns when the table has caught up */
-    if (!present || (!adopt_has(d, addr) && table_vip_by_addr(d->table, addr) != SLOT_NONE)) {
-        TELL_CORE(d, EV_KERNEL, .kernel = {.addr = *addr, .present = present});
+    if (!present || (!adopt_has(kernel->deps.adopt, addr) && table_vip_by_addr(kernel->context->table, addr) != SLOT_NONE)) {
+        POST_EVENT(kernel->context, EV_KERNEL, .kernel = {.addr = *addr, .present = present});
     }
 }
 
 /* Of the VIPs that the kernel has, or of those that it has not. */
-static void tell_addresses(struct daemon *d, bool present)
+static void tell_addresses(struct kernel *kernel, bool present)
 {
-    FOR_USED_VIPS(slot, vip, d->table) {
-        if (host_has_vip(d, vip) == present) {
-            tell_address(d, &vip->address.addr);
+    FOR_USED_VIPS(slot, vip, kernel->context->table) {
+        if (context_host_has_vip(kernel->context, vip) == present) {
+            tell_address(kernel, &vip->address.addr);
         }
     }
 }
 
 /* A moment after something has gone: what came with it goes, too, and what is wanted is put back. */
-static void on_back(struct daemon *d)
+static void on_back(void *ud)
 {
-    bool path_gone = d->path_gone, taken_away = d->taken_away;
+    struct kernel *kernel = ud;
+    bool path_gone = kernel->path_gone, taken_away = kernel->taken_away;
 
-    d->path_gone = d->taken_away = false;
-    (path_gone ? brought_repair : brought_follow)(d);
+    kernel->path_gone = kernel->taken_away = false;
     if (path_gone) {
-        host_look_at_source(d);
+        vip_routes_repair(kernel->deps.routes);
+        host_schedule_source_update(kernel->deps.host);
+    } else {
+        vip_routes_reconcile(kernel->deps.routes);
     }
     if (taken_away) { /* routes and rules go more often: each address is a step of the core */
-        tell_addresses(d, false);
+        tell_addresses(kernel, false);
     }
 }
 
 /* Services of the host remove routes and rules that they do not know, too. */
 static void on_path_gone(void *ud)
 {
-    struct daemon *d = ud;
+    struct kernel *kernel = ud;
 
-    d->path_gone = true;
-    timer_within(d, &d->back_timer, on_back, BACK_MS);
+    kernel->path_gone = true;
+    timer_within(&kernel->back_timer, on_back, BACK_MS);
 }
 
 static void on_address(void *ud, const struct addr *addr, bool present, bool marked)
 {
-    struct daemon *d = ud;
+    struct kernel *kernel = ud;
 
     if (!present) {
-        timer_within(d, &d->back_timer, on_back, BACK_MS);
+        timer_within(&kernel->back_timer, on_back, BACK_MS);
     }
-    if (addr_equal(addr, &d->config->listen.addr)) {
-        check_own_address(d);
+    if (addr_equal(addr, &kernel->context->config->listen.addr)) {
+        check_own_address(kernel);
     }
     /* What this node may hold and somebody took away is put back when he is done: `ip addr flush` fails where an address comes back each time. */
-    if (!present && may_hold(d, table_vip_by_addr(d->table, addr))) {
-        d->taken_away = true;
+    if (!present && context_may_hold(kernel->context, table_vip_by_addr(kernel->context->table, addr))) {
+        kernel->taken_away = true;
     } else {
-        tell_address(d, addr);
+        tell_address(kernel, addr);
     }
     /* The kernel puts a new address of the host after the VIPs, which must then move behind it. */
-    bool is_own_address = present && !marked && table_vip_by_addr(d->table, addr) == SLOT_NONE;
-    if (is_own_address && addr->family == 4 && own_link(d, kernel_dev_of(d, addr))) {
-        brought_repair_next(d);
+    bool is_own_address = present && !marked && table_vip_by_addr(kernel->context->table, addr) == SLOT_NONE;
+    if (is_own_address && addr->family == 4 && own_report_find_link(kernel->deps.own_report, context_dev_of(kernel->context, addr))) {
+        vip_routes_schedule_address_repair(kernel->deps.routes);
     }
     if (addr->family == 6 && !marked) {
-        host_look_at_source(d);
+        host_schedule_source_update(kernel->deps.host);
     }
 }
 
 /* It comes back as others do that somebody took away, and its route with it. */
 static void on_deaf(void *ud, const struct addr *addr)
 {
-    const struct daemon *d = ud;
-    (void)!netlink_address_del(d->netlink, addr);
+    const struct kernel *kernel = ud;
+    (void)!netlink_address_del(kernel->context->netlink, addr);
 }
 
-static void on_links(void *d)
+static void on_links(void *ud)
 {
-    guard_follow_interfaces(d);
-    links_changed(d);
-    attachment_round(d, false);
-    host_look(d);
+    struct kernel *kernel = ud;
+
+    fence_map_follow_interfaces(kernel->deps.map);
+    links_update(kernel->deps.links);
+    attachment_start_round(kernel->deps.attachment, false);
+    host_refresh_routes(kernel->deps.host);
 }
 
 static void on_hardware(void *ud, const char *dev)
 {
-    struct daemon *d = ud;
+    struct kernel *kernel = ud;
 
-    FOR_FIRST(link, d->report.links, d->report.n_links) { /* VIPs may be on it by another name */
-        if (netlink_index(d->netlink, link->name) == netlink_index(d->netlink, dev)) {
-            announce_again(d->announce, link->name);
-        }
-    }
+    addresses_announce_new_mac(kernel->deps.addresses, dev);
 }
 
-static void on_resync(void *d)
+static void on_resync(void *ud)
 {
-    on_path_gone(d);
-    tell_addresses(d, false);
-    tell_addresses(d, true);
-    on_links(d);
+    struct kernel *kernel = ud;
+
+    on_path_gone(kernel);
+    tell_addresses(kernel, false);
+    tell_addresses(kernel, true);
+    on_links(kernel);
 }
 
-void kernel_requester_free(void *ud, uint64_t ms)
+static void on_check(void *ud)
 {
-    struct daemon *d = ud;
+    struct kernel *kernel = ud;
 
-    if (ms >= d->table->timing.interval_ms) {
+    fence_map_prune_strays(kernel->deps.map);
+    attachment_start_round(kernel->deps.attachment, true);
+    host_refresh_routes(kernel->deps.host);
+}
+
+/* Somebody removed a filter from some interface: it may have been the fence, which is put back. */
+static void on_filter_gone(void *ud)
+{
+    struct kernel *kernel = ud;
+
+    timer_within(&kernel->fence_timer, on_check, GONE_MS);
+}
+
+void kernel_requester_freed(struct kernel *kernel, uint64_t ms)
+{
+    if (ms >= kernel->context->table->timing.interval_ms) {
         log_write(LOG_NETLINK, "what=\"the kernel took long to change an address, route or interface: another program was at it\" ms=%ju", ms);
     }
-    if (!d->stopping) {
-        on_path_gone(d);
-        links_changed(d);
+    if (!context_is_stopping(kernel->context)) {
+        on_path_gone(kernel);
+        links_update(kernel->deps.links);
     }
 }
 
 /* ---------------------------------------------------------------- what the table says */
 
-void kernel_table_changed(struct daemon *d)
+void kernel_table_changed(struct kernel *kernel)
 {
-    if (d->fenced_changed == d->table->changed) {
+    if (kernel->fenced_changed == kernel->context->table->changed) {
         return;
     }
-    d->fenced_changed = d->table->changed;
-    bool added = guard_table_changed(d);
-    if (foreign_table_changed(d)) {
-        links_changed(d);
+    kernel->fenced_changed = kernel->context->table->changed;
+    bool added = fence_map_table_changed(kernel->deps.map);
+    if (conflict_table_changed(kernel->deps.conflict)) {
+        links_update(kernel->deps.links);
     }
-    services_look(d);
-    addresses_renew_in_time(d, false);
-    host_look_at_source(d);
-    bgp_table_changed(d);
+    kernel->ops->holdings_changed(kernel->ud);
+    addresses_reschedule_renewal(kernel->deps.addresses);
+    host_schedule_source_update(kernel->deps.host);
+    bgp_table_changed(kernel->deps.bgp);
     if (added) {
-        tell_addresses(d, true); /* it may have been there before it was a VIP */
+        tell_addresses(kernel, true); /* it may have been there before it was a VIP */
     }
 }
 
-void kernel_caught_up(struct daemon *d)
+/* The attributes of a VIP that decide what the kernel has for it: its interface, and the objects of vip/objects.h. */
+#define IN_KERNEL (VIP_SET_DEV | VIP_SET_ROUTE | VIP_SET_RULE | VIP_SET_SOURCE | VIP_SET_VMAC | VIP_SET_BGP)
+
+/* Whether the command changes nothing that the kernel has of VIPs: only how it is decided where they are. */
+static bool is_of_decisions(const struct command *command)
 {
-    services_caught_up(d);
-    attachment_begin(d);
-    addresses_renew_in_time(d, true); /* those that an earlier run left */
-    links_changed(d);
+    return command->type == COMMAND_VIP_SET && !(command->vip_set.set & (IN_KERNEL | VIP_SET_ENABLED | VIP_SET_LEN | VIP_SET_TRACK));
+}
+
+void kernel_skip_command(struct kernel *kernel, const struct command *command, uint64_t changed_before)
+{
+    if (kernel->fenced_changed == changed_before && is_of_decisions(command)) {
+        kernel->fenced_changed = kernel->context->table->changed;
+    }
+}
+
+/* VIPs that are there already get another interface, other routes or rules: before a heartbeat says that the entry is applied. */
+static void follow_settings(struct kernel *kernel, const struct command *command)
+{
+    bool changed = command->type == COMMAND_VIP_SET && (command->vip_set.set & IN_KERNEL) != 0;
+
+    if (command->type == COMMAND_APPLY) {
+        FOR_FIRST(item, command->apply.vips, command->apply.n_vips) {
+            changed |= (item->set & VIP_SET_ALL) != VIP_SET_ALL && (item->set & IN_KERNEL) != 0;
+        }
+    }
+    if (changed && kernel->context->caught_up && !context_is_stopping(kernel->context)) {
+        kernel_table_changed(kernel); /* the fence first */
+        vip_routes_repair(kernel->deps.routes);
+    }
+}
+
+void kernel_command_applied(struct kernel *kernel, const struct command *command)
+{
+    follow_settings(kernel, command);
+    links_command_applied(kernel->deps.links, command);
+    if (command->type != COMMAND_REACHED) {
+        return;
+    }
+    FOR_FIRST(item, command->reached.items, command->reached.n_items) {
+        if (item->silence == 0 && item->vip < VIPS_MAX && context_may_hold(kernel->context, item->vip)) {
+            addresses_announce(kernel->deps.addresses, item->vip); /* what was announced before nobody heard, as where a switch's port does not forward at once */
+        }
+    }
+}
+
+void kernel_caught_up(struct kernel *kernel)
+{
+    attachment_begin(kernel->deps.attachment);
+    addresses_renew_soon(kernel->deps.addresses); /* those that an earlier run left */
+    links_update(kernel->deps.links);
 }
 
 /* ---------------------------------------------------------------- begin and end */
 
-int kernel_open(struct daemon *d)
+struct kernel *kernel_new(const struct context *context, const struct kernel_deps *deps, const struct kernel_ops *ops, void *ud)
+{
+    struct kernel *kernel = daemon_alloc(sizeof *kernel);
+
+    kernel->context = context;
+    kernel->deps = *deps;
+    kernel->ops = ops;
+    kernel->ud = ud;
+    kernel->fenced_changed = UINT64_MAX;
+    timer_init(&kernel->back_timer, context, kernel);
+    timer_init(&kernel->fence_timer, context, kernel);
+    return kernel;
+}
+
+void kernel_free(struct kernel *kernel)
+{
+    free(kernel);
+}
+
+int kernel_open_netlink(struct kernel *kernel, struct netlink **ret)
 {
     static const struct netlink_ops NETLINK = {
-        .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = guard_filter_gone, .path_gone = on_path_gone,
+        .links = on_links, .hardware = on_hardware, .address = on_address, .filter_gone = on_filter_gone, .path_gone = on_path_gone,
         .deaf = on_deaf, .resync = on_resync};
-    const struct netlink_config config = {.interfaces = d->config->interfaces, .n = d->config->n_interfaces, .worker = d->workers[WORKER_RENEWALS],
-                                          .requester = d->requester};
-    int rv = log_error(LOG_FATAL, "netlink", netlink_init(&d->netlink, &d->loop, &config, &NETLINK, d));
+    const struct netlink_config config = {.interfaces = kernel->context->config->interfaces, .n = kernel->context->config->n_interfaces,
+                                          .worker = kernel->context->workers[WORKER_RENEWALS], .requester = kernel->context->requester};
 
-    if (rv) {
-        return rv;
+    return log_error(LOG_FATAL, "netlink", netlink_init(ret, kernel->context->loop, &config, &NETLINK, kernel));
+}
+
+static int open_routes(struct kernel *kernel)
+{
+    int err = host_open(kernel->deps.host);
+    if (err != 0) {
+        return err;
     }
-    d->fenced_changed = UINT64_MAX;
-    check_own_address(d);
-    rv = host_open(d);
-    rv = rv ? rv : brought_open(d);
-    rv = log_error(LOG_FATAL, "routes", rv ? rv : bgp_open(d));
-    rv = rv ? rv : guard_open(d);
-    if ((rv = rv ? rv : adopt_open(d))) {
-        return rv;
+    err = vip_routes_open(kernel->deps.routes);
+    if (err != 0) {
+        return err;
     }
-    guard_earlier_gone(d);
-    rv = addresses_open(d);
-    return log_error(LOG_FATAL, "packet sockets", rv ? rv : foreign_open(d));
+    return bgp_open(kernel->deps.bgp);
+}
+
+static int open_packet_sockets(struct kernel *kernel)
+{
+    int err = addresses_open(kernel->deps.addresses);
+    if (err != 0) {
+        return err;
+    }
+    return conflict_open(kernel->deps.conflict);
+}
+
+int kernel_open(struct kernel *kernel, bool is_member)
+{
+    check_own_address(kernel);
+    int err = log_error(LOG_FATAL, "routes", open_routes(kernel));
+    if (err != 0) {
+        return err;
+    }
+    timer_repeat(&kernel->fence_timer, on_check, CHECK_MS, CHECK_MS);
+    err = fence_map_open(kernel->deps.map, is_member);
+    if (err != 0) {
+        return err;
+    }
+    err = adopt_open(kernel->deps.adopt, is_member);
+    if (err != 0) {
+        return err;
+    }
+    fence_map_remove_earlier(kernel->deps.map);
+    return log_error(LOG_FATAL, "packet sockets", open_packet_sockets(kernel));
 }
 
 /* A VIP's address without the mark, put there by hand: without the fence it would be answered for. Whether all are gone. */
-static bool remove_unmarked(struct daemon *d)
+static bool remove_unmarked(struct kernel *kernel)
 {
+    uint32_t n_strays;
+    const struct addr *strays = fence_map_strays(kernel->deps.map, &n_strays);
     bool gone = true;
 
-    FOR_USED_VIPS(slot, vip, d->table) {
-        gone &= !host_has_vip(d, vip) || !netlink_address_del(d->netlink, &vip->address.addr);
+    FOR_USED_VIPS(slot, vip, kernel->context->table) {
+        if (context_host_has_vip(kernel->context, vip) && netlink_address_del(kernel->context->netlink, &vip->address.addr) != 0) {
+            gone = false;
+        }
     }
-    FOR_FIRST(addr, d->kept, d->n_kept) {
-        gone &= !netlink_has(d->netlink, addr) || !netlink_address_del(d->netlink, addr);
+    FOR_FIRST(addr, strays, n_strays) {
+        if (netlink_has(kernel->context->netlink, addr) && netlink_address_del(kernel->context->netlink, addr) != 0) {
+            gone = false;
+        }
     }
     return gone;
 }
 
-void kernel_release(struct daemon *d)
+void kernel_release(struct kernel *kernel)
 {
-    requester_set_patience(d->requester, -1);
-    requester_settle(d->requester); /* an addition may be under way */
-    if (d->handing) {
-        d->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
+    requester_set_patience(kernel->context->requester, -1);
+    requester_settle(kernel->context->requester); /* an addition may be under way */
+    if (kernel->context->is_restart) {
+        kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
     }
-    if (!d->fence && !d->fence_locked) {
+    if (!fence_map_is_locked(kernel->deps.map)) {
         return; /* it never had the fence here: what there is belongs to another daemon, or is behind an earlier run's */
     }
-    services_look(d); /* nothing is sent on any more */
+    kernel->ops->holdings_changed(kernel->ud); /* nothing is sent on any more */
     /* Until the loop is done, the core may go on asking, with a lease that still runs: for what comes next nothing is added and
      * the gate stays shut, or an address would be there when the fence is taken away. */
-    if (d->fence) {
-        fence_seal(d->fence);
+    struct fence *fence = fence_map_fence(kernel->deps.map);
+    if (fence) {
+        fence_seal(fence);
     }
-    netlink_seal(d->netlink);
-    d->left_behind = netlink_flush_marked(d->netlink, NULL, NULL) < 0 || !remove_unmarked(d);
-    if (d->left_behind) {
+    netlink_seal(kernel->context->netlink);
+    kernel->left_behind = netlink_flush_marked(kernel->context->netlink, NULL, NULL) < 0 || !remove_unmarked(kernel);
+    if (kernel->left_behind) {
         log_write(LOG_ADDR_FAILED, "what=\"releasing all\"");
     }
 }
 
-void kernel_close(struct daemon *d)
+bool kernel_has_left_addresses(const struct kernel *kernel)
 {
-    announce_close(d->announce);
-    watch_close(d->watch);
-    probe_close(d->probe);
-    adopt_forget(d);
-    bgp_close(d);
-    worker_forget(d->workers[WORKER_RENEWALS], d->netlink);
-    worker_forget(d->workers[WORKER_KERNEL], d);
-    brought_close(d, d->left_behind);
-    host_close(d, d->left_behind);
-    netlink_close(d->netlink);
-    requester_close(d->requester);
-    d->requester = NULL;
-    attachment_close(d);
-    services_close(d);
-    guard_close(d);
+    return kernel->left_behind;
+}
+
+void kernel_close(struct kernel *kernel)
+{
+    addresses_close(kernel->deps.addresses);
+    conflict_close(kernel->deps.conflict);
+    adopt_forget(kernel->deps.adopt);
+    bgp_close(kernel->deps.bgp);
+    netlink_cancel_renewal(kernel->context->netlink);
+    if (!kernel->left_behind) {
+        vip_routes_remove_all(kernel->deps.routes);
+    }
+    host_close(kernel->deps.host, kernel->left_behind);
 }

@@ -1,273 +1,440 @@
-/* What this node reports of its interfaces, and where that differs from what the kernel has now. */
+#include "daemon/vip/links.h"
 
-#include "daemon/vip/kernel.h"
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
 #include "io/net/interfaces.h"
-#include "io/peers/credential.h"
 #include "table/track.h"
 
-/* ----------------------------------------------------------------
- * An interface loses its address in the subnet of VIPs, and has it again in a moment: its lease of DHCP begins anew, or the service that configures
- * the host's network starts again. No VIP moves for that.
+#define LOST_SUBNET_GRACE_MS 5000
+#define SHARED_SUBNET_POLL_MS 1000 /* Routes and rp_filter decide the order of interfaces, and may change.   \
+                                    */
+#define NEIGHBOUR_CANDIDATES 7     /* Addresses next to the host's own that are tried as a packet's source. */
+#define NO_MEMORY_RETRY_MS 100
+#define NO_DELAY UINT64_MAX /* Nothing requires another update. */
+
+struct links
+{
+    const struct context *context;
+    struct links_deps deps;
+    struct timer update_timer;
+    uint8_t credential[CREDENTIAL_SIZE];
+    bool has_prober;
+    uint64_t cluster_link_down_ms;
+    struct lost_subnet lost[LOST_SUBNETS_MAX];
+    int n_lost;
+};
+
+/* Returns the interface with that name in the previous report, or NULL. */
+static const struct link *find_previous_link(const struct links *links, const char *name)
+{
+    return own_report_find_link(links->deps.own_report, name);
+}
+
+/* ---------------------------------------------------------------- Subnets that were just lost
  *
- * Happy path: the subnet is told as before, and its route is set for the VIPs that are there, as the kernel has taken the host's own away; the
- * address comes back, and nothing has happened. Failure modes: it does not come back within LINGERS_MS: the subnet is told no more, and the VIPs go
- * where there is one; the interface itself is down or gone: nothing lingers. */
+ * An interface loses its address for a moment when a DHCP lease starts over, or when the host's network
+ * service restarts. No VIP should move for that. So the subnet stays in the report for LOST_SUBNET_GRACE_MS,
+ * and vipd provides its route. An interface that is down or gone gets no such grace period. */
 
-#define LINGERS_MS 5000
-
-/* Also one that was taken away together with the host's own address: it is put back. */
-static bool has_vip_in(const struct daemon *d, const struct link *link, const struct prefix *subnet)
+/* A VIP that was deleted together with the host's address counts, because the core adds it again. */
+static bool has_vip_in_subnet(const struct context *context, const struct link *link,
+                              const struct prefix *subnet)
 {
-    FOR_USED_VIPS(slot, vip, d->table) {
-        const struct link *on = prefix_contains(subnet, &vip->address.addr) ? core_link_for(d->core, slot) : NULL;
-        if (on && streq(on->name, link->name) && (host_has_vip(d, vip) || may_hold(d, slot))) {
+    FOR_USED_VIPS(slot, vip, context->table) {
+        if (!prefix_contains(subnet, &vip->address.addr)) {
+            continue;
+        }
+        const struct link *carrier = core_link_for(context->core, slot);
+        if (carrier && streq(carrier->name, link->name) &&
+            (context_host_has_vip(context, vip) || context_may_hold(context, slot))) {
             return true;
         }
     }
     return false;
 }
 
-/* Whether an interface has got it that did not have it, as when a bridge is made of another one: the VIPs go there. */
-static bool has_moved(const struct daemon *d, const struct report *now, const struct prefix *subnet)
+/* Returns whether another interface has gained the subnet, as when a bridge takes over a port's address. */
+static bool has_subnet_moved(const struct links *links, const struct report *report,
+                             const struct prefix *subnet)
 {
-    FOR_FIRST(to, now->links, now->n_links) {
-        const struct link *before = own_link(d, to->name);
-        if (to->up && attachment_covers(d, to->name) && link_carries(to, &subnet->addr) && !(before && link_carries(before, &subnet->addr))) {
+    FOR_FIRST(link, report->links, report->n_links) {
+        const struct link *previous = find_previous_link(links, link->name);
+        bool had_subnet = previous && link_carries(previous, &subnet->addr);
+        if (link->up && attachment_covers(links->deps.attachment, link->name) &&
+            link_carries(link, &subnet->addr) && !had_subnet) {
             return true;
         }
     }
     return false;
 }
 
-/* Keeps in the report what interfaces have lost lately, and in d->lost. Returns in how many ms the first of that is given up, or UINT64_MAX. */
-static uint64_t let_linger(struct daemon *d, struct report *report)
+/* Returns when the interface lost the subnet, which is `now_ms` unless an earlier update has recorded it. */
+static uint64_t find_loss_time_ms(const struct links *links, const char *dev, const struct prefix *subnet,
+                                  uint64_t now_ms)
+{
+    FOR_FIRST(lost, links->lost, links->n_lost) {
+        if (streq(lost->dev, dev) && memcmp(&lost->subnet, subnet, sizeof *subnet) == 0) {
+            return lost->since_ms;
+        }
+    }
+    return now_ms;
+}
+
+/* Returns whether the interface has lost a subnet of the previous report that its VIPs still need. */
+static bool misses_subnet(const struct links *links, const struct report *report, const struct link *link,
+                          const struct prefix *subnet)
+{
+    if (!prefix_is_subnet(subnet) || link_carries(link, &subnet->addr)) {
+        return false;
+    }
+    if (subnet->addr.family == 6 && link->no_ipv6) {
+        return false;
+    }
+    return !has_subnet_moved(links, report, subnet) && has_vip_in_subnet(links->context, link, subnet);
+}
+
+/* Adds the subnets that are in their grace period to the report.
+ * Returns the milliseconds until the first grace period ends, or NO_DELAY. */
+static uint64_t keep_lost_subnets(struct links *links, struct report *report)
 {
     struct lost_subnet lost[LOST_SUBNETS_MAX];
-    uint64_t now_ms = daemon_now_ms(), first_ms = UINT64_MAX;
-    int n = 0;
+    uint64_t now_ms = daemon_now_ms();
+    uint64_t delay_ms = NO_DELAY;
+    int n_lost = 0;
 
     FOR_FIRST(link, report->links, report->n_links) {
-        const struct link *before = own_link(d, link->name);
-        for (int i = 0; link->up && before && before->up && i < before->n_prefixes && link->n_prefixes < LINK_PREFIXES_MAX && n < LOST_SUBNETS_MAX; i++) {
-            const struct prefix *subnet = &before->prefixes[i];
-            lost[n] = (struct lost_subnet){.subnet = *subnet, .since_ms = now_ms};
-            TEXT_COPY(lost[n].dev, link->name);
-            FOR_FIRST(known, d->lost, d->n_lost) {
-                lost[n] = streq(known->dev, link->name) && memcmp(&known->subnet, subnet, sizeof *subnet) == 0 ? *known : lost[n];
+        const struct link *previous = find_previous_link(links, link->name);
+        if (!link->up || !previous || !previous->up) {
+            continue;
+        }
+        FOR_FIRST(subnet, previous->prefixes, previous->n_prefixes) {
+            if (link->n_prefixes >= LINK_PREFIXES_MAX || n_lost == LOST_SUBNETS_MAX) {
+                break;
             }
-            if (prefix_is_subnet(subnet) && !link_carries(link, &subnet->addr) && now_ms - lost[n].since_ms < LINGERS_MS &&
-                !(subnet->addr.family == 6 && link->no_ipv6) && !has_moved(d, report, subnet) && has_vip_in(d, link, subnet)) {
-                first_ms = MIN(first_ms, lost[n].since_ms + LINGERS_MS - now_ms + 1);
-                link_add_prefix(link, subnet);
-                n++;
+            uint64_t since_ms = find_loss_time_ms(links, link->name, subnet, now_ms);
+            if (now_ms - since_ms >= LOST_SUBNET_GRACE_MS || !misses_subnet(links, report, link, subnet)) {
+                continue;
             }
+            lost[n_lost] = (struct lost_subnet){.subnet = *subnet, .since_ms = since_ms};
+            TEXT_COPY(lost[n_lost].dev, link->name);
+            n_lost++;
+            link_add_prefix(link, subnet);
+            delay_ms = MIN(delay_ms, since_ms + LOST_SUBNET_GRACE_MS - now_ms + 1);
         }
     }
-    memcpy(d->lost, lost, (size_t)n * sizeof *lost);
-    d->n_lost = n;
-    return first_ms;
+    memcpy(links->lost, lost, (size_t)n_lost * sizeof *lost);
+    links->n_lost = n_lost;
+    vip_routes_set_lost_subnets(links->deps.routes, lost, n_lost);
+    return delay_ms;
 }
 
-/* ----------------------------------------------------------------
- * Two interfaces of the host are in one subnet. A VIP goes to the first that can carry it, and where rp_filter is strict the kernel drops what comes
- * by another interface than its routes lead back by. So the interface that the kernel takes packets by comes first. Of those that are equal it is the
- * older one, unless the node's file names them: a network of containers with the addresses of the host's own takes no VIP from that.
+/* ---------------------------------------------------------------- Two interfaces in one subnet
  *
- * Happy path: the interfaces stay in their order, which costs a look at each pair. Failure modes: the kernel does not answer now: a pair stands as
- * it was told last. */
+ * A VIP goes to the first interface that can carry it. With strict rp_filter the kernel accepts packets only
+ * on the interface through which it would reply, so that one must come first. Among equals the older
+ * interface comes first, unless the node's file lists the interfaces: a container bridge with the same prefix
+ * must not take VIPs away. While the kernel does not answer, a pair keeps its previous order. */
 
-#define LOOK_MS 1000
-#define NEIGHBOURS 7 /* addresses beside the own one, of which another host may have one */
-
-/* The first address of `link` in a subnet that the other one is in, too, of any family or, with `of_host`, a host's of IPv4; NULL: they share none. */
-static const struct prefix *find_shared(const struct link *link, const struct link *other, bool of_host)
+/* Returns the first address of `link` in a subnet that `other` has too, or NULL. */
+static const struct prefix *find_shared_subnet(const struct link *link, const struct link *other)
 {
     FOR_FIRST(own, link->prefixes, link->n_prefixes) {
-        if (prefix_is_subnet(own) && link_carries(other, &own->addr) && (!of_host || (own->addr.family == 4 && prefix_is_host(own)))) {
+        if (prefix_is_subnet(own) && link_carries(other, &own->addr)) {
             return own;
         }
     }
     return NULL;
 }
 
-/* Whether the kernel takes what a neighbour sends to that address of the interface. if_unknown: what is true while it does not answer. */
-static bool takes(const struct daemon *d, const struct link *link, const struct prefix *own, bool if_unknown)
+/* Returns the first IPv4 host address of `link` in a subnet that `other` has too, or NULL. */
+static const struct prefix *find_shared_ipv4_address(const struct link *link, const struct link *other)
 {
-    for (int beside = 1; beside <= NEIGHBOURS; beside++) {
-        struct prefix there = *own;
-        there.addr.bytes[3] ^= (uint8_t)beside;
-        if (!netlink_has(d->netlink, &there.addr) && prefix_contains(own, &there.addr) && prefix_is_host(&there)) {
-            return host_accepts_packet(d, link->name, &there.addr, &own->addr, if_unknown);
+    FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+        if (own->addr.family == 4 && prefix_is_host(own) && prefix_is_subnet(own) &&
+            link_carries(other, &own->addr)) {
+            return own;
+        }
+    }
+    return NULL;
+}
+
+/* Returns whether the kernel accepts a neighbour's packets to the interface's address `own`. */
+static bool accepts_from_neighbour(const struct context *context, const struct link *link,
+                                   const struct prefix *own, bool if_unknown)
+{
+    for (int distance = 1; distance <= NEIGHBOUR_CANDIDATES; distance++) {
+        struct prefix neighbour = *own;
+        neighbour.addr.bytes[3] ^= (uint8_t)distance;
+        if (!netlink_has(context->netlink, &neighbour.addr) && prefix_contains(own, &neighbour.addr) &&
+            prefix_is_host(&neighbour)) {
+            return host_accepts_packet(context, link->name, &neighbour.addr, &own->addr, if_unknown);
         }
     }
     return true;
 }
 
-/* Whether it is to stand before the other one. *any: they share a subnet of IPv4. */
-static bool goes_first(const struct daemon *d, const struct link *link, const struct link *other, bool *any)
+/* Returns whether `link` must come before `other`. Sets `*depends_on_routes` if rp_filter has decided that.
+ */
+static bool must_precede(const struct links *links, const struct link *link, const struct link *other,
+                         bool *depends_on_routes)
 {
-    const struct prefix *own = find_shared(link, other, true), *others = find_shared(other, link, true);
-    if (!find_shared(link, other, false) && !find_shared(other, link, false)) {
+    const struct context *context = links->context;
+
+    if (!find_shared_subnet(link, other) && !find_shared_subnet(other, link)) {
         return false; /* This is the case for nearly all pairs, and a router has tens of thousands. */
     }
-    unsigned ifindex = netlink_index(d->netlink, link->name);
-    unsigned other_ifindex = netlink_index(d->netlink, other->name);
+    unsigned ifindex = netlink_index(context->netlink, link->name);
+    unsigned other_ifindex = netlink_index(context->netlink, other->name);
     if (ifindex == other_ifindex) {
         return false; /* These are two names of one interface, so no route can ever change their order. */
     }
-    const struct link *was = own_link(d, link->name), *other_was = own_link(d, other->name);
-    bool shared = own && others, stood_first = was && (!other_was || was < other_was);
-    bool is_older = d->config->n_interfaces == 0 && ifindex < other_ifindex;
+    bool wins_by_age = context->config->n_interfaces == 0 && ifindex < other_ifindex;
+    const struct prefix *address = find_shared_ipv4_address(link, other);
+    const struct prefix *other_address = find_shared_ipv4_address(other, link);
+    if (!address || !other_address) {
+        return wins_by_age;
+    }
 
-    *any |= shared;
-    return !shared ? is_older : takes(d, link, own, stood_first) && (is_older || !takes(d, other, others, !stood_first));
+    *depends_on_routes = true;
+    const struct link *previous = find_previous_link(links, link->name);
+    const struct link *other_previous = find_previous_link(links, other->name);
+    bool was_first = previous && (!other_previous || previous < other_previous);
+    if (!accepts_from_neighbour(context, link, address, was_first)) {
+        return false;
+    }
+    return wins_by_age || !accepts_from_neighbour(context, other, other_address, !was_first);
 }
 
-/* Returns in how many ms to look again, as routes and rp_filter may change, or UINT64_MAX. */
-static uint64_t order_shared(const struct daemon *d, struct report *report)
+/* Sorts interfaces that share a subnet. Returns the milliseconds until that must be repeated, or NO_DELAY. */
+static uint64_t sort_shared_links(const struct links *links, struct report *report)
 {
-    bool any = false;
+    bool depends_on_routes = false;
 
     FOR_FIRST(first, report->links, report->n_links) {
         for (struct link *later = first + 1; later < report->links + report->n_links; later++) {
-            if (first->up && later->up && goes_first(d, later, first, &any)) {
-                const struct link link = *later;
-                memmove(first + 1, first, (size_t)(later - first) * sizeof link);
-                *first = link;
+            if (first->up && later->up && must_precede(links, later, first, &depends_on_routes)) {
+                const struct link moved = *later;
+                memmove(first + 1, first, (size_t)(later - first) * sizeof moved);
+                *first = moved;
             }
         }
     }
-    return any ? LOOK_MS : UINT64_MAX;
+    return depends_on_routes ? SHARED_SUBNET_POLL_MS : NO_DELAY;
 }
 
-/* ----------------------------------------------------------------
- * Interfaces that VIPs need besides their own: this node tells how they are here. */
+/* ---------------------------------------------------------------- Interfaces that VIPs track */
 
 /* Writes the state of the tracked interfaces into `ret_tracked`. Returns their count. */
-static uint8_t list_tracked(const struct daemon *d, struct tracked_link ret_tracked[TRACKED_MAX])
+static uint8_t list_tracked_links(const struct context *context, struct tracked_link ret_tracked[TRACKED_MAX])
 {
     char names[TRACKED_MAX][DEV_SIZE];
-    unsigned n = track_names(d->table, names);
+    unsigned n = track_names(context->table, names);
 
     n = MIN(n, TRACKED_MAX);
     for (unsigned i = 0; i < n; i++) {
         memcpy(ret_tracked[i].name, names[i], DEV_SIZE);
-        ret_tracked[i].up = netlink_is_up(d->netlink, names[i]);
+        ret_tracked[i].up = netlink_is_up(context->netlink, names[i]);
     }
     return (uint8_t)n;
 }
 
-bool links_tracked_differ(const struct daemon *d, const struct command *command)
+static bool may_change_tracked_links(const struct command *command)
 {
-    if (!d->replica.caught_up) {
-        return false;
+    if (command->type == COMMAND_VIP_SET) {
+        return (command->vip_set.set & VIP_SET_TRACK) != 0;
     }
-    /* The cluster's format decides how many interfaces the report may have, and a snapshot can change it. */
-    if (!command || command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT) {
-        return true;
-    }
-    bool may_change = (command->type == COMMAND_VIP_SET && (command->vip_set.set & VIP_SET_TRACK)) || command->type == COMMAND_VIP_ADD ||
-                      command->type == COMMAND_VIP_DELETE || command->type == COMMAND_APPLY;
-    if (!may_change) {
-        return false;
-    }
+    return command->type == COMMAND_VIP_ADD || command->type == COMMAND_VIP_DELETE ||
+           command->type == COMMAND_APPLY;
+}
+
+static bool has_other_tracked_links(const struct links *links)
+{
+    const struct report *report = own_report_get(links->deps.own_report);
     struct tracked_link tracked[TRACKED_MAX];
-    uint8_t n_tracked = list_tracked(d, tracked);
-    return !tracked_equal(tracked, n_tracked, d->report.tracked, d->report.n_tracked);
+    uint8_t n_tracked = list_tracked_links(links->context, tracked);
+
+    return !tracked_equal(tracked, n_tracked, report->tracked, report->n_tracked);
 }
 
-/* ---------------------------------------------------------------- the report */
-
-#define NO_MEMORY_RETRY_MS 100
-
-/* The caller notifies the core, once for all the links that it has updated. */
-void links_heard(struct daemon *d, const char *dev, bool answered, bool alone)
+void links_command_applied(struct links *links, const struct command *command)
 {
-    struct link *link = (struct link *)own_link(d, dev);
-
-    if (link && link->up && (link->answered != answered || alone != (link->alone_ms != 0))) {
-        link->answered = answered;
-        link->alone_ms = !alone ? 0 : link->alone_ms ? link->alone_ms : daemon_wall_ms();
+    if (!links->context->caught_up) {
+        return;
+    }
+    /* The cluster's format decides how many interfaces the report may have. */
+    bool may_change_format = command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT;
+    if (may_change_format || (may_change_tracked_links(command) && has_other_tracked_links(links))) {
+        links_update(links);
     }
 }
+
+/* ---------------------------------------------------------------- The report */
 
 /* Fills the zeroed report with this node's identity and with the interfaces as the kernel has them. */
-static void begin_report(struct daemon *d, struct report *report)
+static void begin_report(const struct links *links, struct report *report)
 {
-    uint32_t format = d->table->format;
+    const struct context *context = links->context;
+    const struct report *previous = own_report_get(links->deps.own_report);
+    uint32_t format = context->table->format;
 
-    report->node = d->self;
-    report->identity = d->identity;
-    report->run = d->run;
-    report->witness = d->config->witness;
+    report->node = context->self;
+    report->identity = context->identity;
+    report->run = context->incarnation;
+    report->witness = context->config->witness;
     TEXT_COPY(report->version, VIPD_VERSION);
     report->reads_first = FORMAT_FIRST;
     report->reads_last = FORMAT_LAST;
-    memcpy(report->credential, credential_public(d->credential), sizeof report->credential);
-    report->n_links = (uint16_t)netlink_links(d->netlink, report->links, (int)link_names_limit(format));
-    report->kernel_errors = d->report.kernel_errors;
-    report->faults = d->faults;
-    report->links_full = interfaces_exceed_limit(d->netlink, links_limit(format));
+    memcpy(report->credential, links->credential, sizeof report->credential);
+    report->n_links = (uint16_t)netlink_links(context->netlink, report->links, (int)link_names_limit(format));
+    report->kernel_errors = previous->kernel_errors;
+    report->faults = previous->faults;
+    report->links_full = interfaces_exceed_limit(context->netlink, links_limit(format));
 }
 
-/* With the fence, an interface counts as up where that is in force. Those that have come up are announced on, those that have gone are told of; of
- * containers and the like nobody wants to hear. */
-void links_changed(struct daemon *d)
+/* Applies the fence's coverage and the prober's findings to an interface. Announces its VIPs if it has come
+ * up. */
+static void complete_link(struct links *links, struct link *link)
 {
-    if (!d->replica.caught_up) {
-        adopt_links_changed(d);
-        return; /* an earlier run's fence, which knows its VIPs, stays in force until this run knows them */
+    const struct link *previous = find_previous_link(links, link->name);
+
+    link->up = link->up && attachment_covers(links->deps.attachment, link->name);
+    /* What the prober has found is valid only as long as the interface stays up. */
+    bool has_stayed_up = previous && previous->up && link->up;
+    link->answered = !links->has_prober || (has_stayed_up && previous->answered);
+    link->alone_ms = has_stayed_up && !links->context->config->witness ? previous->alone_ms : 0;
+    if (link->up && !has_stayed_up) {
+        addresses_announce_link(links->deps.addresses, link->name);
+    }
+}
+
+static bool is_cluster_link_down(const struct context *context, const struct report *report)
+{
+    FOR_FIRST(link, report->links, report->n_links) {
+        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+            if (!link->up && addr_equal(&own->addr, &context->config->listen.addr)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Interfaces without a subnet, such as those of containers, come and go too often to be logged. */
+static void log_lost_links(const struct links *links, const struct report *report)
+{
+    const struct report *previous_report = own_report_get(links->deps.own_report);
+
+    FOR_FIRST(previous, previous_report->links, previous_report->n_links) {
+        const struct link *link = link_named(report->links, report->n_links, previous->name);
+        if (previous->up && link_has_subnet(previous) && (!link || !link->up)) {
+            log_write(LOG_LINK_DOWN, "dev=%s", previous->name);
+        }
+    }
+}
+
+/* Has the conflict detector watch each reported interface once, by its primary name. */
+static void watch_reported_links(struct links *links, const struct report *report)
+{
+    char names[LINKS_MAX][DEV_SIZE];
+    int n_names = 0;
+
+    FOR_FIRST(link, report->links, report->n_links) {
+        const struct mirror_link *cached = netlink_link(links->context->netlink, link->name);
+        if (n_names < LINKS_MAX && (!cached || streq(cached->name, link->name))) {
+            TEXT_COPY(names[n_names], link->name);
+            n_names++;
+        }
+    }
+    conflict_set_links(links->deps.conflict, (const char(*)[DEV_SIZE])names, n_names);
+}
+
+/* Makes `report` this node's report, and updates everything that depends on it. */
+static void publish_report(struct links *links, const struct report *report)
+{
+    const struct report *previous = own_report_get(links->deps.own_report);
+    bool have_links_changed =
+        report->n_links != previous->n_links ||
+        memcmp(report->links, previous->links, report->n_links * sizeof report->links[0]) != 0;
+
+    own_report_replace(links->deps.own_report, report);
+    if (!is_cluster_link_down(links->context, report)) {
+        links->cluster_link_down_ms = 0;
+    } else if (links->cluster_link_down_ms == 0) {
+        links->cluster_link_down_ms = daemon_now_ms();
+    }
+    if (have_links_changed) {
+        host_links_changed(links->deps.host, report->links, report->n_links);
+        fence_map_update_senders(links->deps.map);
+        vip_routes_schedule_repair(links->deps.routes);
+    }
+    own_report_post(links->deps.own_report);
+    vip_routes_reconcile(links->deps.routes);
+}
+
+static void on_update_timer(void *ud)
+{
+    links_update(ud);
+}
+
+void links_update(struct links *links)
+{
+    if (!links->context->caught_up) {
+        /* The fence of an earlier process stays in force until this one knows the VIPs. */
+        adopt_links_changed(links->deps.adopt);
+        return;
     }
     AUTO_FREE struct report *report = HEAP_NEW(struct report, 1); /* A report is too large for the stack. */
     if (!report) {
-        timer_start(d, &d->linger_timer, links_changed, NO_MEMORY_RETRY_MS);
+        timer_start(&links->update_timer, on_update_timer, NO_MEMORY_RETRY_MS);
         return;
     }
-    char names[LINKS_MAX][DEV_SIZE];
-    int n_names = 0;
-    bool is_cut = false;
 
-    begin_report(d, report);
-    uint64_t lingers_ms = let_linger(d, report);
+    begin_report(links, report);
+    uint64_t grace_delay_ms = keep_lost_subnets(links, report);
     FOR_FIRST(link, report->links, report->n_links) {
-        const struct link *before = own_link(d, link->name);
-        const struct mirror_link *known = netlink_link(d->netlink, link->name);
-        link->up = link->up && attachment_covers(d, link->name);
-        bool stays_up = before && before->up && link->up; /* else it is not known yet whether anybody answers there */
-        link->answered = !d->reach || (stays_up && before->answered); /* who cannot ask is taken at the interface's word */
-        link->alone_ms = stays_up && !d->config->witness ? before->alone_ms : 0;
-        if (link->up && !stays_up) {
-            addresses_announce_on(d, link->name);
-        }
-        if (!known || streq(known->name, link->name)) { /* no alternative name */
-            TEXT_COPY(names[n_names++], link->name);
-        }
-        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
-            is_cut |= !link->up && addr_equal(&own->addr, &d->config->listen.addr);
-        }
+        complete_link(links, link);
     }
-    FOR_FIRST(before, d->report.links, d->report.n_links) {
-        const struct link *link = link_named(report->links, report->n_links, before->name);
-        if (before->up && link_has_subnet(before) && (!link || !link->up)) {
-            log_write(LOG_LINK_DOWN, "dev=%s", before->name);
-        }
+    log_lost_links(links, report);
+    watch_reported_links(links, report);
+    uint64_t order_delay_ms = sort_shared_links(links, report);
+    if (MIN(grace_delay_ms, order_delay_ms) != NO_DELAY) {
+        timer_start(&links->update_timer, on_update_timer, MIN(grace_delay_ms, order_delay_ms));
     }
-    uint64_t shared_ms = order_shared(d, report);
-    if (MIN(lingers_ms, shared_ms) != UINT64_MAX) {
-        timer_start(d, &d->linger_timer, links_changed, MIN(lingers_ms, shared_ms));
-    }
-    bgp_fill(d, report);
-    report->n_tracked = list_tracked(d, report->tracked);
-    (void)log_error(LOG_NETLINK, "watch", watch_set_links(d->watch, (const char(*)[DEV_SIZE])names, n_names));
-    bool changed = report->n_links != d->report.n_links ||
-                   memcmp(report->links, d->report.links, report->n_links * sizeof report->links[0]) != 0;
-    report_copy(&d->report, report);
-    d->cut_ms = !is_cut ? 0 : d->cut_ms ? d->cut_ms : daemon_now_ms();
-    if (changed) {
-        host_links_changed(d, report->links, report->n_links);
-        guard_update_here(d);
-        brought_soon(d);
-    }
-    TELL_CORE(d, EV_LINKS, .report = &d->report);
-    brought_follow(d);
+    bgp_fill_report(links->deps.bgp, report);
+    report->n_tracked = list_tracked_links(links->context, report->tracked);
+    publish_report(links, report);
+}
+
+uint64_t links_cluster_link_down_since_ms(const struct links *links)
+{
+    return links->cluster_link_down_ms;
+}
+
+/* ---------------------------------------------------------------- Start and stop */
+
+struct links *links_new(const struct context *context, const struct links_deps *deps)
+{
+    struct links *links = daemon_alloc(sizeof *links);
+
+    links->context = context;
+    links->deps = *deps;
+    timer_init(&links->update_timer, context, links);
+    return links;
+}
+
+void links_free(struct links *links)
+{
+    free(links);
+}
+
+void links_set_credential(struct links *links, const uint8_t credential[CREDENTIAL_SIZE])
+{
+    memcpy(links->credential, credential, CREDENTIAL_SIZE);
+}
+
+void links_expect_prober(struct links *links)
+{
+    links->has_prober = true;
 }

@@ -1,606 +1,762 @@
-/* Happy path: the core has a VIP's address added (addresses.c), and with it comes what the VIP wants (want_all()). One pass over all VIPs (brought_follow())
- * puts each address on its interface, marks the routes and rules that they want, adds what is new, and takes the rest away, and virtual MAC addresses
- * without a VIP, however a VIP went. A VIP that is here and may be held no more keeps what it has, until its address goes.
- *
- * The route of a subnet stands behind every other one, so the host's own takes precedence whenever it
- * comes; a VIP's own routes and rules stand in front of the host's. With `source` what the host sends by its routes comes from the VIP; a VIP with
- * `source` and no route of its own takes the gateway of the host's default route. Where the host has rules for an own address beside the VIP, as
- * hosts with two uplinks have them, a VIP without rules gets the same.
- *
- * A routed VIP has its route for BIRD, and a rule that drops what arrives for it when it is not here: a node that forwards would send it back to the
- * router that has yet to learn of a move. So the rule stays for LET_GO_MS after the VIP.
- *
- * What somebody removes is put back at once, and later each time; a few are set again with each round of renewals. Only routes and rules with their mark are
- * removed.
- *
- * Failure modes: the kernel refuses one, as its gateway is in no subnet of the interface, or an interface is not there: logged once, and
- * reported to the cluster until it succeeds; more than PATHS_MAX: the same. A killed daemon leaves them: the next run takes over or removes them, and `vipd --clean` does. */
+#include "daemon/vip/routes.h"
 
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/backoff.h"
 #include "base/buffer.h"
-#include "daemon/vip/kernel.h"
-#include "daemon/own_report.h"
+#include "daemon/timer.h"
+#include "daemon/vip/objects.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 
-#define PATHS_MAX 4096 /* routes and rules of VIPs on one node */
-#define REPAIR_BUDGET_MS 4 /* One pass corrects addresses and verifies routes for this long, and the next follows SOON_MS later. */
-#define VERIFIED_PER_ROUND 32 /* routes and rules that brought_repair_some() adds again */
-#define SOON_MS 20
-#define LET_GO_MS 2000
-#define PAUSE_FIRST_MS 10 /* before what was removed is put back once more */
-#define PAUSE_MOST_MS 10000
-#define REMOVALS_TOLD 8    /* in a row: that is no chance */
-#define FORGOTTEN 10       /* pauses without a removal */
+#define ENTRIES_MAX 4096   /* routes and rules of VIPs on one node */
+#define REPAIR_BUDGET_MS 4 /* A repair that has waited this long for the kernel continues in the next pass.  \
+                            */
+#define REPAIR_DELAY_MS 20
+#define VERIFIED_PER_ROUND 32    /* routes and rules that vip_routes_repair_some() adds again */
+#define BLACKHOLE_LINGER_MS 2000 /* The blackhole rule outlives its VIP's address by this time. */
+#define WARNING_SIZE 320
 
-enum origin
-{
-    OF_SUBNET,   /* for all VIPs there; `vip` has no family */
-    OF_SETTINGS, /* the VIP names it, or it follows from the host's rules */
-    OF_DEFAULT,  /* the host's default route, which is looked for once */
-    OF_ROUTED,   /* the rule that drops */
-    OF_ALL,      /* the route of a VIP that every node announces, with or without its address */
-};
+/* An entry that another program deletes again and again is restored with exponential backoff. */
+#define RESTORE_BACKOFF_FIRST_MS 10
+#define RESTORE_BACKOFF_MAX_MS 10000
+#define RESTORE_BACKOFF_RESET_FACTOR                                                                         \
+    10 /* The backoff starts over after this many delays without a deletion. */
+#define DELETIONS_BEFORE_WARNING 8
 
-struct path /* compared as bytes: it is made by path_of() */
+/* A route or rule as the kernel gets it, with interface names resolved. It is compared with memcmp(). */
+struct kernel_object
 {
-    struct addr vip;
-    uint8_t origin;
-    bool is_rule;
+    struct addr vip; /* has no family for a subnet route, which VIPs share */
+    uint8_t kind;    /* enum vip_object_kind */
     struct vip_rule rule;
     struct gateway gateway;
 };
 
-struct brought
+struct route_entry
 {
-    struct timer timer; /* for what has to wait */
-    bool repairs;       /* This pass corrects addresses, and adds the unverified items again. */
-    bool verify_all;    /* The next such pass marks all items as unverified. */
-    time_ns repair_ns;  /* how long this pass has waited for the kernel to do that */
-    int next_verified;  /* the item with which brought_repair_some() goes on */
-    struct addr current_vip; /* the VIP whose routes and rules are being listed; family 0 between VIPs */
-    bool full;          /* which was logged */
-    int n, last;        /* `last` was found last: VIPs want them in the same order each time */
-    char lack[320];
-    struct item
-    {
-        struct path path;
-        bool wanted, there;
-        bool unverified;   /* It was added, but the kernel may have removed it since. */
-        int error;         /* the last one that was logged */
-        struct addr error_vip; /* the VIP for which that error was reported */
-        uint64_t until_ms; /* it is wanted no more, and goes then; 0 = not so */
-        uint64_t back_ms;  /* when it was put back last ... */
-        uint16_t removals; /* ... after so many in a row */
-    } items[PATHS_MAX];
+    struct kernel_object object;
+    bool is_needed; /* The current pass has found a VIP that needs the object. */
+    bool is_installed;
+    bool is_unverified;    /* The object was added, but the kernel may have deleted it since. */
+    int error;             /* the result of the last addition */
+    struct addr error_vip; /* the VIP for which that error was reported */
+    uint64_t delete_at_ms; /* 0 while the object is needed */
+    uint64_t restored_ms;  /* when the object was last restored after another program had deleted it */
+    uint16_t n_deletions;  /* consecutive deletions by another program */
 };
 
-/* ---------------------------------------------------------------- the list */
-
-/* A request to the kernel about one route or rule, and the kernel's explanation if it refuses. */
-struct path_change
+struct vip_routes
 {
-    struct path path;
-    bool adds;
+    const struct context *context;
+    struct vip_routes_deps deps;
+    struct timer repair_timer;
+    bool is_repairing;    /* The current pass is a repair. */
+    bool must_verify_all; /* The next repair marks all entries as unverified. */
+    time_ns repair_ns;    /* how long the current repair has waited for the kernel */
+    int last_verified;    /* the entry at which vip_routes_repair_some() has stopped */
+    bool has_logged_full; /* An object did not fit into `entries`. */
+    struct lost_subnet lost[LOST_SUBNETS_MAX];
+    int n_lost;
+    char warning[WARNING_SIZE];
+    int last_found; /* VIPs list their objects in the same order in every pass, so a search starts here. */
+    int n_entries;
+    struct route_entry entries[ENTRIES_MAX];
+};
+
+/* Says for whom objects are being installed. */
+struct object_owner
+{
+    struct vip_routes *routes;
+    struct addr vip;     /* has no family for the route of a lost subnet */
+    const char *dev;     /* the VIP's interface */
+    bool reports_errors; /* Errors go into this node's report, under the VIP's address. */
+};
+
+static void run_repair(void *ud);
+
+/* ---------------------------------------------------------------- Requests to the kernel */
+
+struct object_request
+{
+    struct kernel_object object;
+    bool is_addition;
     struct kernel_reason reason;
 };
 
-/* Runs in the requester's thread. */
-static int apply_path_change(void *arg)
+/* Adds or deletes one route or rule. Runs on the requester's thread. */
+static int execute_object_request(void *arg)
 {
-    struct path_change *change = arg;
+    struct object_request *request = arg;
+    const struct kernel_object *object = &request->object;
 
-    if (change->path.is_rule) {
-        return gateway_set_rule(&change->path.rule, change->path.vip.family, change->adds, &change->reason);
+    if (vip_object_is_rule(object->kind)) {
+        return gateway_set_rule(&object->rule, object->vip.family, request->is_addition, &request->reason);
     }
-    return gateway_set(&change->path.gateway, change->adds, &change->reason);
+    return gateway_set(&object->gateway, request->is_addition, &request->reason);
 }
 
-/* Returns what gateway_set() returns. After REQUESTER_LATE or REQUESTER_BUSY, kernel_requester_free() starts another pass. */
-static int add_path(struct daemon *d, const struct path *path, struct kernel_reason *ret_reason)
+/* Returns what gateway_set() returns, or REQUESTER_LATE or REQUESTER_BUSY. After those two, vip/kernel.c
+ * starts a repair as soon as the requester is free. */
+static int add_object(struct vip_routes *routes, const struct kernel_object *object,
+                      struct kernel_reason *ret_reason)
 {
-    struct path_change change = {.path = *path, .adds = true};
-    int err = requester_ask(d->requester, apply_path_change, &change, sizeof change);
+    struct object_request request = {.object = *object, .is_addition = true};
+    int err = requester_ask(routes->context->requester, execute_object_request, &request, sizeof request);
 
-    *ret_reason = change.reason;
+    *ret_reason = request.reason;
     return err;
 }
 
-static int remove_path(struct daemon *d, const struct path *path)
+static int delete_object(struct vip_routes *routes, const struct kernel_object *object)
 {
-    struct path_change change = {.path = *path, .adds = false};
+    struct object_request request = {.object = *object, .is_addition = false};
 
-    return requester_ask(d->requester, apply_path_change, &change, sizeof change);
+    return requester_ask(routes->context->requester, execute_object_request, &request, sizeof request);
 }
 
-/* NULL: there is no room. */
-static struct item *item_for(struct brought *brought, const struct path *path)
+/* ---------------------------------------------------------------- The list of entries */
+
+/* Returns NULL if the object is new and the list is full. */
+static struct route_entry *find_or_create_entry(struct vip_routes *routes, const struct kernel_object *object)
 {
-    for (int i = 0; i < brought->n; i++) {
-        brought->last = (brought->last + 1) % brought->n;
-        if (memcmp(&brought->items[brought->last].path, path, sizeof *path) == 0) {
-            return &brought->items[brought->last];
+    for (int i = 0; i < routes->n_entries; i++) {
+        routes->last_found = (routes->last_found + 1) % routes->n_entries;
+        struct route_entry *entry = &routes->entries[routes->last_found];
+        if (memcmp(&entry->object, object, sizeof *object) == 0) {
+            return entry;
         }
     }
-    struct item *item = brought->n < PATHS_MAX ? memset(&brought->items[brought->n++], 0, sizeof *item) : NULL;
-    return item ? memcpy(item, path, sizeof *path) : NULL;
+    if (routes->n_entries == ENTRIES_MAX) {
+        return NULL;
+    }
+    struct route_entry *entry = &routes->entries[routes->n_entries++];
+    memset(entry, 0, sizeof *entry);
+    memcpy(&entry->object, object, sizeof *object);
+    return entry;
 }
 
-static void run_repair(struct daemon *d);
-
-/* Returns whether this pass repairs, and has time left for that. If it has none, another pass is scheduled. */
-static bool may_repair(struct daemon *d)
+/* Returns whether this pass is a repair that has time left. If its time is used up, schedules another one. */
+static bool may_repair(struct vip_routes *routes)
 {
-    struct brought *brought = d->brought;
-
-    if (!brought->repairs) {
+    if (!routes->is_repairing) {
         return false;
     }
-    if (brought->repair_ns < REPAIR_BUDGET_MS * MS) {
+    if (routes->repair_ns < REPAIR_BUDGET_MS * MS) {
         return true;
     }
-    brought->repairs = false;
-    timer_within(d, &brought->timer, run_repair, SOON_MS);
+    routes->is_repairing = false;
+    timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     return false;
 }
 
-/* Logs why a route or rule could not be added, and reports that to the cluster. `text` has all routes or rules of the VIP. */
-static void report_failure(struct daemon *d, const struct path *path, const char *text, const char *error)
+static const char *name_object_type(const struct kernel_object *object)
 {
-    const struct prefix *destination = &path->gateway.route.to;
-    const char *owner = path->vip.family ? ADDR_TEXT(&path->vip) : PREFIX_TEXT(destination);
+    return vip_object_is_rule(object->kind) ? "rule" : "route";
+}
+
+/* Formats the VIP to which the object belongs or, for a subnet route, the subnet. Returns `ret`. */
+static const char *format_object_owner(const struct kernel_object *object, char ret[PREFIX_TEXT_MAX])
+{
+    if (object->vip.family == 0) {
+        return prefix_format(&object->gateway.route.to, ret);
+    }
+    return addr_format(&object->vip, ret);
+}
+
+/* Logs why a route or rule could not be added, and reports that to the cluster. */
+static void report_failure(const struct object_owner *owner, const struct kernel_object *object,
+                           const char *setting, const char *error)
+{
+    const struct prefix *destination = &object->gateway.route.to;
+    char name[PREFIX_TEXT_MAX];
     char message[KERNEL_ERROR_TEXT_SIZE];
 
-    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", path->is_rule ? "rule" : "route", owner, text, error);
-    if (d->brought->current_vip.family == 0) {
+    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", name_object_type(object),
+              format_object_owner(object, name), setting, error);
+    if (!owner->reports_errors) {
         return;
     }
-    if (path->is_rule) {
+    if (vip_object_is_rule(object->kind)) {
         TEXT_PRINT(message, "a rule: %.140s", error);
     } else if (destination->len == 0) {
         TEXT_PRINT(message, "the default route: %.128s", error);
     } else {
         TEXT_PRINT(message, "the route to %s: %.90s", PREFIX_TEXT(destination), error);
     }
-    kernel_errors_record(d, &d->brought->current_vip, false, message);
+    own_report_add_kernel_error(owner->routes->deps.own_report, &owner->vip, false, message);
 }
 
-/* It is wanted, and added unless it is there. */
-static void want(struct daemon *d, const struct path *path, const char *text)
+static const struct backoff RESTORE_BACKOFF = {.first_ms = RESTORE_BACKOFF_FIRST_MS,
+                                               .most_ms = RESTORE_BACKOFF_MAX_MS};
+
+/* Counts that another program had deleted the entry's object, and warns if that keeps happening. */
+static void count_deletion(struct route_entry *entry, uint64_t now_ms)
 {
-    struct brought *brought = d->brought;
-    struct item *item = item_for(brought, path);
-    uint64_t now = daemon_now_ms();
+    struct backoff backoff = RESTORE_BACKOFF;
     char name[PREFIX_TEXT_MAX];
 
-    if (!item) {
-        if (!brought->full) {
-            report_failure(d, path, text, PHRASE("vipd keeps at most %d routes and rules of VIPs on one node", PATHS_MAX));
-        }
-        brought->full = true;
-        return;
+    backoff.window_ms = RESTORE_BACKOFF_RESET_FACTOR * backoff_ms(RESTORE_BACKOFF, entry->n_deletions);
+    entry->n_deletions = backoff_count(backoff, entry->n_deletions, now_ms - entry->restored_ms);
+    entry->restored_ms = now_ms;
+    if (entry->n_deletions == DELETIONS_BEFORE_WARNING) {
+        log_write(
+            LOG_NETLINK,
+            "what=\"something removes a route or rule of a VIP again and again; it is put back less and less "
+            "often\" %s-of=%s",
+            name_object_type(&entry->object), format_object_owner(&entry->object, name));
     }
-    bool needs_adding = !item->wanted && (!item->there || (item->unverified && may_repair(d)));
-    item->wanted = true;
-    if (!needs_adding) {
-        return;
-    }
-    const char *kind = path->is_rule ? "rule" : "route", *of = path->vip.family ? addr_format(&path->vip, name) : prefix_format(&path->gateway.route.to, name);
-    struct backoff rule = {.first_ms = PAUSE_FIRST_MS, .most_ms = PAUSE_MOST_MS};
-    uint32_t pause_ms = backoff_ms(rule, item->removals);
-    if (now < item->back_ms + pause_ms) {
-        timer_within(d, &brought->timer, run_repair, item->back_ms + pause_ms - now);
+}
+
+/* Adds the entry's object to the kernel, unless its backoff is still running. */
+static void install_entry(const struct object_owner *owner, struct route_entry *entry, const char *setting)
+{
+    struct vip_routes *routes = owner->routes;
+    uint64_t now_ms = daemon_now_ms();
+    uint64_t earliest_ms = entry->restored_ms + backoff_ms(RESTORE_BACKOFF, entry->n_deletions);
+
+    if (now_ms < earliest_ms) {
+        timer_within(&routes->repair_timer, run_repair, earliest_ms - now_ms);
         return;
     }
     struct kernel_reason reason;
     time_ns started = daemon_now();
-    int err = add_path(d, path, &reason);
-    if (item->there) {
-        brought->repair_ns += daemon_now() - started;
+    int err = add_object(routes, &entry->object, &reason);
+    if (entry->is_installed) {
+        routes->repair_ns += daemon_now() - started;
     }
     if (requester_is_unanswered(err)) {
         return;
     }
-    if (err < 0 && err != item->error) {
-        report_failure(d, path, text, kernel_reason_text(&reason, err));
-        item->error_vip = brought->current_vip;
-        /* The cause may pass at once: an IPv6 source address is tentative for a moment, or the gateway's subnet comes with the next VIP. */
-        timer_within(d, &brought->timer, run_repair, SOON_MS);
+    if (err < 0 && err != entry->error) {
+        report_failure(owner, &entry->object, setting, kernel_reason_text(&reason, err));
+        entry->error_vip = owner->reports_errors ? owner->vip : (struct addr){0};
+        /* The cause may pass at once: an IPv6 source address is tentative for a moment, or the gateway's
+         * subnet comes with the next VIP. */
+        timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     }
-    if (err == 0 && item->there) { /* it was gone */
-        rule.window_ms = FORGOTTEN * pause_ms;
-        item->removals = backoff_count(rule, item->removals, now - item->back_ms);
-        item->back_ms = now;
-        if (item->removals == REMOVALS_TOLD) {
-            log_write(LOG_NETLINK, "what=\"something removes a route or rule of a VIP again and again; it is put back less and less often\" %s-of=%s", kind, of);
+    if (err == 0 && entry->is_installed) {
+        count_deletion(entry, now_ms); /* If the object had still existed, the result would be ROUTE_THERE. */
+    }
+    entry->error = err;
+    entry->is_installed = err >= 0;
+    entry->is_unverified = false;
+}
+
+/* Marks the object as needed in this pass, and installs it if it is missing or unverified. */
+static void require_kernel_object(const struct object_owner *owner, const struct kernel_object *object,
+                                  const char *setting)
+{
+    struct vip_routes *routes = owner->routes;
+    struct route_entry *entry = find_or_create_entry(routes, object);
+
+    if (!entry) {
+        if (!routes->has_logged_full) {
+            report_failure(owner, object, setting,
+                           PHRASE("vipd keeps at most %d routes and rules of VIPs on one node", ENTRIES_MAX));
         }
+        routes->has_logged_full = true;
+        return;
     }
-    item->error = err;
-    item->there = err >= 0;
-    item->unverified = false;
+    if (entry->is_needed) {
+        return;
+    }
+    entry->is_needed = true;
+    if (!entry->is_installed || (entry->is_unverified && may_repair(routes))) {
+        install_entry(owner, entry, setting);
+    }
 }
 
-/* ---------------------------------------------------------------- what a VIP wants */
+/* ---------------------------------------------------------------- From a VIP's objects to the kernel's */
 
-/* A route by that interface, which has the number 0 if it is not there, and is refused then; or, with NULL, a rule. Returns ret. */
-static struct path *path_of(const struct daemon *d, const struct addr *vip, enum origin origin, const char *dev, struct path *ret)
+/* An interface that does not exist has the index 0, which the kernel refuses. */
+static int32_t find_ifindex(const struct vip_routes *routes, const char *dev)
 {
-    memset(ret, 0, sizeof *ret);
-    ret->vip = *vip;
-    ret->origin = (uint8_t)origin;
-    ret->is_rule = !dev;
-    ret->gateway.family = vip->family;
-    ret->gateway.ifindex[0] = dev ? (int32_t)netlink_index(d->netlink, dev) : 0;
-    return ret;
+    return (int32_t)netlink_index(routes->context->netlink, dev);
 }
 
-static struct path *subnet_path(const struct daemon *d, const char *dev, const struct prefix *subnet, struct path *ret)
-{
-    struct vip_route *route = &path_of(d, &(struct addr){0}, OF_SUBNET, dev, ret)->gateway.route;
-
-    ret->gateway.family = subnet->addr.family;
-    ret->gateway.mark = ROUTE_MARK;
-    route->priority = ROUTE_METRIC;
-    route->scope = VIP_SCOPE_UNSAID;
-    route->n_hops = 1;
-    route->hops[0].weight = 1;
-    route->to = prefix_network(*subnet);
-    return ret;
-}
-
-/* The route that BIRD announces. */
-static void want_announced(struct daemon *d, const struct vip *vip, const struct link *link)
-{
-    struct path path;
-
-    path_of(d, &vip->address.addr, vip_is_everywhere(vip) ? OF_ALL : OF_SETTINGS, link->name, &path)->gateway.mark = GATEWAY_MARK_BGP;
-    path.gateway.route = bgp_route(d->table, vip);
-    path.gateway.route.table = d->config->bgp.table;
-    want(d, &path, "");
-}
-
-/* Without a VRF of that name it is 0, which is refused. */
-static int find_table(void *arg)
+/* Finds the routing table of a route's VRF. Runs on the requester's thread. */
+static int look_up_vrf_table(void *arg)
 {
     struct vip_route *route = arg;
+
     return vrf_table(route->vrf, &route->table);
 }
 
-static void want_routes(struct daemon *d, const struct vip *vip, const struct link *link, const char *text)
+static void resolve_named_route(const struct object_owner *owner, struct gateway *gateway)
 {
-    struct path path;
-    struct vip_route *route = &path.gateway.route;
+    struct vip_route *route = &gateway->route;
 
-    for (const char *at = text; vip_route_next(&at, &path_of(d, &vip->address.addr, OF_SETTINGS, "", &path)->gateway.route, NULL);) {
-        if (vip->settings.source && route->kind == VIP_ROUTE_UNICAST && route->source.family == 0) {
-            route->source = path.vip;
+    if (route->vrf[0] != '\0') {
+        int err = requester_ask(owner->routes->context->requester, look_up_vrf_table, route, sizeof *route);
+        if (err != 0) {
+            route->table = 0; /* gateway_set() then reports that the VRF is missing. */
         }
-        if (route->vrf[0] && requester_ask(d->requester, find_table, route, sizeof *route)) {
-            route->table = 0;
-        }
-        for (int i = 0; i < route->n_hops; i++) {
-            path.gateway.ifindex[i] = (int32_t)netlink_index(d->netlink, route->hops[i].dev[0] ? route->hops[i].dev : link->name);
-        }
-        want(d, &path, text);
+    }
+    for (int i = 0; i < route->n_hops; i++) {
+        const char *dev = route->hops[i].dev[0] != '\0' ? route->hops[i].dev : owner->dev;
+        gateway->ifindex[i] = find_ifindex(owner->routes, dev);
     }
 }
 
-_Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for them");
+_Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for all gateways");
 
-/* The route that `source` alone stands for. */
-static void want_default(struct daemon *d, const struct addr *vip, const struct link *link)
+/* Gives a default route the gateways of the host's default route. They are looked up once for each VIP and
+ * interface. Returns false if there are none. */
+static bool resolve_default_route(const struct object_owner *owner, struct kernel_object *object)
 {
-    struct path path;
-    struct vip_route *route = &path_of(d, vip, OF_DEFAULT, link->name, &path)->gateway.route;
-    struct gateways found = {.family = vip->family, .ifindex = path.gateway.ifindex[0]};
+    const struct vip_routes *routes = owner->routes;
+    struct gateways found = {.family = owner->vip.family, .ifindex = find_ifindex(routes, owner->dev)};
 
-    FOR_FIRST(item, d->brought->items, d->brought->n) {
-        if (item->path.origin == OF_DEFAULT && addr_equal(&item->path.vip, vip) && item->path.gateway.ifindex[0] == found.ifindex) {
-            want(d, &item->path, "");
-            return;
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        const struct kernel_object *known = &entry->object;
+        if (known->kind == VIP_OBJECT_DEFAULT_ROUTE && addr_equal(&known->vip, &owner->vip) &&
+            known->gateway.ifindex[0] == found.ifindex) {
+            memcpy(object, known, sizeof *object);
+            return true;
         }
     }
-    route->scope = VIP_SCOPE_UNSAID;
-    route->source = *vip;
-    if (requester_ask(d->requester, route_gateways, &found, sizeof found) == 0 && found.n > 0) {
-        FOR_FIRST(hop, found.hops, found.n) {
-            route->hops[route->n_hops].via = hop->via;
-            route->hops[route->n_hops].weight = 1;
-            path.gateway.ifindex[route->n_hops++] = found.ifindex;
-        }
-        want(d, &path, "");
+    if (requester_ask(routes->context->requester, route_gateways, &found, sizeof found) != 0) {
+        return false;
+    }
+    struct vip_route *route = &object->gateway.route;
+    FOR_FIRST(hop, found.hops, found.n) {
+        route->hops[route->n_hops].via = hop->via;
+        route->hops[route->n_hops].weight = 1;
+        object->gateway.ifindex[route->n_hops] = found.ifindex;
+        route->n_hops++;
+    }
+    return found.n > 0;
+}
+
+/* Resolves the names of interfaces and VRFs. Returns false if the object cannot exist on this host now. */
+static bool resolve_object(const struct object_owner *owner, const struct vip_object *object,
+                           struct kernel_object *ret)
+{
+    memset(ret, 0, sizeof *ret);
+    ret->vip = owner->vip;
+    ret->kind = (uint8_t)object->kind;
+    ret->gateway.family = owner->vip.family;
+    memcpy(&ret->rule, &object->rule, sizeof ret->rule);
+    memcpy(&ret->gateway.route, &object->route, sizeof ret->gateway.route);
+
+    switch (object->kind) {
+    case VIP_OBJECT_SUBNET_ROUTE:
+        memset(&ret->vip, 0, sizeof ret->vip);
+        ret->gateway.family = object->route.to.addr.family;
+        ret->gateway.mark = ROUTE_MARK;
+        ret->gateway.ifindex[0] = find_ifindex(owner->routes, owner->dev);
+        break;
+    case VIP_OBJECT_ROUTE:
+        resolve_named_route(owner, &ret->gateway);
+        break;
+    case VIP_OBJECT_DEFAULT_ROUTE:
+        return resolve_default_route(owner, ret);
+    case VIP_OBJECT_BGP_ROUTE:
+    case VIP_OBJECT_ANYCAST_ROUTE:
+        ret->gateway.mark = GATEWAY_MARK_BGP;
+        ret->gateway.ifindex[0] = find_ifindex(owner->routes, owner->dev);
+        break;
+    case VIP_OBJECT_RULE:
+    case VIP_OBJECT_BLACKHOLE_RULE:
+        break;
+    }
+    return true;
+}
+
+static void require_object(void *ud, const struct vip_object *object)
+{
+    const struct object_owner *owner = ud;
+    struct kernel_object resolved;
+
+    if (resolve_object(owner, object, &resolved)) {
+        require_kernel_object(owner, &resolved, object->setting);
     }
 }
 
-/* Where the rule sends answers of an own address beside the VIP by their interface, and the main table does not, their subnet; else NULL. */
-static const struct prefix *concerns(const struct daemon *d, const struct host_rule *rule, const struct prefix *vip, const struct link *link)
+/* Returns the reported interface that carries the VIP, or NULL. */
+static const struct link *find_vip_link(const struct vip_routes *routes, const struct vip *vip)
 {
-    const struct addr *own = &rule->rule.from.addr;
-    int32_t ifindex = (int32_t)netlink_index(d->netlink, link->name);
-    bool leads = own->family == vip->addr.family && rule->ifindex == ifindex && d->host_has->routes.rules.main[own->family == 6] != ifindex;
+    const struct report *report = own_report_get(routes->deps.own_report);
 
-    FOR_FIRST(prefix, link->prefixes, leads ? link->n_prefixes : 0) {
-        if (addr_equal(&prefix->addr, own)) {
-            return prefix_contains(vip, own) ? vip : prefix_contains(prefix, &vip->addr) ? prefix : NULL;
-        }
-    }
-    return NULL;
+    return links_find(report->links, report->n_links, vip);
 }
 
-static void want_rules(struct daemon *d, const struct vip *vip, const struct link *link)
+static struct vip_objects_input describe_vip(const struct vip_routes *routes, const struct vip *vip,
+                                             const struct link *link, bool is_held)
 {
-    const struct host_rules *host = &d->host_has->routes.rules;
-    const char *text = table_vip_text(d->table, vip, VIP_SET_RULE);
-    struct path path;
+    const struct host_rules *host_rules = host_get_rules(routes->deps.host);
+    struct vip_objects_input input = {.table = routes->context->table,
+                                      .vip = vip,
+                                      .link = link,
+                                      .host_rules = host_rules,
+                                      .bgp_table = routes->context->config->bgp.table,
+                                      .is_held = is_held};
 
-    for (const char *at = text; *at && vip_rule_next(&at, &path_of(d, &vip->address.addr, OF_SETTINGS, NULL, &path)->rule, NULL);) {
-        want(d, &path, text);
+    /* The search by name is too slow to be made needlessly for thousands of VIPs. */
+    if (host_rules->n > 0 || host_rules->n_left > 0) {
+        input.ifindex = find_ifindex(routes, link->name);
     }
-    /* Answers of the VIP are to leave as those of the host's own address beside it. Neighbours are answered directly, whatever that table has. */
-    FOR_FIRST(rule, host->of, text[0] ? 0 : host->n) {
-        const struct prefix *subnet = concerns(d, rule, &vip->address, link);
-        if (subnet) {
-            memcpy(&path_of(d, &vip->address.addr, OF_SETTINGS, NULL, &path)->rule, &rule->rule, sizeof path.rule);
-            path.rule.from.addr = path.vip;
-            want(d, &path, "");
-            path.rule.to = *subnet;
-            path.rule.table = ROUTE_TABLE_MAIN;
-            path.rule.priority--;
-            want(d, &path, "");
-        }
-    }
+    return input;
 }
 
-/* Of a VIP whose address the kernel has. */
-static void want_paths(struct daemon *d, int slot, bool is_held)
+/* Requires all objects of a VIP whose address is in the kernel. */
+static void require_vip_objects(struct vip_routes *routes, int slot, bool is_held)
 {
-    const struct vip *vip = &d->table->vips[slot];
-    const struct link *link = links_find(d->report.links, d->report.n_links, vip);
-    const char *routes = table_vip_text(d->table, vip, VIP_SET_ROUTE);
-    struct path path;
+    const struct vip *vip = &routes->context->table->vips[slot];
+    const struct link *link = find_vip_link(routes, vip);
 
-    bool has_routable_subnet = vip->address.len > 0 && prefix_is_subnet(&vip->address) && !addr_is_link_local(&vip->address.addr);
-    if (link && has_routable_subnet && !link_carries(link, &vip->address.addr)) {
-        want(d, subnet_path(d, link->name, &vip->address, &path), "");
-    }
-    if (!link || !is_held) {
+    if (!link) {
         return;
     }
-    if (routes[0]) {
-        want_routes(d, vip, link, routes);
-    } else if (vip->settings.source) {
-        want_default(d, &vip->address.addr, link);
-    }
-    if (vip->settings.bgp && !vip_is_everywhere(vip)) {
-        want_announced(d, vip, link);
-        path_of(d, &vip->address.addr, OF_ROUTED, NULL, &path)->rule.act = VIP_RULE_BLACKHOLE;
-        path.rule.suppress = -1;
-        path.rule.to = (struct prefix){.addr = path.vip, .len = addr_bits(&path.vip)};
-        TEXT_COPY(path.rule.iif, link->name);
-        want(d, &path, "");
-    }
-    want_rules(d, vip, link);
+    struct object_owner owner = {
+        .routes = routes, .vip = vip->address.addr, .dev = link->name, .reports_errors = true};
+    const struct vip_objects_input input = describe_vip(routes, vip, link, is_held);
+    vip_objects_list(&input, require_object, &owner);
 }
 
-static void want_all(struct daemon *d, int slot, bool is_held)
+/* Requires the route of a VIP that every node announces. A disabled VIP keeps it as long as its address is
+ * here, which is while its connections are being reset. */
+static void require_anycast_route(struct vip_routes *routes, const struct vip *vip, bool has_address)
 {
-    d->brought->current_vip = *vip_addr(d, slot);
-    want_paths(d, slot, is_held);
-    d->brought->current_vip = (struct addr){0};
+    const struct link *link = find_vip_link(routes, vip);
+    int self = context_own_slot(routes->context);
+    bool is_announcer = self != SLOT_NONE && has_bit(bgp_announcers(routes->context->table, vip), self);
+
+    if (!link || (!has_address && !is_announcer)) {
+        return;
+    }
+    struct object_owner owner = {.routes = routes, .vip = vip->address.addr, .dev = link->name};
+    const struct vip_objects_input input = describe_vip(routes, vip, link, false);
+    struct vip_object object;
+    vip_object_make_bgp_route(&input, &object);
+    require_object(&owner, &object);
 }
 
-void brought_need(struct daemon *d, int slot)
+static void require_lost_subnet_route(struct vip_routes *routes, const struct lost_subnet *lost)
 {
-    FOR_FIRST(item, d->brought->items, d->brought->n) { /* what stayed of it may have gone with its address */
-        if (addr_equal(&item->path.vip, vip_addr(d, slot))) {
-            item->wanted = item->there = false;
+    struct object_owner owner = {.routes = routes, .dev = lost->dev};
+    struct vip_object object;
+
+    vip_object_make_subnet_route(&lost->subnet, &object);
+    require_object(&owner, &object);
+}
+
+void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_subnet *lost, int n_lost)
+{
+    memcpy(routes->lost, lost, (size_t)n_lost * sizeof *lost);
+    routes->n_lost = n_lost;
+}
+
+void vip_routes_install(struct vip_routes *routes, int slot)
+{
+    /* The kernel may have deleted the VIP's earlier routes together with its address. */
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        if (addr_equal(&entry->object.vip, context_vip_addr(routes->context, slot))) {
+            entry->is_needed = false;
+            entry->is_installed = false;
         }
     }
-    want_all(d, slot, true);
+    require_vip_objects(routes, slot, true);
 }
 
-/* ---------------------------------------------------------------- a pass */
+/* ---------------------------------------------------------------- A pass */
 
-/* Whether one that is not wanted has to stay for now. */
-static bool stays(struct daemon *d, struct item *item)
+/* Returns whether an entry that no VIP needs must stay for now, and schedules its later deletion. */
+static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry)
 {
-    const struct path *path = &item->path;
-    int slot = table_vip_by_addr(d->table, &path->vip);
-    uint64_t now = daemon_now_ms();
+    const struct context *context = routes->context;
+    const struct kernel_object *object = &entry->object;
+    int slot = table_vip_by_addr(context->table, &object->vip);
+    uint64_t now_ms = daemon_now_ms();
 
-    if (path->origin != OF_ALL && slot != SLOT_NONE && netlink_has(d->netlink, &path->vip) && !may_hold(d, slot)) {
+    /* A VIP that this node may no longer hold keeps its objects until its address is removed. */
+    if (object->kind != VIP_OBJECT_ANYCAST_ROUTE && slot != SLOT_NONE &&
+        netlink_has(context->netlink, &object->vip) && !context_may_hold(context, slot)) {
         return true;
     }
-    item->until_ms = item->until_ms ? item->until_ms : now + (path->origin == OF_ROUTED ? LET_GO_MS : 0);
-    if (now < item->until_ms) {
-        timer_within(d, &d->brought->timer, run_repair, item->until_ms - now);
+    if (entry->delete_at_ms == 0) {
+        entry->delete_at_ms = now_ms + (object->kind == VIP_OBJECT_BLACKHOLE_RULE ? BLACKHOLE_LINGER_MS : 0);
     }
-    return now < item->until_ms;
+    if (now_ms >= entry->delete_at_ms) {
+        return false;
+    }
+    timer_within(&routes->repair_timer, run_repair, entry->delete_at_ms - now_ms);
+    return true;
 }
 
-/* When an IPv6 address is deleted, the kernel keeps its routes but clears their source. They must be added anew. */
-static void remove_routes_with_source(struct daemon *d, const struct addr *vip)
+static void delete_unneeded_entries(struct vip_routes *routes)
 {
-    FOR_FIRST(item, d->brought->items, d->brought->n) {
-        struct path cleared = item->path;
+    for (int i = routes->n_entries - 1; i >= 0; i--) {
+        struct route_entry *entry = &routes->entries[i];
+        if (entry->is_needed) {
+            entry->delete_at_ms = 0;
+            continue;
+        }
+        if (must_keep_entry(routes, entry)) {
+            continue;
+        }
+        if (delete_object(routes, &entry->object) != 0) {
+            continue; /* The next pass tries again. */
+        }
+        routes->n_entries--;
+        memmove(entry, entry + 1, (size_t)(routes->n_entries - i) * sizeof *entry);
+        routes->has_logged_full = false;
+    }
+}
 
-        if (!cleared.is_rule && addr_equal(&cleared.gateway.route.source, vip)) {
+/* When an IPv6 address is deleted, the kernel keeps its routes but clears their source. They must be added
+ * anew. */
+static void delete_routes_with_source(struct vip_routes *routes, const struct addr *vip)
+{
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        struct kernel_object cleared = entry->object;
+
+        if (!vip_object_is_rule(cleared.kind) && addr_equal(&cleared.gateway.route.source, vip)) {
             cleared.gateway.route.source = (struct addr){0};
-            (void)remove_path(d, &cleared); /* After a failure the route stays, without its source. */
-            item->there = false;
+            (void)delete_object(routes, &cleared); /* After a failure the route stays, without its source. */
+            entry->is_installed = false;
         }
     }
 }
 
-/* Corrects the address of a held VIP, and then its routes and rules. Returns whether anything was changed. */
-static bool place_address(struct daemon *d, int slot)
+/* Corrects the address of a held VIP, and then installs its objects again. Returns whether that was
+ * necessary. */
+static bool correct_address(struct vip_routes *routes, int slot)
 {
+    const struct addr *addr = context_vip_addr(routes->context, slot);
     time_ns started = daemon_now();
-    enum netlink_form correction = addresses_place(d, slot);
+    enum netlink_form correction = addresses_correct(routes->deps.addresses, slot);
 
     if (correction == NETLINK_FORM_CORRECT) {
         return false;
     }
-    d->brought->repair_ns += daemon_now() - started;
-    if (correction == NETLINK_FORM_NEEDS_REPLACING && vip_addr(d, slot)->family == 6) {
-        remove_routes_with_source(d, vip_addr(d, slot));
+    routes->repair_ns += daemon_now() - started;
+    if (correction == NETLINK_FORM_NEEDS_REPLACING && addr->family == 6) {
+        delete_routes_with_source(routes, addr);
     }
-    brought_need(d, slot);
+    vip_routes_install(routes, slot);
     return true;
 }
 
-static bool has_failed_path(const struct brought *brought, const struct addr *vip)
+static void reconcile_vip(struct vip_routes *routes, int slot, time_ns now)
 {
-    FOR_FIRST(item, brought->items, brought->n) {
-        if (item->wanted && item->error < 0 && addr_equal(&item->error_vip, vip)) {
+    const struct context *context = routes->context;
+    const struct vip *vip = &context->table->vips[slot];
+    bool has_address = context_host_has_vip(context, vip);
+
+    if (has_address) {
+        bool is_held = core_may_hold(context->core, slot, now);
+        bool was_corrected = false;
+        if (is_held && may_repair(routes)) {
+            was_corrected = correct_address(routes, slot);
+        }
+        if (!was_corrected) {
+            require_vip_objects(routes, slot, is_held);
+        }
+    }
+    if (vip_is_everywhere(vip) && core_is_leased(context->core, now)) {
+        require_anycast_route(routes, vip, has_address);
+    }
+}
+
+static bool has_failed_entry(const struct vip_routes *routes, const struct addr *vip)
+{
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        if (entry->is_needed && entry->error < 0 && addr_equal(&entry->error_vip, vip)) {
             return true;
         }
     }
-    return brought->full;
+    return routes->has_logged_full;
 }
 
-/* Withdraws the errors whose route or rule was added or is no longer wanted, and all errors of deleted VIPs. */
-static void clear_resolved_errors(struct daemon *d)
+/* Withdraws the errors whose route or rule was added or is no longer needed, and all errors of deleted VIPs.
+ */
+static void clear_resolved_errors(struct vip_routes *routes)
 {
-    for (int i = d->report.kernel_errors.n - 1; i >= 0; i--) {
-        const struct kernel_error error = d->report.kernel_errors.items[i];
-        bool is_deleted = table_vip_by_addr(d->table, &error.vip) == SLOT_NONE;
+    const struct report *report = own_report_get(routes->deps.own_report);
 
-        if (is_deleted || (!error.is_about_address && !has_failed_path(d->brought, &error.vip))) {
-            kernel_errors_clear(d, &error.vip, error.is_about_address);
+    for (int i = report->kernel_errors.n - 1; i >= 0; i--) {
+        const struct kernel_error error = report->kernel_errors.items[i];
+        bool is_deleted = table_vip_by_addr(routes->context->table, &error.vip) == SLOT_NONE;
+
+        if (is_deleted || (!error.is_about_address && !has_failed_entry(routes, &error.vip))) {
+            own_report_clear_kernel_error(routes->deps.own_report, &error.vip, error.is_about_address);
         }
     }
 }
 
-void brought_follow(struct daemon *d)
+void vip_routes_reconcile(struct vip_routes *routes)
 {
-    struct brought *brought = d->brought;
+    const struct context *context = routes->context;
     time_ns now = daemon_now();
-    int self = own_slot(d);
-    struct path path;
 
-    if (d->stopping || d->earlier) { /* of the addresses that an earlier run left it is not known yet what they want */
+    /* Until the table has caught up, it is unknown what the addresses of an earlier process need. */
+    if (context_is_stopping(context) || adopt_count(routes->deps.adopt) > 0) {
         return;
     }
-    FOR_FIRST(item, brought->items, brought->n) {
-        item->wanted = false;
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        entry->is_needed = false;
     }
-    FOR_FIRST(lost, d->lost, d->n_lost) {
-        want(d, subnet_path(d, lost->dev, &lost->subnet, &path), "");
+    FOR_FIRST(lost, routes->lost, routes->n_lost) {
+        require_lost_subnet_route(routes, lost);
     }
-    FOR_USED_VIPS(slot, vip, d->table) {
-        bool is_here = host_has_vip(d, vip), is_held = is_here && core_may_hold(d->core, slot, now);
-        bool was_placed = is_held && may_repair(d) && place_address(d, slot);
-        if (is_here && !was_placed) {
-            want_all(d, slot, is_held);
-        }
-        /* Every node announces it with or without its address; one that is disabled, while the ends of its connections are told. */
-        const struct link *link = vip_is_everywhere(vip) && core_is_leased(d->core, now) ? links_find(d->report.links, d->report.n_links, vip) : NULL;
-        if (link && (is_here || (self != SLOT_NONE && has_bit(bgp_announcers(d->table, vip), self)))) {
-            want_announced(d, vip, link);
-        }
+    FOR_USED_VIPS(slot, vip, context->table) {
+        reconcile_vip(routes, slot, now);
     }
-    for (int i = brought->n - 1; i >= 0; i--) { /* behind the additions: clients always have a route */
-        struct item *item = &brought->items[i];
-        if (item->wanted) {
-            item->until_ms = 0;
-        } else if (!stays(d, item) && remove_path(d, &item->path) == 0) {
-            memmove(item, item + 1, (size_t)(--brought->n - i) * sizeof *item);
-            brought->full = false;
-        }
-    }
-    clear_resolved_errors(d);
-    (void)!netlink_vmac_tidy(d->netlink); /* logged there */
+    delete_unneeded_entries(routes); /* Deletions follow the additions, so clients always have a route. */
+    clear_resolved_errors(routes);
+    (void)!netlink_vmac_tidy(context->netlink); /* That function logs its errors. */
 }
 
 /* Makes a pass that also corrects addresses, and adds the unverified routes and rules again. */
-static void run_repair(struct daemon *d)
+static void run_repair(void *ud)
 {
-    struct brought *brought = d->brought;
+    struct vip_routes *routes = ud;
 
-    if (brought->verify_all) {
-        FOR_FIRST(item, brought->items, brought->n) {
-            item->unverified = true;
+    if (routes->must_verify_all) {
+        FOR_FIRST(entry, routes->entries, routes->n_entries) {
+            entry->is_unverified = true;
         }
     }
-    brought->verify_all = false;
-    brought->repair_ns = 0;
-    brought->repairs = true;
-    brought_follow(d);
-    brought->repairs = false;
+    routes->must_verify_all = false;
+    routes->repair_ns = 0;
+    routes->is_repairing = true;
+    vip_routes_reconcile(routes);
+    routes->is_repairing = false;
 }
 
-void brought_soon(struct daemon *d)
+void vip_routes_schedule_repair(struct vip_routes *routes)
 {
-    d->brought->verify_all = true;
-    timer_within(d, &d->brought->timer, run_repair, SOON_MS);
+    routes->must_verify_all = true;
+    timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
 }
 
-void brought_repair_next(struct daemon *d)
+void vip_routes_schedule_address_repair(struct vip_routes *routes)
 {
-    timer_within(d, &d->brought->timer, run_repair, 0);
+    timer_within(&routes->repair_timer, run_repair, 0);
 }
 
-void brought_repair(struct daemon *d)
+void vip_routes_repair(struct vip_routes *routes)
 {
-    d->brought->verify_all = true;
-    run_repair(d);
+    routes->must_verify_all = true;
+    run_repair(routes);
 }
 
-void brought_repair_some(struct daemon *d)
+void vip_routes_repair_some(struct vip_routes *routes)
 {
-    struct brought *brought = d->brought;
-
-    for (int i = 0; i < MIN(brought->n, VERIFIED_PER_ROUND); i++) {
-        brought->next_verified = (brought->next_verified + 1) % brought->n;
-        brought->items[brought->next_verified].unverified = true;
+    for (int i = 0; i < MIN(routes->n_entries, VERIFIED_PER_ROUND); i++) {
+        routes->last_verified = (routes->last_verified + 1) % routes->n_entries;
+        routes->entries[routes->last_verified].is_unverified = true;
     }
-    run_repair(d);
+    run_repair(routes);
 }
 
-const char *brought_lack(const struct daemon *d)
-{
-    const struct host_rules *host = &d->host_has->routes.rules;
+/* ---------------------------------------------------------------- Rules of the host that are not copied */
 
-    FOR_FIRST(left, host->left, host->n_left) {
-        const struct addr *own = &left->rule.from.addr;
-        bool is_followed = false; /* by another rule for that address */
-        FOR_FIRST(rule, host->of, host->n) {
-            is_followed |= addr_equal(&rule->rule.from.addr, own);
+static bool has_copyable_rule(const struct host_rules *host_rules, const struct addr *own)
+{
+    FOR_FIRST(rule, host_rules->of, host_rules->n) {
+        if (addr_equal(&rule->rule.from.addr, own)) {
+            return true;
         }
-        FOR_USED_VIPS(slot, vip, d->table) {
-            const struct link *link = !is_followed && host_has_vip(d, vip) ? core_link_for(d->core, slot) : NULL;
-            if (link && !table_vip_text(d->table, vip, VIP_SET_RULE)[0] && concerns(d, left, &vip->address, link)) {
-                TEXT_PRINT(d->brought->lack, "rule %u of this host, for %s, is not followed by VIP %s: its answers to clients beyond the subnet may leave by another way",
-                           left->rule.priority, ADDR_TEXT(own), vip->name);
-                return d->brought->lack;
-            }
+    }
+    return false;
+}
+
+/* Returns a VIP on this host that has no rules of its own and that the host's rule concerns, or NULL. */
+static const struct vip *find_vip_for_rule(const struct vip_routes *routes, const struct host_rule *rule)
+{
+    const struct context *context = routes->context;
+
+    FOR_USED_VIPS(slot, vip, context->table) {
+        if (!context_host_has_vip(context, vip) ||
+            table_vip_text(context->table, vip, VIP_SET_RULE)[0] != '\0') {
+            continue;
+        }
+        const struct link *link = core_link_for(context->core, slot);
+        if (!link) {
+            continue;
+        }
+        const struct vip_objects_input input = describe_vip(routes, vip, link, true);
+        if (vip_objects_match_host_rule(&input, rule)) {
+            return vip;
         }
     }
     return NULL;
 }
 
-/* ---------------------------------------------------------------- begin and end */
-
-static bool take_over(void *ud, const struct route *route)
+const char *vip_routes_describe_uncopied_rule(struct vip_routes *routes)
 {
-    const struct daemon *d = ud;
-    struct path path;
+    const struct host_rules *host_rules = host_get_rules(routes->deps.host);
 
-    return item_for(d->brought, subnet_path(d, mirror_name(netlink_mirror(d->netlink), route->ifindex), &route->subnet, &path));
+    FOR_FIRST(uncopied, host_rules->left, host_rules->n_left) {
+        const struct addr *own = &uncopied->rule.from.addr;
+        if (has_copyable_rule(host_rules, own)) {
+            continue;
+        }
+        const struct vip *vip = find_vip_for_rule(routes, uncopied);
+        if (vip) {
+            TEXT_PRINT(
+                routes->warning,
+                "rule %u of this host, for %s, is not followed by VIP %s: its answers to clients beyond the "
+                "subnet may leave by another way",
+                uncopied->rule.priority, ADDR_TEXT(own), vip->name);
+            return routes->warning;
+        }
+    }
+    return NULL;
 }
 
-int brought_open(struct daemon *d)
+/* ---------------------------------------------------------------- Start and stop */
+
+struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps)
 {
-    d->brought = parts_memory(d, sizeof *d->brought);
-    (void)log_error(LOG_NETLINK, "routes", gateway_flush(GATEWAY_MARK)); /* an earlier run's, which knew its VIPs: this one has yet to learn them */
-    int err = route_each(4, ROUTE_TABLE_MAIN, ROUTE_MARK, take_over, d);
-    return err ? err : route_each(6, ROUTE_TABLE_MAIN, ROUTE_MARK, take_over, d);
+    struct vip_routes *routes = daemon_alloc(sizeof *routes);
+
+    routes->context = context;
+    routes->deps = *deps;
+    timer_init(&routes->repair_timer, context, routes);
+    return routes;
 }
 
-void brought_close(struct daemon *d, bool leave)
+void vip_routes_free(struct vip_routes *routes)
 {
-    for (int i = 0; d->brought && !leave && i < d->brought->n; i++) {
-        (void)!remove_path(d, &d->brought->items[i].path);
+    free(routes);
+}
+
+/* Creates an entry for a subnet route of an earlier process. Returns false if the list is full. */
+static bool adopt_subnet_route(void *ud, const struct route *route)
+{
+    struct vip_routes *routes = ud;
+    const char *dev = mirror_name(netlink_mirror(routes->context->netlink), route->ifindex);
+    const struct object_owner owner = {.routes = routes, .dev = dev};
+    struct vip_object object;
+    struct kernel_object resolved;
+
+    vip_object_make_subnet_route(&route->subnet, &object);
+    (void)resolve_object(&owner, &object, &resolved); /* That always succeeds for a subnet route. */
+    return find_or_create_entry(routes, &resolved) != NULL;
+}
+
+int vip_routes_open(struct vip_routes *routes)
+{
+    /* This process does not know its VIPs yet, so it cannot tell which of these routes are still needed. */
+    (void)log_error(LOG_NETLINK, "routes", gateway_flush(GATEWAY_MARK));
+
+    int err = route_each(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
+    if (err != 0) {
+        return err;
+    }
+    return route_each(6, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
+}
+
+void vip_routes_remove_all(struct vip_routes *routes)
+{
+    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+        (void)!delete_object(routes,
+                             &entry->object); /* The next start or `vipd --clean` deletes what stays. */
     }
 }

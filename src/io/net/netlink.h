@@ -128,6 +128,8 @@ int netlink_zone_ifindex(const struct netlink *netlink, const struct addr *addr)
  * addition (N3): what could not be renewed is reported when the kernel drops it. False: the last renewal is still under way. */
 NODISCARD bool netlink_renew(struct netlink *netlink, const struct netlink_item *items, int n, uint32_t valid_s,
                              void (*done)(void *ud), void *ud);
+/* Waits for a running renewal, whose done() is not called. `netlink` may be NULL. */
+void netlink_cancel_renewal(struct netlink *netlink);
 
 /* Removes the address, marked or not, from every interface but loopback. 0: the kernel has it no more; -EBUSY:
  * something else adds it as fast; other -errno. Other addresses of its subnet stay. */

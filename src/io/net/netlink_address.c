@@ -367,29 +367,23 @@ void netlink_seal(struct netlink *nl)
  * Renewals of address lifetimes run continually on a worker thread, and the loop does not wait for them. The
  * kernel's notification of a renewed address does not change the netlink cache. */
 
-static void send_renewals_on_worker(void *ud)
+static void send_renewals_on_worker(void *data)
 {
-    struct netlink *nl = ud;
+    struct renewal_job *renewal = data;
 
-    for (int first = 0; first < nl->renewal.n; first += RTSOCK_BATCH) {
-        int n_batch = MIN(nl->renewal.n - first, RTSOCK_BATCH);
+    for (int first = 0; first < renewal->n; first += RTSOCK_BATCH) {
+        int n_batch = MIN(renewal->n - first, RTSOCK_BATCH);
 
         /* Errors are ignored: an address that is not renewed expires, and the kernel then reports its
          * removal. */
-        (void)!rtsock_submit(&nl->renewal.sock, &nl->renewal.requests[first], n_batch);
+        (void)!rtsock_submit(&renewal->sock, &renewal->requests[first], n_batch);
     }
-}
-
-static void on_renewals_sent(void *ud)
-{
-    const struct netlink *nl = ud;
-    nl->renewal.done(nl->renewal.ud);
 }
 
 bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, uint32_t valid_s,
                    void (*done)(void *ud), void *ud)
 {
-    if (worker_has(nl->config.worker, send_renewals_on_worker)) {
+    if (job_is_pending(&nl->renewal.job)) {
         return false;
     }
     nl->renewal.n = 0;
@@ -401,10 +395,17 @@ bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, 
             nl->renewal.n++;
         }
     }
-    nl->renewal.done = done;
-    nl->renewal.ud = ud;
-    worker_run(nl->config.worker, send_renewals_on_worker, on_renewals_sent, nl);
+    nl->renewal.job =
+        (struct job){.work = send_renewals_on_worker, .data = &nl->renewal, .done = done, .ud = ud};
+    worker_queue(nl->config.worker, &nl->renewal.job);
     return true;
+}
+
+void netlink_cancel_renewal(struct netlink *nl)
+{
+    if (nl != NULL) {
+        worker_cancel(nl->config.worker, &nl->renewal.job);
+    }
 }
 
 /* ------------------------------------------------------------------ deletions */

@@ -61,11 +61,10 @@ struct netlink
     int n_last;
 
     struct submission submission; /* being put together, or late */
-    struct /* the worker's, which has a socket of its own and knows nothing of the mirror */
+    struct renewal_job /* has a socket of its own and knows nothing of the mirror */
     {
+        struct job job;
         struct rtsock sock;
-        void (*done)(void *ud);
-        void *ud;
         int n;
         struct rtsock_request requests[NETLINK_RENEW_MAX];
     } renewal;

@@ -7,6 +7,15 @@
 
 #define NO_TIMEOUT (-1)
 
+/* Runs one request. */
+struct request_job
+{
+    struct job job;
+    int (*request)(void *arg);
+    void *arg; /* a copy of the caller's argument, which the requester owns */
+    int result;
+};
+
 struct requester
 {
     struct worker *worker;
@@ -17,9 +26,7 @@ struct requester
     /* The remaining fields describe the current request. */
     bool is_late; /* The request exceeded the timeout, and the loop no longer waits for it. */
     uint64_t started_ms;
-    int (*request)(void *arg);
-    void *arg; /* a copy of the caller's argument, which the requester owns */
-    int result;
+    struct request_job current;
     void (*on_late_result)(void *ud, void *arg, int result);
     void *on_late_result_ud;
 };
@@ -71,11 +78,11 @@ void requester_settle(struct requester *requester)
     }
 }
 
-static void run_request_on_worker(void *ud)
+static void run_request_on_worker(void *data)
 {
-    struct requester *requester = ud;
+    struct request_job *job = data;
 
-    requester->result = requester->request(requester->arg);
+    job->result = job->request(job->arg);
 }
 
 static void on_request_completed(void *ud)
@@ -90,9 +97,10 @@ static void on_request_completed(void *ud)
     }
     requester->is_late = false;
     if (completed.on_late_result != NULL) {
-        completed.on_late_result(completed.on_late_result_ud, completed.arg, completed.result);
+        completed.on_late_result(completed.on_late_result_ud, completed.current.arg,
+                                 completed.current.result);
     }
-    free(completed.arg);
+    free(completed.current.arg);
     completed.on_idle(completed.on_idle_ud, clock_ms() - completed.started_ms);
 }
 
@@ -101,25 +109,29 @@ int requester_ask(struct requester *requester, int (*request)(void *arg), void *
     if (requester == NULL) {
         return request(arg);
     }
-    if (worker_has(requester->worker, run_request_on_worker)) {
+    if (job_is_pending(&requester->current.job)) {
         return REQUESTER_BUSY;
     }
-    requester->arg = malloc(size);
-    if (requester->arg == NULL) {
+    requester->current.arg = malloc(size);
+    if (requester->current.arg == NULL) {
         return -ENOMEM;
     }
-    memcpy(requester->arg, arg, size);
-    requester->request = request;
+    memcpy(requester->current.arg, arg, size);
+    requester->current.request = request;
     requester->on_late_result = NULL;
     requester->started_ms = clock_ms();
-    worker_run(requester->worker, run_request_on_worker, on_request_completed, requester);
+    requester->current.job = (struct job){.work = run_request_on_worker,
+                                          .data = &requester->current,
+                                          .done = on_request_completed,
+                                          .ud = requester};
+    worker_queue(requester->worker, &requester->current.job);
     if (!worker_await(requester->worker, requester->timeout_ms)) {
         requester->is_late = true;
         return REQUESTER_LATE;
     }
-    memcpy(arg, requester->arg, size);
-    free(requester->arg);
-    return requester->result;
+    memcpy(arg, requester->current.arg, size);
+    free(requester->current.arg);
+    return requester->current.result;
 }
 
 void requester_set_late_callback(struct requester *requester,

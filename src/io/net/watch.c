@@ -256,7 +256,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct port *port = handle->data;
 
-    port->closing = (struct job){.work = close_socket, .done = forget, .ud = port};
+    port->closing = (struct job){.work = close_socket, .data = port, .done = forget, .ud = port};
     worker_queue(port->watch->worker, &port->closing);
 }
 

@@ -112,13 +112,3 @@ void handles_close(void *self)
     }
     handles_drop(self);
 }
-
-int handles_opened(void *self, int err, void *ret)
-{
-    if (err < 0) {
-        handles_close(self);
-    } else {
-        memcpy(ret, &self, sizeof self);
-    }
-    return err;
-}

@@ -63,7 +63,4 @@ void handles_drop(void *self);
  * call does nothing, provided that a reference still keeps the object alive. */
 void handles_close(void *self);
 
-/* Closes the object if `err` is negative, and otherwise stores its address in *ret. Returns `err`. */
-NODISCARD int handles_opened(void *self, int err, void *ret);
-
 #endif

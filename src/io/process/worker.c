@@ -20,7 +20,6 @@ struct worker
     uv_sem_t wake; /* for each job, and for the end */
     _Atomic bool stopping;
     struct job *jobs; /* the thread is at the first one */
-    struct job own[WORKER_KINDS]; /* of worker_run() */
 };
 
 static void work_on(void *ud)
@@ -33,7 +32,7 @@ static void work_on(void *ud)
         if (worker->stopping) {
             return;
         }
-        worker->jobs->work(worker->jobs->ud);
+        worker->jobs->work(worker->jobs->data);
         (void)eventfd_write(worker->handles.fd, OVER);
     }
 }
@@ -53,13 +52,16 @@ static void on_back(uv_poll_t *poll, int status, int events)
     if (eventfd_read(worker->handles.fd, &times) < 0) {
         return; /* worker_await() was first */
     }
-    worker->jobs = times & OVER ? job->next : job;
+    if (times & OVER) {
+        worker->jobs = job->next;
+        job->is_pending = false;
+    }
     if (!worker->jobs) {
         uv_unref((uv_handle_t *)poll);
     } else if (times & OVER) {
         uv_sem_post(&worker->wake);
     }
-    if (job->done) {
+    if (job->done && !job->is_cancelled) {
         job->done(job->ud);
     }
 }
@@ -74,8 +76,18 @@ int worker_start(struct worker **ret, uv_loop_t *loop)
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     int err = handles_poll(worker, &worker->back, fd < 0 ? -errno : fd, on_back);
     uv_unref((uv_handle_t *)&worker->back);
-    err = err ? err : uv_sem_init(&worker->wake, 0);
-    return handles_opened(worker, err ? err : uv_thread_create(&worker->thread, work_on, worker), ret);
+    if (err == 0) {
+        err = uv_sem_init(&worker->wake, 0);
+    }
+    if (err == 0) {
+        err = uv_thread_create(&worker->thread, work_on, worker);
+    }
+    if (err < 0) {
+        handles_close(worker);
+        return err;
+    }
+    *ret = worker;
+    return 0;
 }
 
 void worker_stop(struct worker *worker)
@@ -93,10 +105,15 @@ void worker_queue(struct worker *worker, struct job *job)
 {
     struct job **last = &worker->jobs;
 
+    if (job->is_pending) {
+        abort(); /* Queueing it again would make the list circular. */
+    }
     while (*last) {
         last = &(*last)->next;
     }
     job->next = NULL;
+    job->is_pending = true;
+    job->is_cancelled = false;
     *last = job;
     if (worker->jobs == job) {
         uv_ref((uv_handle_t *)&worker->back);
@@ -104,26 +121,9 @@ void worker_queue(struct worker *worker, struct job *job)
     }
 }
 
-void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud)
+bool job_is_pending(const struct job *job)
 {
-    FOR_ALL(job, worker->own) {
-        if ((!job->work || job->work == work) && !worker_has(worker, work)) {
-            *job = (struct job){.work = work, .done = done, .ud = ud};
-            worker_queue(worker, job);
-            return;
-        }
-    }
-    abort();
-}
-
-bool worker_has(const struct worker *worker, void (*work)(void *ud))
-{
-    const struct job *job = worker->jobs;
-
-    while (job && job->work != work) {
-        job = job->next;
-    }
-    return job;
+    return job->is_pending;
 }
 
 /* False: the time is over. */
@@ -137,17 +137,24 @@ static bool wait_for_first(struct worker *worker, int ms)
     return ready != 0;
 }
 
-void worker_forget(struct worker *worker, const void *ud)
+void worker_cancel(struct worker *worker, struct job *job)
 {
-    for (struct job *job = worker ? worker->jobs : NULL; job; job = job->next) {
-        while (job->next && job->next->ud == ud) {
-            job->next = job->next->next;
+    if (!job->is_pending) {
+        return;
+    }
+    if (worker->jobs == job) {
+        job->is_cancelled = true;
+        while (job->is_pending) {
+            (void)wait_for_first(worker, -1); /* Without a time limit it cannot time out. */
         }
+        return;
     }
-    while (worker && worker->jobs && worker->jobs->ud == ud) {
-        worker->jobs->done = NULL;
-        (void)wait_for_first(worker, -1);
+    struct job *before = worker->jobs;
+    while (before->next != job) {
+        before = before->next;
     }
+    before->next = job->next;
+    job->is_pending = false;
 }
 
 bool worker_await(struct worker *worker, int ms)

@@ -7,17 +7,20 @@
 
 #include "io/process/handles.h"
 
-#define WORKER_KINDS 8
-
 struct worker;
 
-/* work(ud) in the thread, then done(ud), which may be NULL, in the loop. */
+/* One unit of work. Its owner embeds it in a struct that holds the job's input and output. */
 struct job
 {
-    void (*work)(void *ud);
-    void (*done)(void *ud);
+    void (*work)(void *data); /* runs on the worker's thread, and may touch nothing but `data` */
+    void *data;
+    void (*done)(void *ud); /* runs on the event loop afterwards; it may be NULL */
     void *ud;
+
+    /* These belong to the worker. */
     struct job *next;
+    bool is_pending;
+    bool is_cancelled;
 };
 
 /* Its thread has the priority of the calling one. Without a job it does not keep the loop alive. -ENOMEM, -errno. */
@@ -25,16 +28,14 @@ NODISCARD int worker_start(struct worker **ret, uv_loop_t *loop);
 /* Waits for the job under way, whose done() is not called any more, and forgets the others; the memory is freed by the loop. NULL is fine. */
 void worker_stop(struct worker *worker);
 
-/* Behind those that it has. The job stays the caller's, and must last until its done(). */
+/* Appends a job that is not pending to the queue. The job stays the caller's, and must last until its done(). */
 void worker_queue(struct worker *worker, struct job *job);
-/* Likewise, for up to WORKER_KINDS functions `work`, of which it must not have this one. */
-void worker_run(struct worker *worker, void (*work)(void *ud), void (*done)(void *ud), void *ud);
 /* From work(), which goes on: done() is called for what it has done so far. False: it should end, as the worker is being stopped. */
 bool worker_tell(struct worker *worker);
-/* Whether it has a job with that function that is not over. */
-bool worker_has(const struct worker *worker, void (*work)(void *ud));
-/* Drops the jobs with that `ud`, and waits for one that is under way; done() is not called. NULL is fine. */
-void worker_forget(struct worker *worker, const void *ud);
+/* Returns whether the job is queued or running. Its data then belongs to the worker's thread. */
+bool job_is_pending(const struct job *job);
+/* Removes a queued job, or waits for a running one. Its done() is not called. A job that is not pending is ignored. */
+void worker_cancel(struct worker *worker, struct job *job);
 /* Waits up to `ms` for its jobs, -1: however long it takes. Whether all are over: then their done() has been called. */
 bool worker_await(struct worker *worker, int ms);
 

@@ -16,6 +16,7 @@ struct store_thread
 {
     struct handles handles;
     struct worker *worker;
+    struct job job;
     struct store *store;
     store_thread_done done;
     void *ud;
@@ -118,7 +119,7 @@ static void on_worked(void *ud);
 
 static void go_on(struct store_thread *thread)
 {
-    if (thread->handles.closed || worker_has(thread->worker, work)) {
+    if (thread->handles.closed || job_is_pending(&thread->job)) {
         return;
     }
     thread->room = thread->seen;
@@ -132,14 +133,15 @@ static void go_on(struct store_thread *thread)
             thread->looks = false;
         }
         thread->traces = thread->alive;
-        worker_run(thread->worker, work, on_worked, thread);
+        thread->job = (struct job){.work = work, .data = thread, .done = on_worked, .ud = thread};
+        worker_queue(thread->worker, &thread->job);
     }
 }
 
 static void on_worked(void *ud)
 {
     struct store_thread *thread = ud;
-    bool has_failed = !worker_has(thread->worker, work) && thread->status < 0 && store_has_deferred(thread->store);
+    bool has_failed = !job_is_pending(&thread->job) && thread->status < 0 && store_has_deferred(thread->store);
 
     go_on(thread);
     handles_hold(thread); /* a callback may stop it */

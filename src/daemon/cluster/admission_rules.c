@@ -1,0 +1,243 @@
+#include "daemon/cluster/admission_rules.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/base.h"
+#include "table/format.h"
+#include "table/lookup.h"
+
+static void PRINTF(2, 3) set_reason(struct admission_decision *decision, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(decision->reason, sizeof decision->reason, format, args);
+    va_end(args);
+}
+
+bool admission_is_outdated(const struct admission_self *self, const struct hello *hello)
+{
+    bool is_own_cluster =
+        hello->cluster_id != 0 && (self->cluster_id == 0 || hello->cluster_id == self->cluster_id);
+    bool is_readable = hello->format >= FORMAT_FIRST && hello->format <= FORMAT_LAST;
+
+    return is_own_cluster && hello->format != 0 && !is_readable;
+}
+
+bool admission_is_wiped(const struct admission_self *self, const struct hello *hello)
+{
+    return hello->pinned != 0 && hello->pinned != self->identity;
+}
+
+bool admission_was_removed(const struct table *table, const struct hello *hello)
+{
+    if (hello->cluster_id != 0 && table_was(table, hello->cluster_id)) {
+        return true;
+    }
+    /* A founding node that has never been started knows no cluster id yet. */
+    bool is_own_cluster = hello->cluster_id == 0 || hello->cluster_id == table->cluster_id;
+    return table->cluster_id != 0 && is_own_cluster && !table_may_have(table, hello->from);
+}
+
+/* Returns whether a node's disk has lost entries that an earlier incarnation had. Such a node may have voted
+ * and promised since. The end of a log only ever grows, by term and then by index, however the log is
+ * truncated. */
+static bool has_log_gone_back(const struct log_position *now, const struct log_position *earlier)
+{
+    if (earlier->incarnation == 0 || earlier->incarnation == now->incarnation) {
+        return false;
+    }
+    return now->term < earlier->term || (now->term == earlier->term && now->index < earlier->index);
+}
+
+/* Each of the following checks returns whether the hello passes. If not, it has set the decision's reason. */
+
+static bool check_formats(const struct admission_self *self, const struct hello *hello,
+                          struct admission_decision *decision)
+{
+    uint32_t format = self->table->cluster_id != 0 ? self->table->format : 0;
+
+    if (format != 0 && (format < hello->protocol_min || format > hello->protocol_max)) {
+        set_reason(decision, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u", format,
+                   hello->version, hello->name, hello->protocol_min, hello->protocol_max);
+        return false;
+    }
+    if (admission_is_outdated(self, hello)) {
+        decision->exclusion = EXCLUSION_OUTDATED;
+        set_reason(decision, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u",
+                   hello->format, VIPD_VERSION, self->name, FORMAT_FIRST, FORMAT_LAST);
+        return false;
+    }
+    return true;
+}
+
+static bool check_data_directories(const struct admission_self *self, const struct admission_peer *peer,
+                                   const struct hello *hello, struct admission_decision *decision)
+{
+    const struct log_position own_as_seen = {hello->seen_run, hello->seen_term, hello->seen_index};
+    const struct log_position peer_now = {hello->run, hello->last_term, hello->last_index};
+
+    if (peer->matches_credential && admission_is_wiped(self, hello)) {
+        decision->exclusion = EXCLUSION_WIPED;
+        set_reason(decision, "node %.40s has lost its data directory", self->name);
+        return false;
+    }
+    bool is_self_restored =
+        peer->matches_credential && self->runs_raft && has_log_gone_back(&self->log, &own_as_seen);
+    bool is_same_directory = peer->identity == 0 || peer->identity == hello->identity;
+    bool is_peer_restored = is_same_directory && has_log_gone_back(&peer_now, &peer->log);
+    if (is_self_restored) {
+        decision->exclusion = EXCLUSION_RESTORED;
+    }
+    if (is_self_restored || is_peer_restored) {
+        set_reason(decision, "the data directory of node %.40s is older than it was: a backup",
+                   is_peer_restored ? hello->name : self->name);
+        return false;
+    }
+    return true;
+}
+
+static bool check_founding_configuration(const struct admission_self *self, const struct hello *hello,
+                                         struct admission_decision *decision)
+{
+    if ((!self->is_member || !hello->founded) && hello->founders != self->founding_digest) {
+        set_reason(decision, "the configurations differ in cluster, peers or timing");
+        return false;
+    }
+    return true;
+}
+
+static bool check_membership(const struct admission_self *self, const struct admission_peer *peer,
+                             const struct hello *hello, struct admission_decision *decision)
+{
+    bool awaits_first_table = self->table->cluster_id == 0 && !self->has_founding_peers;
+    bool is_in_table = table_node_by_id(self->table, hello->from) != SLOT_NONE;
+
+    if (admission_was_removed(self->table, hello)) {
+        set_reason(decision, "node %.40s was removed from the cluster", hello->name);
+        return false;
+    }
+    if (!awaits_first_table && (!self->is_member || is_in_table)) {
+        /* A node that was renamed while it was down learns its new name from the log. */
+        bool has_known_directory =
+            self->is_member && peer->identity != 0 && peer->identity == hello->identity;
+        if (!has_known_directory && !streq(peer->name, hello->name)) {
+            set_reason(decision, "node %.40s is not known by this name and id", hello->name);
+            return false;
+        }
+        return true;
+    }
+    bool would_know_member = self->knows_all_members;
+    if (awaits_first_table) {
+        would_know_member = peer->is_unknown && self->ms_since_join < ADMISSION_VOTERS_ONLY_MS;
+    }
+    if (would_know_member) {
+        set_reason(decision, JOIN_NOT_YET);
+        return false;
+    }
+    /* After a start the table is as old as the last snapshot until a leader says what is committed. That
+     * leader may be this very peer, added since. */
+    decision->is_unlisted_member = true;
+    return true;
+}
+
+static bool check_proof_of_identity(const struct admission_peer *peer, const struct hello *hello,
+                                    struct admission_decision *decision)
+{
+    if (peer->identity != 0 && peer->identity != hello->identity) {
+        set_reason(decision, "another data directory is on record for node %.40s", hello->name);
+        return false;
+    }
+    if (!peer->matches_credential) {
+        set_reason(
+            decision,
+            "node %.30s does not have the credential on record: vipctl node remove it, and add it anew",
+            hello->name);
+        return false;
+    }
+    if (peer->expected) {
+        set_reason(decision, "node %.30s is new, and heard from its address %s alone", hello->name,
+                   ADDR_TEXT(peer->expected));
+        return false;
+    }
+    return true;
+}
+
+struct admission_decision admission_decide(const struct admission_self *self,
+                                           const struct admission_peer *peer, const struct hello *hello)
+{
+    struct admission_decision decision = {.exclusion = EXCLUSION_NONE};
+
+    if (!check_formats(self, hello, &decision)) {
+        return decision;
+    }
+    if (!check_data_directories(self, peer, hello, &decision)) {
+        return decision;
+    }
+    if (!check_founding_configuration(self, hello, &decision)) {
+        return decision;
+    }
+    if (!check_membership(self, peer, hello, &decision)) {
+        return decision;
+    }
+    decision.is_admitted = check_proof_of_identity(peer, hello, &decision);
+    return decision;
+}
+
+/* Returns the id that a joining node may have, or 0. Sets the decision's reason in both cases. */
+static uint64_t find_joining_id(const struct table *table, uint64_t identity, const struct hello *hello,
+                                struct admission_decision *decision)
+{
+    int slot = table_node_by_name(table, hello->name);
+
+    if (table->cluster_id == 0) {
+        set_reason(decision, "this node is no member of a cluster yet itself");
+        return 0;
+    }
+    if (slot == SLOT_NONE) {
+        set_reason(decision, "node %.40s was not added to the cluster: vipctl node add does it", hello->name);
+        return 0;
+    }
+    if (identity != 0 && identity != hello->identity) {
+        set_reason(decision, "node %.40s had another data directory: vipctl node remove it, and add it anew",
+                   hello->name);
+        return 0;
+    }
+    if (!node_may_have(&table->nodes[slot], hello->credential)) {
+        set_reason(decision,
+                   "node %.30s was added with another credential: vipctl node remove it, and join again",
+                   hello->name);
+        return 0;
+    }
+    set_reason(decision, JOIN_WELCOME);
+    return table->nodes[slot].id;
+}
+
+struct admission_decision admission_decide_join(const struct admission_self *self, uint64_t identity,
+                                                const struct hello *hello, uint64_t *ret_id)
+{
+    struct admission_decision decision = {.exclusion = EXCLUSION_NONE};
+
+    *ret_id = find_joining_id(self->table, identity, hello, &decision);
+    (void)check_formats(self, hello, &decision); /* If the formats do not fit, that becomes the reason. */
+    return decision;
+}
+
+bool admission_count_exclusion(const struct table *table, uint64_t self, const struct hello *hello,
+                               uint64_t *excluders)
+{
+    int own_slot = table_node_by_id(table, self);
+    int sender_slot = table_node_by_id(table, hello->from);
+    bool is_from_other_cluster = hello->cluster_id != 0 && hello->cluster_id != table->cluster_id;
+
+    if (table->cluster_id == 0 || is_from_other_cluster || own_slot == SLOT_NONE) {
+        return true;
+    }
+    uint64_t other_voters = table->voters & ~(UINT64_C(1) << own_slot);
+    if (sender_slot == SLOT_NONE || !has_bit(other_voters, sender_slot)) {
+        return false;
+    }
+    *excluders |= UINT64_C(1) << sender_slot;
+    return __builtin_popcountll(*excluders & other_voters) > __builtin_popcountll(other_voters) / 2;
+}

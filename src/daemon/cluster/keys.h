@@ -1,0 +1,35 @@
+#ifndef VIPD_DAEMON_CLUSTER_KEYS_H
+#define VIPD_DAEMON_CLUSTER_KEYS_H
+
+/* The cluster's shared keys on this node, and their rotation while it runs (docs/security.md). A node uses
+ * one key, and may accept a second one. */
+
+#include "daemon/cluster/members.h"
+#include "daemon/context.h"
+
+struct keys;
+
+struct keys *keys_new(const struct context *context, const struct members *members);
+void keys_free(struct keys *keys);
+
+/* Wipes the keys. */
+void keys_close(struct keys *keys);
+
+/* Returns the keys in effect. The one in use is the first. */
+const struct config_keys *keys_get(const struct keys *keys);
+
+/* Replaces the keys by those that the key file has now. If it cannot be read, that is logged and they stay.
+ */
+void keys_reload(struct keys *keys);
+
+/* Accepts the keys of `file` besides the one in use. Returns 0, or -EINVAL with a message if that would make
+ * three keys. */
+NODISCARD int keys_accept(struct keys *keys, const struct config_keys *file, char error[CONFIG_ERROR_SIZE]);
+
+/* Uses the accepted key with that id from now on. Returns 0, or -ENOENT if this node does not accept it. */
+NODISCARD int keys_use(struct keys *keys, uint64_t id);
+
+/* Stops accepting any key but the one in use. */
+void keys_drop(struct keys *keys);
+
+#endif

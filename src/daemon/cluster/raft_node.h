@@ -1,0 +1,61 @@
+#ifndef VIPD_DAEMON_CLUSTER_RAFT_NODE_H
+#define VIPD_DAEMON_CLUSTER_RAFT_NODE_H
+
+/* This node's instance of Raft: its timer, and the requests that other modules make of it.
+ *
+ * Raft runs only once the node has bootstrapped or joined a cluster. Until then proposals are rejected, and
+ * the functions that report events do nothing. */
+
+#include "daemon/context.h"
+#include "io/raft/replica.h"
+#include "table/command.h"
+
+struct raft_node;
+
+struct raft_node *raft_node_new(const struct context *context);
+void raft_node_free(struct raft_node *node);
+
+/* Creates Raft and starts it from `state`. It calls `ops` already during the start. Returns 0 or a negative
+ * errno. */
+NODISCARD int raft_node_start(struct raft_node *node, const struct consensus_state *state,
+                              const struct consensus_ops *ops, void *ud);
+
+/* Returns the instance of Raft, or NULL before raft_node_start(). */
+struct consensus *raft_node_consensus(const struct raft_node *node);
+
+/* Returns the id of the leader that Raft knows, or 0. */
+uint64_t raft_node_leader(const struct raft_node *node);
+
+/* Returns whether this node is the leader. */
+bool raft_node_is_leader(const struct raft_node *node);
+
+/* Returns since when a write of Raft has been waiting for the disk, or 0. */
+uint64_t raft_node_writing_since_ms(const struct raft_node *node);
+
+/* Appends a command to the log, in the cluster's format. Returns the entry's index, or 0 if Raft rejected it.
+ */
+uint64_t raft_node_propose(struct raft_node *node, const struct command *command);
+
+/* Appends a command in the format that the command itself names. Returns the entry's index, or 0. */
+uint64_t raft_node_propose_as_is(struct raft_node *node, const struct command *command);
+
+/* Executes ACT_CONFIGURE: changes the role of one server, and posts the result as EV_PROPOSED. */
+void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_role role);
+
+/* Tells Raft that there is a new connection to that node. */
+void raft_node_peer_connected(struct raft_node *node, uint64_t id);
+
+/* Ends the daemon with the message `what` if `result`, the result of a call of Raft, is negative. */
+void raft_node_check(struct raft_node *node, int result, const char *what);
+
+/* Sets the timer for Raft's next timeout. Whoever has called Raft calls this afterwards. */
+void raft_node_arm_timer(struct raft_node *node);
+
+/* Handles Raft's timeout now if it is about to expire, which saves a wake-up after a heartbeat. */
+void raft_node_tick_if_due(struct raft_node *node);
+
+/* Returns the buffer of COMMAND_BYTES_MAX bytes in which commands are encoded. A forked child may use its
+ * copy. */
+void *raft_node_command_buffer(const struct raft_node *node);
+
+#endif

@@ -1,0 +1,84 @@
+#ifndef VIPD_DAEMON_CLUSTER_STORAGE_H
+#define VIPD_DAEMON_CLUSTER_STORAGE_H
+
+/* The data directory: the store, the thread that writes to it, and the values that it keeps about this node.
+ */
+
+#include "daemon/context.h"
+#include "io/store/thread.h"
+
+struct storage;
+
+struct storage_ops
+{
+    /* The thread has finished a write of Raft with that status. Returns 0, or an error that ends the daemon.
+     */
+    int (*written)(void *ud, struct consensus_job *job, int status);
+};
+
+struct storage *storage_new(const struct context *context, const struct storage_ops *ops, void *ud);
+void storage_free(struct storage *storage);
+
+/* Locks the data directory, and loads Raft's state. Returns 0, or a negative errno that has been logged:
+ * -EPERM means that the directory belongs to another node or cluster. */
+NODISCARD int storage_open(struct storage *storage);
+
+/* Starts the writing thread, and reads the node's id into `ret_self`, which stays unchanged if there is none.
+ * Returns 0, or a negative errno that has been logged. */
+NODISCARD int storage_start(struct storage *storage, uint64_t *ret_self);
+
+/* Waits for the pending writes, and closes the store. */
+void storage_close(struct storage *storage);
+
+/* Returns the store, or NULL if it is not open. */
+struct store *storage_store(const struct storage *storage);
+
+/* Returns Raft's state as storage_open() has loaded it. It is valid until store_unload(). */
+const struct consensus_state *storage_loaded_state(const struct storage *storage);
+
+/* Ends the daemon with the store's error message, unless `result` is 0. */
+void storage_check(struct storage *storage, int result);
+
+/* Queues a write of Raft. */
+void storage_write(struct storage *storage, struct consensus_job *job);
+
+/* Waits until all values are on the disk. Returns 0 or a negative errno. */
+NODISCARD int storage_flush(struct storage *storage);
+
+/* Returns whether this node has bootstrapped or joined a cluster. */
+bool storage_is_member(const struct storage *storage);
+
+/* Records that the node has bootstrapped a cluster, or has joined the one with that id. At a bootstrap the id
+ * is still 0. The caller has written the values to the store. */
+void storage_set_member(struct storage *storage, uint64_t cluster_id);
+
+/* Returns the id of the cluster to which the data directory belongs, or 0 if that is unknown. */
+uint64_t storage_cluster_id(const struct storage *storage);
+
+/* Returns the cluster's format or, while there is no table, that of the data directory. */
+uint32_t storage_format(const struct storage *storage);
+
+/* Writes the table's cluster id and format to the store if they have changed. */
+void storage_table_changed(struct storage *storage);
+
+/* Returns whether this version of vipd reads data of that format. */
+bool storage_reads_format(uint32_t format);
+
+/* Ends the daemon because it needs a version that reads this format. */
+void storage_stop_for_format(struct storage *storage, uint32_t format);
+
+/* Returns whether storage_stop_for_format() was called. No log entry may be applied after that. */
+bool storage_is_outdated(const struct storage *storage);
+
+/* Starts the periodic test of the disk, and updates the metrics. Returns what the core must know of the disk.
+ */
+struct core_disk storage_poll_disk(struct storage *storage);
+
+/* Returns the size and the free space of the file system, as of the last storage_poll_disk(). */
+const struct store_room *storage_disk_space(const struct storage *storage);
+
+/* Returns since when the disk has kept a write waiting, or 0. `raft_since_ms` is that time for Raft's writes.
+ */
+time_ns storage_writing_since(const struct storage *storage, uint64_t raft_since_ms);
+
+#endif

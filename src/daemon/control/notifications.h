@@ -1,0 +1,37 @@
+#ifndef VIPD_DAEMON_CONTROL_NOTIFICATIONS_H
+#define VIPD_DAEMON_CONTROL_NOTIFICATIONS_H
+
+/* Delivers notifications, on the leader (docs/design/notifications.md).
+ *
+ * Events are gathered until the cluster has settled. One COMMAND_DELIVERY then records which events a message
+ * covers, a program sends it, and a second command records the success. A failed delivery is repeated with
+ * backoff, and finally given up. A deposed leader reports its results to the new one. If the leader dies, the
+ * new one sends the same message with the same id. So each event is delivered at least once. */
+
+#include "api/events/notices.h"
+#include "daemon/cluster/members.h"
+#include "daemon/cluster/raft_node.h"
+#include "daemon/context.h"
+#include "daemon/control/view.h"
+
+struct notifications;
+
+struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
+                                        const struct members *members, struct view_source *view);
+void notifications_free(struct notifications *notifications);
+
+/* Kills the running programs, which would delay a restart beyond the lease. The next leader repeats their
+ * messages. */
+void notifications_close(struct notifications *notifications);
+
+/* Starts the deliveries that are due, and proposes the commands about them. */
+void notifications_poll(struct notifications *notifications);
+
+/* Handles the request "notify.report", by which a former leader reports a delivery. */
+void notifications_receive_report(struct notifications *notifications, uint64_t from,
+                                  const struct control_request *request);
+
+/* Returns the callback through which answers read the state of deliveries. */
+struct api_notices notifications_describe(const struct notifications *notifications);
+
+#endif

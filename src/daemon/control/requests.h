@@ -1,0 +1,87 @@
+#ifndef VIPD_DAEMON_CONTROL_REQUESTS_H
+#define VIPD_DAEMON_CONTROL_REQUESTS_H
+
+/* Serves clients' requests from the control socket and from other nodes (docs/design/control-protocol.md).
+ *
+ * The module decides which node answers a call, drives the calls that wait, and owns the other modules of
+ * control/ that work on calls. */
+
+#include "daemon/cluster/bootstrap.h"
+#include "daemon/cluster/credentials.h"
+#include "daemon/cluster/fsm.h"
+#include "daemon/cluster/keys.h"
+#include "daemon/cluster/members.h"
+#include "daemon/cluster/raft_node.h"
+#include "daemon/context.h"
+#include "daemon/control/notifications.h"
+#include "daemon/control/view.h"
+#include "daemon/services/backends_report.h"
+#include "daemon/vip/addresses.h"
+
+struct requests;
+
+struct requests_deps
+{
+    const struct credentials *credentials;
+    struct raft_node *raft;
+    struct fsm *fsm;
+    const struct members *members;
+    struct keys *keys;
+    const struct bootstrap *bootstrap;
+    struct addresses *addresses;
+    struct backends_report *backends_report;
+    struct view_source *view;
+    struct notifications *notifications;
+};
+
+struct requests *requests_new(const struct context *context, const struct requests_deps *deps);
+void requests_free(struct requests *requests);
+
+/* Opens the control socket. While the node has no id, every client is only told what it is waiting for.
+ * Returns 0, or a negative errno that has been logged. */
+NODISCARD int requests_listen(struct requests *requests);
+
+/* Closes the control socket. */
+void requests_stop_listening(struct requests *requests);
+
+/* Closes the control socket, and ends all calls without an answer. */
+void requests_close(struct requests *requests);
+
+/* Has the waiting calls polled in the loop's next iteration. */
+void requests_poll(struct requests *requests);
+
+/* Starts a call for a request that another node has forwarded. */
+void requests_forwarded(struct requests *requests, uint64_t from, const void *data, size_t len);
+
+/* Starts a call for the request of a host with an invitation. The arguments are those of peers_ops.guest. */
+void requests_from_guest(struct requests *requests, uint64_t guest, const struct addr *from, uint64_t until_s,
+                         const void *data, size_t len);
+
+/* Passes another node's reply on to the client whose call was forwarded to it. */
+void requests_reply_received(struct requests *requests, uint64_t from, const void *data, size_t len);
+
+/* Ends or repeats the calls that were forwarded to a node whose connection is lost. */
+void requests_peer_disconnected(struct requests *requests, uint64_t id);
+
+/* Ends or repeats the calls that depended on the previous leader. */
+void requests_leader_changed(struct requests *requests);
+
+/* Records the log index of the command that the call with this token has proposed. 0 means that Raft rejected
+ * it. */
+void requests_proposed(struct requests *requests, uint64_t token, uint64_t index);
+
+/* Executes ACT_REPLY: the core has decided the outcome of a change without a log entry. */
+void requests_decided(struct requests *requests, uint64_t token, const struct outcome *outcome);
+
+/* Answers the call that has proposed the entry at `index`. `request` is the id that the applied command
+ * carries. */
+void requests_applied(struct requests *requests, uint64_t index, uint64_t request,
+                      const struct outcome *outcome);
+
+/* Continues the calls that wait for a read round up to `round`. */
+void requests_round_confirmed(struct requests *requests, uint64_t round);
+
+/* Answers the clients that wait for the removal of this very node, which the leader no longer talks to. */
+void requests_node_removed(struct requests *requests);
+
+#endif

@@ -1,0 +1,70 @@
+#ifndef VIPD_DAEMON_CONTROL_VIEW_H
+#define VIPD_DAEMON_CONTROL_VIEW_H
+
+/* Collects the data from which api/ makes its answers: the table, the core, and what the modules know about
+ * this node. It also sends the leader what only this node can know, and keeps such reports of other nodes. */
+
+#include "api/api.h"
+#include "api/events/notices.h"
+#include "daemon/cluster/bootstrap.h"
+#include "daemon/cluster/datagrams.h"
+#include "daemon/cluster/keys.h"
+#include "daemon/cluster/members.h"
+#include "daemon/cluster/storage.h"
+#include "daemon/context.h"
+#include "daemon/services/backends_report.h"
+#include "daemon/services/datapath.h"
+#include "daemon/vip/health.h"
+#include "daemon/vip/hooks.h"
+#include "daemon/vip/kernel.h"
+#include "daemon/vip/resets.h"
+
+struct view_source;
+
+struct view_deps
+{
+    const struct own_report *own_report;
+    const struct storage *storage;
+    const struct members *members;
+    const struct keys *keys;
+    const struct bootstrap *bootstrap;
+    const struct datagrams *datagrams;
+    const struct fence_map *fence_map;
+    const struct attachment *attachment;
+    const struct addresses *addresses;
+    struct vip_routes *routes;
+    const struct kernel *kernel;
+    struct hooks *hooks;
+    const struct resets *resets;
+    const struct health_checks *health;
+    const struct datapath *datapath;
+    struct backends_report *backends_report;
+};
+
+struct view_source *view_source_new(const struct context *context, const struct view_deps *deps);
+void view_source_free(struct view_source *source);
+
+/* Sets the callback through which answers read the state of notifications. */
+void view_set_notifications(struct view_source *source, struct api_notices notifications);
+
+/* Returns the current view. It points into the module, and is valid until the next view is made. `local` says
+ * that no leader has confirmed this node's table. */
+struct api_view view_make(struct view_source *source, bool local);
+
+/* Returns a view that also has those findings about this node that take longer to collect. */
+struct api_view view_make_with_findings(struct view_source *source, bool local);
+
+/* Continues the analysis of which single node failure the cluster survives, for up to `budget_ms`.
+ * Returns whether the analysis is complete. */
+bool view_advance_survey(struct view_source *source, const struct api_view *view, uint32_t budget_ms);
+
+/* Returns the pages of the answers' scratch memory to the kernel. */
+void view_release_scratch(struct view_source *source);
+
+/* Sends this node's findings to the leader if they have changed, or have not been sent for a while. */
+void view_send_report(struct view_source *source);
+
+/* Stores the encoded request "node.report" of another node. */
+void view_store_report(struct view_source *source, uint64_t from, const void *bytes, size_t len);
+
+#endif

@@ -1,0 +1,71 @@
+#ifndef VIPD_DAEMON_FENCE_MAP_H
+#define VIPD_DAEMON_FENCE_MAP_H
+
+/* Loads the packet fence, and keeps its map of addresses equal to the table's VIPs (docs/safety.md, rule N5).
+ *
+ * With `fence: addresses` in the node's file, or if the kernel refuses the program, there is no fence. The
+ * module then only tracks the addresses. An error while the map is written ends the daemon. */
+
+#include "daemon/context.h"
+#include "daemon/own_report.h"
+#include "io/fence/fence.h"
+
+struct fence_map;
+
+struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report);
+void fence_map_free(struct fence_map *map);
+
+/* Loads the fence without attaching it, so the programs of an earlier process stay in force. If the kernel
+ * refuses the fence, a node that `is_member` records the fault and goes on without it.
+ *
+ * Returns 0, or a negative errno that has been logged. */
+NODISCARD int fence_map_open(struct fence_map *map, bool is_member);
+
+/* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. */
+void fence_map_close(struct fence_map *map, bool has_addresses_left);
+
+/* Returns the loaded fence, or NULL if this node has none. */
+struct fence *fence_map_fence(const struct fence_map *map);
+
+/* Returns whether this process has the lock that keeps other daemons out of the network namespace. */
+bool fence_map_is_locked(const struct fence_map *map);
+
+/* Returns whether the fence of an earlier process is attached to every interface that can have one. */
+NODISCARD bool fence_map_earlier_is_everywhere(void);
+
+/* Removes the fence of an earlier process if this one has none, because it would block this one's VIPs. The
+ * caller has removed or adopted the earlier addresses before. */
+void fence_map_remove_earlier(struct fence_map *map);
+
+/* Adds the addresses that an earlier process left in the kernel to the map, whether or not they are VIPs. */
+void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n);
+
+/* Returns the addresses that stay in the map although they are no VIPs, because the kernel still has them. */
+const struct addr *fence_map_strays(const struct fence_map *map, uint32_t *ret_n);
+
+/* Removes those stray addresses from the map that the kernel no longer has. */
+void fence_map_prune_strays(struct fence_map *map);
+
+/* Returns the number of IPv6 VIPs in the map. */
+uint32_t fence_map_count_ipv6(const struct fence_map *map);
+
+/* Writes the table's VIPs into the map. Returns whether any of them is new. */
+bool fence_map_table_changed(struct fence_map *map);
+
+/* Marks the VIPs from which this host may send: those that it owns, while their interfaces are up. This must
+ * happen before a VIP is announced. */
+void fence_map_update_senders(struct fence_map *map);
+
+/* Updates the map after the interface of a link-local VIP has appeared, disappeared or been replaced. */
+void fence_map_follow_interfaces(struct fence_map *map);
+
+/* Prepares the map for the addition of a VIP's address. */
+void fence_map_prepare_address(struct fence_map *map, int slot);
+
+/* Updates the map after this daemon or another program has added or removed the address. */
+void fence_map_address_changed(struct fence_map *map, const struct addr *addr);
+
+/* Stops the host from sending from an address that is on no interface any more, unless it owns that VIP. */
+void fence_map_address_gone(struct fence_map *map, const struct addr *addr);
+
+#endif

@@ -1,0 +1,500 @@
+#include "daemon/modules.h"
+
+#include <errno.h>
+
+/* ---------------------------------------------------------------- Callbacks of cluster/ */
+
+static int on_raft_write_done(void *ud, struct consensus_job *job, int status)
+{
+    struct modules *modules = ud;
+
+    return consensus_persisted(raft_node_consensus(modules->raft), job, status, daemon_now_ms());
+}
+
+static bool send_raft_message(void *ud, uint64_t to, const void *frame, size_t len)
+{
+    struct modules *modules = ud;
+    struct peers *peers = members_peers(modules->members);
+
+    return peers && peers_send(peers, to, CHANNEL_RAFT, frame, len) != -ENOTCONN;
+}
+
+static void on_command_applied(void *ud, const struct command *command, const struct outcome *outcome,
+                               uint64_t changed_before)
+{
+    struct modules *modules = ud;
+
+    members_skip_command(modules->members, command, changed_before);
+    kernel_skip_command(modules->kernel, command, changed_before);
+    if (outcome->code == OUTCOME_DONE) {
+        kernel_command_applied(modules->kernel, command);
+    }
+}
+
+static void on_entry_done(void *ud, uint64_t index, uint64_t request, const struct outcome *outcome)
+{
+    struct modules *modules = ud;
+
+    requests_applied(modules->requests, index, request, outcome);
+}
+
+static void on_table_changed(void *ud)
+{
+    struct modules *modules = ud;
+
+    members_table_changed(modules->members);
+    admission_table_changed(modules->admission);
+    /* Each update scans all VIPs, so the entries from before the start share the one in on_caught_up(). */
+    if (modules->context->caught_up) {
+        kernel_table_changed(modules->kernel);
+    }
+}
+
+static void on_table_replaced(void *ud, const struct table *table)
+{
+    struct modules *modules = ud;
+
+    modules->ops->table_replaced(modules->context->ud, table);
+    kernel_table_changed(modules->kernel);
+}
+
+static void on_snapshot_installed(void *ud)
+{
+    struct modules *modules = ud;
+
+    if (modules->context->caught_up) {
+        links_update(modules->links); /* The format and the tracked interfaces may have changed. */
+    }
+}
+
+static void on_caught_up(void *ud)
+{
+    struct modules *modules = ud;
+
+    kernel_table_changed(modules->kernel);
+    modules->ops->caught_up(modules->context->ud);
+    services_caught_up(
+        modules->services); /* The programs of services are attached together with the fence. */
+    kernel_caught_up(modules->kernel);
+}
+
+static void on_renamed(void *ud, const char *name)
+{
+    struct modules *modules = ud;
+
+    modules->ops->renamed(modules->context->ud, name);
+}
+
+static void on_role_changed(void *ud, bool is_leader)
+{
+    struct modules *modules = ud;
+
+    if (!is_leader) {
+        bootstrap_leadership_lost(modules->bootstrap);
+    }
+    members_update_idle_connections(modules->members);
+    requests_leader_changed(modules->requests);
+    backends_report_leader_changed(modules->backends_report);
+}
+
+static void on_read_confirmed(void *ud, uint64_t round)
+{
+    struct modules *modules = ud;
+
+    requests_round_confirmed(modules->requests, round);
+}
+
+static void on_node_removed(void *ud)
+{
+    struct modules *modules = ud;
+
+    requests_node_removed(modules->requests);
+}
+
+static void on_joined(void *ud, uint64_t id)
+{
+    struct modules *modules = ud;
+
+    modules->ops->joined(modules->context->ud, id);
+    requests_stop_listening(
+        modules->requests); /* The rest of the start opens the socket for ordinary requests. */
+}
+
+static void on_join_finished(void *ud)
+{
+    struct modules *modules = ud;
+
+    modules->ops->join_finished(modules->context->ud);
+}
+
+static void on_flows_received(void *ud, int node, const void *bytes, size_t len)
+{
+    struct modules *modules = ud;
+
+    flow_sync_receive(modules->flow_sync, node, bytes, len);
+}
+
+static void on_peer_connected(void *ud, uint64_t id)
+{
+    struct modules *modules = ud;
+
+    requests_leader_changed(modules->requests);
+    flow_sync_peer_connected(modules->flow_sync, id);
+    backends_report_peer_connected(modules->backends_report, id);
+}
+
+static void on_peer_disconnected(void *ud, uint64_t id)
+{
+    struct modules *modules = ud;
+
+    requests_peer_disconnected(modules->requests, id);
+}
+
+static void on_request_received(void *ud, uint64_t from, const void *data, size_t len)
+{
+    struct modules *modules = ud;
+
+    requests_forwarded(modules->requests, from, data, len);
+}
+
+static void on_reply_received(void *ud, uint64_t from, const void *data, size_t len)
+{
+    struct modules *modules = ud;
+
+    requests_reply_received(modules->requests, from, data, len);
+}
+
+static void on_guest_request_received(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s,
+                                      const void *data, size_t len)
+{
+    struct modules *modules = ud;
+
+    requests_from_guest(modules->requests, guest, from, until_s, data, len);
+}
+
+static const struct storage_ops STORAGE_OPS = {.written = on_raft_write_done};
+static const struct admission_ops ADMISSION_OPS = {.removed = on_node_removed};
+static const struct join_ops JOIN_OPS = {.joined = on_joined, .finished = on_join_finished};
+static const struct datagrams_ops DATAGRAMS_OPS = {.flows_received = on_flows_received};
+
+static const struct fsm_ops FSM_OPS = {
+    .send = send_raft_message,
+    .command_applied = on_command_applied,
+    .entry_done = on_entry_done,
+    .table_changed = on_table_changed,
+    .table_replaced = on_table_replaced,
+    .snapshot_installed = on_snapshot_installed,
+    .caught_up = on_caught_up,
+    .renamed = on_renamed,
+    .role_changed = on_role_changed,
+    .read_confirmed = on_read_confirmed,
+};
+
+static const struct channels_ops CHANNELS_OPS = {
+    .connected = on_peer_connected,
+    .disconnected = on_peer_disconnected,
+    .request_received = on_request_received,
+    .reply_received = on_reply_received,
+    .guest_request_received = on_guest_request_received,
+};
+
+/* ---------------------------------------------------------------- Callbacks of fence/ and vip/ */
+
+static void update_links(void *ud)
+{
+    struct modules *modules = ud;
+
+    links_update(modules->links);
+}
+
+static void on_host_rules_changed(void *ud)
+{
+    struct modules *modules = ud;
+
+    vip_routes_schedule_repair(modules->routes);
+}
+
+static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
+{
+    struct modules *modules = ud;
+
+    prober_vip_claimed(modules->prober, vip, mac);
+}
+
+static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE])
+{
+    struct modules *modules = ud;
+
+    prober_neighbour_seen(modules->prober, addr, mac);
+}
+
+/* Among other things, this makes the services of a VIP work before its address is added. */
+static void update_service_states(void *ud)
+{
+    struct modules *modules = ud;
+
+    datapath_update_vip_states(modules->datapath);
+}
+
+static void before_address_added(void *ud, int slot)
+{
+    struct modules *modules = ud;
+
+    datapath_vip_arrives(modules->datapath, slot);
+}
+
+static void after_address_added(void *ud, int slot)
+{
+    struct modules *modules = ud;
+
+    vip_routes_install(modules->routes, slot);
+}
+
+static void before_address_removed(void *ud, const struct addr *addr)
+{
+    struct modules *modules = ud;
+
+    services_vip_leaves(modules->services, addr);
+}
+
+static void on_renewal_begins(void *ud)
+{
+    struct modules *modules = ud;
+
+    vip_routes_repair_some(modules->routes);
+}
+
+static const struct attachment_ops ATTACHMENT_OPS = {.coverage_changed = update_links};
+static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
+static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
+static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states};
+
+static const struct conflict_ops CONFLICT_OPS = {
+    .vip_claimed = on_vip_claimed,
+    .neighbour_seen = on_neighbour_seen,
+};
+
+static const struct addresses_ops ADDRESSES_OPS = {
+    .batch_begins = update_service_states,
+    .before_add = before_address_added,
+    .after_add = after_address_added,
+    .before_remove = before_address_removed,
+    .renewal_begins = on_renewal_begins,
+};
+
+/* ---------------------------------------------------------------- Creation */
+
+static void create_cluster_modules(struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    modules->storage = storage_new(context, &STORAGE_OPS, modules);
+    modules->raft = raft_node_new(context);
+    modules->fsm = fsm_new(context, modules->storage, modules->raft, &FSM_OPS, modules);
+    modules->credentials = credentials_new(context, modules->storage);
+    modules->members = members_new(context, &(struct members_deps){.storage = modules->storage,
+                                                                   .credentials = modules->credentials,
+                                                                   .raft = modules->raft,
+                                                                   .fsm = modules->fsm});
+    modules->keys = keys_new(context, modules->members);
+    modules->admission = admission_new(context,
+                                       &(struct admission_deps){.storage = modules->storage,
+                                                                .credentials = modules->credentials,
+                                                                .raft = modules->raft,
+                                                                .fsm = modules->fsm,
+                                                                .members = modules->members},
+                                       &ADMISSION_OPS, modules);
+    modules->bootstrap = bootstrap_new(context, &(struct bootstrap_deps){.storage = modules->storage,
+                                                                         .credentials = modules->credentials,
+                                                                         .raft = modules->raft,
+                                                                         .fsm = modules->fsm,
+                                                                         .members = modules->members});
+    modules->join = join_new(context,
+                             &(struct join_deps){.storage = modules->storage,
+                                                 .credentials = modules->credentials,
+                                                 .members = modules->members,
+                                                 .keys = modules->keys,
+                                                 .admission = modules->admission},
+                             &JOIN_OPS, modules);
+    modules->datagrams = datagrams_new(context, modules->members, modules->raft, &DATAGRAMS_OPS, modules);
+    modules->channels = channels_new(context,
+                                     &(struct channels_deps){.raft = modules->raft,
+                                                             .members = modules->members,
+                                                             .keys = modules->keys,
+                                                             .admission = modules->admission,
+                                                             .bootstrap = modules->bootstrap,
+                                                             .datagrams = modules->datagrams},
+                                     &CHANNELS_OPS, modules);
+}
+
+static void create_vip_modules(struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    modules->fence_map = fence_map_new(context, modules->own_report);
+    modules->attachment =
+        attachment_new(context, modules->fence_map, modules->own_report, &ATTACHMENT_OPS, modules);
+    modules->host = host_new(context, modules->fence_map, &HOST_OPS, modules);
+    modules->adopt = adopt_new(context, modules->fence_map);
+    modules->conflict = conflict_new(context, &CONFLICT_OPS, modules);
+    modules->addresses = addresses_new(context,
+                                       &(struct addresses_deps){.own_report = modules->own_report,
+                                                                .map = modules->fence_map,
+                                                                .adopt = modules->adopt,
+                                                                .conflict = modules->conflict},
+                                       &ADDRESSES_OPS, modules);
+    modules->routes = vip_routes_new(context, &(struct vip_routes_deps){.own_report = modules->own_report,
+                                                                        .host = modules->host,
+                                                                        .adopt = modules->adopt,
+                                                                        .addresses = modules->addresses});
+    modules->bgp =
+        bgp_new(context,
+                &(struct bgp_deps){
+                    .own_report = modules->own_report, .host = modules->host, .routes = modules->routes},
+                &BGP_OPS, modules);
+    modules->links = links_new(context, &(struct links_deps){.own_report = modules->own_report,
+                                                             .map = modules->fence_map,
+                                                             .attachment = modules->attachment,
+                                                             .host = modules->host,
+                                                             .adopt = modules->adopt,
+                                                             .conflict = modules->conflict,
+                                                             .addresses = modules->addresses,
+                                                             .routes = modules->routes,
+                                                             .bgp = modules->bgp});
+    modules->kernel = kernel_new(context,
+                                 &(struct kernel_deps){.own_report = modules->own_report,
+                                                       .map = modules->fence_map,
+                                                       .attachment = modules->attachment,
+                                                       .host = modules->host,
+                                                       .adopt = modules->adopt,
+                                                       .conflict = modules->conflict,
+                                                       .addresses = modules->addresses,
+                                                       .routes = modules->routes,
+                                                       .bgp = modules->bgp,
+                                                       .links = modules->links},
+                                 &KERNEL_OPS, modules);
+    modules->hooks = hooks_new(context);
+    modules->resets = resets_new(context);
+    modules->health = health_new(context, modules->host);
+}
+
+static void create_service_modules(struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    modules->datapath = datapath_new(context);
+    modules->backends = backends_new(context, modules->datapath);
+    modules->backends_report =
+        backends_report_new(context, &(struct backends_report_deps){.members = modules->members,
+                                                                    .attachment = modules->attachment,
+                                                                    .datapath = modules->datapath,
+                                                                    .backends = modules->backends});
+    modules->flows = flows_new(context, modules->datagrams, modules->datapath);
+    modules->flow_counter = flow_counter_new(context, modules->datapath, modules->backends, modules->flows);
+    modules->flow_sync = flow_sync_new(context, &(struct flow_sync_deps){.members = modules->members,
+                                                                         .datagrams = modules->datagrams,
+                                                                         .hooks = modules->hooks,
+                                                                         .datapath = modules->datapath,
+                                                                         .flows = modules->flows,
+                                                                         .counter = modules->flow_counter});
+    modules->service_maps =
+        service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
+    modules->services = services_new(context, &(struct services_deps){.own_report = modules->own_report,
+                                                                      .storage = modules->storage,
+                                                                      .fence_map = modules->fence_map,
+                                                                      .attachment = modules->attachment,
+                                                                      .datapath = modules->datapath,
+                                                                      .flows = modules->flows,
+                                                                      .counter = modules->flow_counter,
+                                                                      .flow_sync = modules->flow_sync,
+                                                                      .maps = modules->service_maps});
+}
+
+static void create_control_modules(struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    modules->view =
+        view_source_new(context, &(struct view_deps){.own_report = modules->own_report,
+                                                     .storage = modules->storage,
+                                                     .members = modules->members,
+                                                     .keys = modules->keys,
+                                                     .bootstrap = modules->bootstrap,
+                                                     .datagrams = modules->datagrams,
+                                                     .fence_map = modules->fence_map,
+                                                     .attachment = modules->attachment,
+                                                     .addresses = modules->addresses,
+                                                     .routes = modules->routes,
+                                                     .kernel = modules->kernel,
+                                                     .hooks = modules->hooks,
+                                                     .resets = modules->resets,
+                                                     .health = modules->health,
+                                                     .datapath = modules->datapath,
+                                                     .backends_report = modules->backends_report});
+    modules->notifications = notifications_new(context, modules->raft, modules->members, modules->view);
+    view_set_notifications(modules->view, notifications_describe(modules->notifications));
+    modules->requests =
+        requests_new(context, &(struct requests_deps){.credentials = modules->credentials,
+                                                      .raft = modules->raft,
+                                                      .fsm = modules->fsm,
+                                                      .members = modules->members,
+                                                      .keys = modules->keys,
+                                                      .bootstrap = modules->bootstrap,
+                                                      .addresses = modules->addresses,
+                                                      .backends_report = modules->backends_report,
+                                                      .view = modules->view,
+                                                      .notifications = modules->notifications});
+}
+
+void modules_create(struct modules *modules, const struct context *context, const struct modules_ops *ops)
+{
+    modules->context = context;
+    modules->ops = ops;
+    modules->own_report = own_report_new(context);
+    create_cluster_modules(modules);
+    create_vip_modules(modules);
+    modules->prober = prober_new(context, modules->own_report, modules->conflict);
+    create_service_modules(modules);
+    create_control_modules(modules);
+}
+
+void modules_free(struct modules *modules)
+{
+    requests_free(modules->requests);
+    notifications_free(modules->notifications);
+    view_source_free(modules->view);
+    services_free(modules->services);
+    service_maps_free(modules->service_maps);
+    flow_sync_free(modules->flow_sync);
+    flow_counter_free(modules->flow_counter);
+    flows_free(modules->flows);
+    backends_report_free(modules->backends_report);
+    backends_free(modules->backends);
+    datapath_free(modules->datapath);
+    prober_free(modules->prober);
+    health_free(modules->health);
+    resets_free(modules->resets);
+    hooks_free(modules->hooks);
+    kernel_free(modules->kernel);
+    links_free(modules->links);
+    bgp_free(modules->bgp);
+    vip_routes_free(modules->routes);
+    addresses_free(modules->addresses);
+    conflict_free(modules->conflict);
+    adopt_free(modules->adopt);
+    host_free(modules->host);
+    attachment_free(modules->attachment);
+    fence_map_free(modules->fence_map);
+    channels_free(modules->channels);
+    datagrams_free(modules->datagrams);
+    join_free(modules->join);
+    bootstrap_free(modules->bootstrap);
+    admission_free(modules->admission);
+    keys_free(modules->keys);
+    members_free(modules->members);
+    credentials_free(modules->credentials);
+    fsm_free(modules->fsm);
+    raft_node_free(modules->raft);
+    storage_free(modules->storage);
+    own_report_free(modules->own_report);
+}

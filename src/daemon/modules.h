@@ -1,0 +1,109 @@
+#ifndef VIPD_DAEMON_MODULES_H
+#define VIPD_DAEMON_MODULES_H
+
+/* Creates the modules of the daemon, and connects the callbacks by which a lower module reaches a higher one.
+ *
+ * Only the files directly in daemon/ see this list. Each module gets just the lower modules that it uses. */
+
+#include "daemon/context.h"
+#include "daemon/cluster/admission.h"
+#include "daemon/cluster/bootstrap.h"
+#include "daemon/cluster/channels.h"
+#include "daemon/cluster/credentials.h"
+#include "daemon/cluster/datagrams.h"
+#include "daemon/cluster/fsm.h"
+#include "daemon/cluster/join.h"
+#include "daemon/cluster/keys.h"
+#include "daemon/cluster/members.h"
+#include "daemon/cluster/raft_node.h"
+#include "daemon/cluster/storage.h"
+#include "daemon/control/notifications.h"
+#include "daemon/control/requests.h"
+#include "daemon/control/view.h"
+#include "daemon/fence/attachment.h"
+#include "daemon/fence/map.h"
+#include "daemon/own_report.h"
+#include "daemon/reach/prober.h"
+#include "daemon/services/backends.h"
+#include "daemon/services/backends_report.h"
+#include "daemon/services/datapath.h"
+#include "daemon/services/flow_count.h"
+#include "daemon/services/flow_sync.h"
+#include "daemon/services/flows.h"
+#include "daemon/services/maps.h"
+#include "daemon/services/services.h"
+#include "daemon/vip/addresses.h"
+#include "daemon/vip/adopt.h"
+#include "daemon/vip/bgp.h"
+#include "daemon/vip/conflict.h"
+#include "daemon/vip/health.h"
+#include "daemon/vip/hooks.h"
+#include "daemon/vip/host.h"
+#include "daemon/vip/kernel.h"
+#include "daemon/vip/links.h"
+#include "daemon/vip/resets.h"
+#include "daemon/vip/routes.h"
+
+/* The callbacks by which modules change the context, which only daemon.c writes. They get context->ud. */
+struct modules_ops
+{
+    void (*table_replaced)(void *ud, const struct table *table);
+    void (*caught_up)(void *ud);
+    void (*renamed)(void *ud, const char *name);
+    void (*joined)(void *ud, uint64_t id);
+    /* The node has joined, and the start can go on. */
+    void (*join_finished)(void *ud);
+};
+
+/* Each module may use those before it. */
+struct modules
+{
+    const struct context *context;
+    const struct modules_ops *ops;
+
+    struct own_report *own_report;
+    struct storage *storage;
+    struct raft_node *raft;
+    struct fsm *fsm;
+    struct credentials *credentials;
+    struct members *members;
+    struct keys *keys;
+    struct admission *admission;
+    struct bootstrap *bootstrap;
+    struct join *join;
+    struct datagrams *datagrams;
+    struct channels *channels;
+    struct fence_map *fence_map;
+    struct attachment *attachment;
+    struct host *host;
+    struct adopt *adopt;
+    struct conflict_detector *conflict;
+    struct addresses *addresses;
+    struct vip_routes *routes;
+    struct bgp *bgp;
+    struct links *links;
+    struct kernel *kernel;
+    struct hooks *hooks;
+    struct resets *resets;
+    struct health_checks *health;
+    struct prober *prober;
+    struct datapath *datapath;
+    struct backends *backends;
+    struct backends_report *backends_report;
+    struct flows *flows;
+    struct flow_counter *flow_counter;
+    struct flow_sync *flow_sync;
+    struct service_maps *service_maps;
+    struct services *services;
+    struct view_source *view;
+    struct notifications *notifications;
+    struct requests *requests;
+};
+
+/* Creates all modules. None of them has opened anything yet. */
+void modules_create(struct modules *modules, const struct context *context, const struct modules_ops *ops);
+
+/* Frees all modules. The loop must have closed its handles. */
+void modules_free(struct modules *modules);
+
+#endif

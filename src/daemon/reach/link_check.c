@@ -1,0 +1,162 @@
+#include "daemon/reach/link_check.h"
+
+#include <stdlib.h>
+
+#define PROBE_NODES_AFTER_TICKS                                                                              \
+    7 /* Other nodes are probed on an interface that has had no reply for this long. */
+
+struct link_state
+{
+    int16_t vip;         /* a VIP in the interface's subnet, or SLOT_NONE */
+    bool is_undecided;   /* At the last check, the report said neither that hosts reply nor that none does. */
+    uint32_t since_tick; /* Only replies after this tick count. */
+};
+
+struct link_check
+{
+    const struct context *context;
+    struct link_check_deps deps;
+    bool has_report_changed; /* in the current tick */
+    struct link_state links[LINK_NAMES_MAX];
+};
+
+struct link_check *link_check_new(const struct context *context, const struct link_check_deps *deps)
+{
+    struct link_check *check = daemon_alloc(sizeof *check);
+
+    check->context = context;
+    check->deps = *deps;
+    return check;
+}
+
+void link_check_free(struct link_check *check)
+{
+    free(check);
+}
+
+void link_check_table_changed(struct link_check *check)
+{
+    const struct table *table = check->context->table;
+    int self = reach_round_own_slot(check->deps.round);
+
+    FOR_FIRST(state, check->links, table->nodes[self].n_links) {
+        state->vip = SLOT_NONE;
+    }
+    for (int vip = 0; vip < table->vips_end; vip++) {
+        if (!vip_is_there(&table->vips[vip])) {
+            continue;
+        }
+        int link = reach_link(table, self, &table->vips[vip].address.addr);
+        if (link != SLOT_NONE) {
+            check->links[link].vip = (int16_t)vip;
+        }
+    }
+}
+
+static bool has_node_replied(const struct link_check *check, int link, uint32_t max_age_ticks)
+{
+    int self = reach_round_own_slot(check->deps.round);
+
+    return reach_neighbours_any_node_replied(check->deps.neighbours, link, self, max_age_ticks);
+}
+
+static void report_link_state(struct link_check *check, const char *dev, bool is_answered, bool is_alone)
+{
+    if (own_report_set_link_answered(check->deps.own_report, dev, is_answered, is_alone)) {
+        check->has_report_changed = true;
+    }
+}
+
+/* Returns whether any node or other host has replied on the interface since it came up. */
+static enum host_presence find_presence(const struct link_check *check, int link)
+{
+    uint32_t age_ticks = reach_round_tick(check->deps.round) - check->links[link].since_tick;
+
+    if (age_ticks > 1 && has_node_replied(check, link, MIN(age_ticks - 1, OWN_PROOF_TICKS))) {
+        return HOST_PRESENT;
+    }
+    return reach_neighbours_find_any_host(check->deps.neighbours, link, (uint64_t)age_ticks * REACH_TICK_MS);
+}
+
+/* The kernel repeats ARP and ND for a silent neighbour only once a second. A request of vipd's own in each
+ * tick finds an interface that works again sooner. */
+static void solicit_next_node(struct link_check *check, const struct link *link, const struct addr *vip)
+{
+    struct addr target;
+    struct addr source = {0};
+
+    if (reach_probes_pick_node_address(check->deps.probes, vip, &target)) {
+        (void)link_address_beside(link, vip,
+                                  &source); /* Without an own address the source stays unspecified. */
+        conflict_solicit(check->deps.conflict, link->name, &target, &source);
+    }
+}
+
+/* Checks one interface. Returns whether the other nodes are silent there. */
+static bool check_link(struct link_check *check, int link)
+{
+    const struct link *in_table = &reach_round_own_node(check->deps.round)->links[link];
+    const struct link *reported = own_report_find_link(check->deps.own_report, in_table->name);
+    struct link_state *state = &check->links[link];
+    uint32_t tick = reach_round_tick(check->deps.round);
+
+    unsigned ifindex = netlink_index(check->context->netlink, in_table->name);
+    if (reach_neighbours_follow_ifindex(check->deps.neighbours, link, ifindex)) {
+        *state = (struct link_state){.vip = state->vip};
+    }
+    bool is_up =
+        reported && reported->up; /* The table learns later than the report that an interface is down. */
+    bool is_undecided = is_up && !reported->answered && reported->alone_ms == 0;
+    bool has_come_up = is_undecided && !state->is_undecided;
+    state->is_undecided = is_undecided;
+    if (has_come_up) {
+        state->since_tick = tick;
+    }
+    if (!is_up || state->vip == SLOT_NONE) {
+        report_link_state(check, in_table->name, false, false);
+        return false;
+    }
+
+    enum host_presence presence = find_presence(check, link);
+    if (presence != HOST_UNKNOWN) {
+        report_link_state(check, in_table->name, presence == HOST_PRESENT, presence == HOST_ABSENT);
+    }
+    const struct addr *vip = context_vip_addr(check->context, state->vip);
+    bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
+    if (has_come_up || (is_due && !has_node_replied(check, link, PROBE_NODES_AFTER_TICKS))) {
+        reach_probes_send_to_nodes(check->deps.probes, link, vip);
+    }
+    if (!reported->answered) {
+        solicit_next_node(check, in_table, vip);
+    }
+    return !has_node_replied(check, link, OWN_PROOF_TICKS / 2);
+}
+
+const struct addr *link_check_run(struct link_check *check)
+{
+    const struct node *self = reach_round_own_node(check->deps.round);
+    uint32_t tick = reach_round_tick(check->deps.round);
+    int16_t vips_on_silent_links[LINK_NAMES_MAX];
+    unsigned n_silent = 0;
+
+    if (self->witness) {
+        return NULL;
+    }
+    check->has_report_changed = false;
+    for (int link = 0; link < self->n_links; link++) {
+        if (link >= EAGER_LINKS_MAX && (tick + (unsigned)link) % PROBE_TIMEOUT_TICKS != 0) {
+            continue;
+        }
+        if (check_link(check, link)) {
+            vips_on_silent_links[n_silent++] = check->links[link].vip;
+        }
+    }
+    if (check->has_report_changed) {
+        own_report_post(check->deps.own_report);
+    }
+    if (n_silent == 0) {
+        return NULL;
+    }
+    /* The silent subnets take turns. */
+    return context_vip_addr(check->context, vips_on_silent_links[tick / PROBE_TIMEOUT_TICKS % n_silent]);
+}

@@ -1,0 +1,77 @@
+#ifndef VIPD_DAEMON_REACH_NEIGHBOURS_H
+#define VIPD_DAEMON_REACH_NEIGHBOURS_H
+
+/* Tracks who replies on each interface of this node: other nodes, and the hosts in the kernel's neighbour
+ * table. If nobody does, it is this node that is cut off.
+ *
+ * While an address is silent, a worker thread takes a snapshot of the neighbour table and deletes its stale
+ * entries. The loop then sends a packet to each of them, so the next snapshot shows who has replied to ARP or
+ * ND. An interface is named by its position in this node's entry of the table. */
+
+#include "daemon/context.h"
+#include "daemon/reach/round.h"
+
+#define RESOLVE_LIST_MAX 16
+
+/* Addresses that the kernel is made to resolve again. */
+struct resolve_list
+{
+    unsigned n;
+    struct addr addrs[RESOLVE_LIST_MAX];
+};
+
+enum host_presence
+{
+    HOST_UNKNOWN,
+    HOST_PRESENT,
+    HOST_ABSENT,
+};
+
+struct reach_neighbours;
+
+struct reach_neighbours *reach_neighbours_new(const struct context *context, const struct reach_round *round);
+void reach_neighbours_free(struct reach_neighbours *neighbours);
+
+/* Waits for a running snapshot, and drops it. */
+void reach_neighbours_close(struct reach_neighbours *neighbours);
+
+/* Forgets the replies on `link` if another interface now has that position. Returns whether it did. */
+bool reach_neighbours_follow_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex);
+
+/* Returns the interface index that reach_neighbours_follow_ifindex() last got for `link`. */
+unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int link);
+
+/* Records that the node has replied on `link` in this tick. */
+void reach_neighbours_note_reply(struct reach_neighbours *neighbours, int link, int node);
+
+/* Records that the node replies to ICMP echoes on `link`, so no firewall drops them. */
+void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, int node);
+
+/* Returns the tick of the node's last reply on `link`, or 0. */
+uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, int link, int node);
+
+/* Returns whether the node has ever replied to an ICMP echo on `link`. */
+bool reach_neighbours_has_echoed(const struct reach_neighbours *neighbours, int link, int node);
+
+/* Returns whether any node other than `except` has replied on `link` within that many ticks. */
+bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours, int link, int except,
+                                       uint32_t max_age_ticks);
+
+/* Takes a snapshot of the neighbour table, at most once a second. The kernel then resolves `silent` again
+ * and, on interfaces where nobody has replied, the gateway and earlier neighbours. */
+void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent);
+
+/* Returns whether any host replies on `link`, by the snapshots of the last `within_ms`. */
+enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours *neighbours, int link,
+                                                  uint64_t within_ms);
+
+/* Returns whether a host has replied for `addr` since the kernel was made to resolve it again. */
+enum host_presence reach_neighbours_find_address(const struct reach_neighbours *neighbours,
+                                                 const struct addr *addr);
+
+/* Adds to `silence` what the last snapshot shows about a silent VIP of the node `owner`: whether other hosts
+ * reply on `link`, and whether the kernel has a MAC address for the VIP that is not the owner's. */
+void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
+                                      const struct addr *vip, struct silence *silence);
+
+#endif

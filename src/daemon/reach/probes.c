@@ -1,0 +1,251 @@
+#include "daemon/reach/probes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "daemon/reach/self_check.h"
+#include "io/net/sockaddr.h"
+
+/* Probes on interfaces beyond EAGER_LINKS_MAX have their own ring, so they cannot displace those of VIPs. */
+#define LINK_PROBES_MAX 512
+#define TCP_PROBES_MAX 16
+
+_Static_assert(ECHO_PROBES_MAX + LINK_PROBES_MAX <= ECHO_TO_ROUTER,
+               "the sequence number tells whose echo it is");
+
+struct echo_probe
+{
+    bool is_outstanding;
+    uint64_t token;
+    struct probe_target target;
+};
+
+struct tcp_probe
+{
+    bool is_outstanding;
+    int fd;
+    struct probe_target target;
+};
+
+struct reach_probes
+{
+    const struct context *context;
+    const struct reach_round *round;
+    const struct reach_probes_ops *ops;
+    void *ud;
+    uint32_t next_node;
+    unsigned next_echo;
+    unsigned next_link_echo;
+    struct tcp_probe tcp[TCP_PROBES_MAX];
+    /* An echo's sequence number is its index. The two rings follow each other; the second has no timeouts. */
+    struct echo_probe echoes[ECHO_PROBES_MAX + LINK_PROBES_MAX];
+};
+
+struct reach_probes *reach_probes_new(const struct context *context, const struct reach_round *round,
+                                      const struct reach_probes_ops *ops, void *ud)
+{
+    struct reach_probes *probes = daemon_alloc(sizeof *probes);
+
+    probes->context = context;
+    probes->round = round;
+    probes->ops = ops;
+    probes->ud = ud;
+    return probes;
+}
+
+void reach_probes_free(struct reach_probes *probes)
+{
+    free(probes);
+}
+
+void reach_probes_close(struct reach_probes *probes)
+{
+    FOR_ALL(probe, probes->tcp) {
+        if (probe->is_outstanding) {
+            fd_close(&probe->fd);
+            probe->is_outstanding = false;
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- Sending */
+
+/* Returns the sequence number of the oldest echo in the ring for that target. */
+static unsigned allocate_sequence_number(struct reach_probes *probes, const struct probe_target *target)
+{
+    if (target->vip == SLOT_NONE && target->link >= EAGER_LINKS_MAX) {
+        return ECHO_PROBES_MAX + probes->next_link_echo++ % LINK_PROBES_MAX;
+    }
+    return probes->next_echo++ % ECHO_PROBES_MAX;
+}
+
+bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_target *target, bool is_repeated)
+{
+    unsigned number = allocate_sequence_number(probes, target);
+    struct echo_probe *probe = &probes->echoes[number];
+
+    probe->target = *target;
+    probe->target.sent_tick = reach_round_tick(probes->round);
+    probe->token = daemon_random();
+    const struct echo_tag tag = {.number = (uint16_t)number, .token = probe->token, .repeated = is_repeated};
+    int err = reach_round_send_echo(probes->round, &target->addr, NULL, &tag);
+    probe->is_outstanding = err == 0;
+    return probe->is_outstanding;
+}
+
+static struct tcp_probe *find_free_tcp_probe(struct reach_probes *probes)
+{
+    FOR_ALL(probe, probes->tcp) {
+        if (!probe->is_outstanding) {
+            return probe;
+        }
+    }
+    return NULL;
+}
+
+bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_target *target)
+{
+    const struct linger reset_on_close = {.l_onoff = 1}; /* Neither side keeps any state of the connection. */
+    const struct endpoint to = {.addr = target->addr,
+                                .port = probes->context->table->nodes[target->node].at.port};
+    struct tcp_probe *probe = find_free_tcp_probe(probes);
+
+    if (!probe) {
+        return false;
+    }
+    probe->fd = socket_to(NULL, &to, SOCK_STREAM);
+    if (probe->fd < 0) {
+        return false;
+    }
+    /* Without the option the connection merely ends with a FIN. */
+    (void)setsockopt(probe->fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
+    probe->target = *target;
+    probe->target.sent_tick = reach_round_tick(probes->round);
+    probe->is_outstanding = true;
+    return true;
+}
+
+/* Advances to the next slot of the table. Returns whether it has another node with an address in the VIP's
+ * subnet, and then fills in that node and address. */
+static bool try_next_node(struct reach_probes *probes, const struct addr *vip, struct probe_target *ret)
+{
+    int slot = (int)(probes->next_node++ % NODES_MAX);
+    const struct node *node = &probes->context->table->nodes[slot];
+
+    ret->node = (int8_t)slot;
+    return slot != reach_round_own_slot(probes->round) && node->used &&
+           node_address_beside(node, vip, &ret->addr);
+}
+
+void reach_probes_send_to_nodes(struct reach_probes *probes, int link, const struct addr *vip)
+{
+    struct probe_target target = {.vip = SLOT_NONE, .link = (int16_t)link, .owner_link = SLOT_NONE};
+    int n_sent = 0;
+
+    for (int i = 0; i < NODES_MAX && n_sent < NODES_PROBED_PER_LINK; i++) {
+        if (!try_next_node(probes, vip, &target)) {
+            continue;
+        }
+        if (reach_probes_send_echo(probes, &target, false)) {
+            n_sent++;
+        }
+    }
+}
+
+bool reach_probes_pick_node_address(struct reach_probes *probes, const struct addr *vip, struct addr *ret)
+{
+    struct probe_target target;
+
+    for (int i = 0; i < NODES_MAX; i++) {
+        if (try_next_node(probes, vip, &target)) {
+            *ret = target.addr;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---------------------------------------------------------------- Replies and timeouts */
+
+/* Returns the probe to which an echo belongs, or NULL if the echo is too late or not one of this module. */
+static struct echo_probe *match_echo(struct reach_probes *probes, const struct addr *from,
+                                     const struct echo_tag *tag)
+{
+    struct echo_probe *probe = &probes->echoes[tag->number % LENGTH(probes->echoes)];
+
+    if ((tag->number & ECHO_TO_ROUTER) != 0 || probe->token != tag->token ||
+        !addr_equal(from, &probe->target.addr)) {
+        return NULL;
+    }
+    return probe;
+}
+
+static void finish_echo(struct reach_probes *probes, struct echo_probe *probe, bool is_local)
+{
+    if (probe && probe->is_outstanding) {
+        probe->is_outstanding = false;
+        probes->ops->echo_answered(probes->ud, &probe->target, is_local);
+    }
+}
+
+static void on_echo_received(void *ud, const struct addr *from, const struct echo_tag *tag,
+                             enum echo_outcome outcome)
+{
+    struct reach_probes *probes = ud;
+    struct echo_probe *probe = match_echo(probes, from, tag);
+
+    switch (outcome) {
+    case ECHO_ANSWERED:
+        if ((tag->number & ECHO_TO_ROUTER) != 0) {
+            probes->ops->router_replied(probes->ud, tag);
+        }
+        finish_echo(probes, probe, false);
+        break;
+    case ECHO_HERE:
+        finish_echo(probes, probe, true);
+        break;
+    case ECHO_UNREACHABLE:
+        if (probe) {
+            probes->ops->echo_unreachable(probes->ud, &probe->target);
+        }
+        break;
+    case ECHO_MUTE:
+        probes->ops->own_reply_dropped(probes->ud, from);
+        break;
+    }
+}
+
+static bool has_timed_out(const struct reach_probes *probes, const struct probe_target *target)
+{
+    return reach_round_tick(probes->round) - target->sent_tick >= PROBE_TIMEOUT_TICKS;
+}
+
+static void poll_tcp_probe(struct reach_probes *probes, struct tcp_probe *probe)
+{
+    int err = socket_await(probe->fd, 0);
+
+    if (err == -ETIMEDOUT && !has_timed_out(probes, &probe->target)) {
+        return;
+    }
+    fd_close(&probe->fd);
+    probe->is_outstanding = false;
+    probes->ops->tcp_finished(probes->ud, &probe->target,
+                              err == 0 || err == -ECONNREFUSED || err == -ECONNRESET);
+}
+
+void reach_probes_poll(struct reach_probes *probes)
+{
+    reach_round_receive_echoes(probes->round, ECHO_PROBES_MAX, on_echo_received, probes);
+    FOR_FIRST(probe, probes->echoes, ECHO_PROBES_MAX) {
+        if (probe->is_outstanding && has_timed_out(probes, &probe->target)) {
+            probe->is_outstanding = false;
+            probes->ops->echo_timed_out(probes->ud, &probe->target);
+        }
+    }
+    FOR_ALL(probe, probes->tcp) {
+        if (probe->is_outstanding) {
+            poll_tcp_probe(probes, probe);
+        }
+    }
+}

@@ -1,0 +1,152 @@
+#include "daemon/reach/round.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define RESULTS_MAX 1024
+#define MOVE_SETTLE_TICKS 3 /* The new owner of a VIP gets this long to add the address. */
+
+struct vip_schedule
+{
+    uint64_t move_index;
+    uint32_t due_tick;
+};
+
+struct reach_round
+{
+    const struct context *context;
+    struct echo sockets[2]; /* indexed by whether the family is IPv6 */
+    uint32_t tick;
+    int own_slot;
+    unsigned n_results;
+    uint64_t urgent_vips[VIPS_MAX / 64];
+    struct asked_vip results[RESULTS_MAX];
+    struct vip_schedule vips[VIPS_MAX];
+};
+
+struct reach_round *reach_round_new(const struct context *context)
+{
+    struct reach_round *round = daemon_alloc(sizeof *round);
+
+    round->context = context;
+    /* The id is the pid, as with ping. Only the token in a reply shows whose probe it answers. */
+    round->sockets[0] = (struct echo){.fd = -1, .family = 4, .id = (uint16_t)getpid(), .answers = true};
+    round->sockets[1] = (struct echo){.fd = -1, .family = 6, .id = (uint16_t)getpid(), .answers = true};
+    return round;
+}
+
+void reach_round_free(struct reach_round *round)
+{
+    free(round);
+}
+
+int reach_round_open(struct reach_round *round)
+{
+    int ipv4_fd = echo_open(&round->sockets[0]);
+    int ipv6_fd = echo_open(&round->sockets[1]);
+
+    return ipv4_fd < 0 && ipv6_fd < 0 ? ipv4_fd : 0;
+}
+
+void reach_round_close(struct reach_round *round)
+{
+    FOR_ALL(socket, round->sockets) {
+        fd_close(&socket->fd);
+    }
+}
+
+bool reach_round_begin_tick(struct reach_round *round)
+{
+    round->tick++;
+    round->n_results = 0;
+    round->own_slot = context_own_slot(round->context);
+    return round->context->caught_up && !context_is_stopping(round->context) && round->own_slot != SLOT_NONE;
+}
+
+void reach_round_end_tick(struct reach_round *round)
+{
+    if (round->n_results > 0) {
+        POST_EVENT(round->context, EV_ASKED, .asked = {.list = round->results, .n = round->n_results});
+    }
+}
+
+uint32_t reach_round_tick(const struct reach_round *round)
+{
+    return round->tick;
+}
+
+bool reach_round_is_recent(const struct reach_round *round, uint32_t tick, uint32_t max_age_ticks)
+{
+    return tick != 0 && round->tick - tick <= max_age_ticks;
+}
+
+int reach_round_own_slot(const struct reach_round *round)
+{
+    return round->own_slot;
+}
+
+const struct node *reach_round_own_node(const struct reach_round *round)
+{
+    return &round->context->table->nodes[round->own_slot];
+}
+
+uint64_t reach_round_move_index(const struct reach_round *round, int vip)
+{
+    return round->vips[vip].move_index;
+}
+
+bool reach_round_follow_move(struct reach_round *round, int vip)
+{
+    uint64_t move_index = round->context->table->vips[vip].moved;
+
+    if (round->vips[vip].move_index == move_index) {
+        return false;
+    }
+    round->vips[vip].move_index = move_index;
+    reach_round_schedule(round, vip, MOVE_SETTLE_TICKS, true);
+    return true;
+}
+
+void reach_round_schedule(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent)
+{
+    round->vips[vip].due_tick = round->tick + delay_ticks;
+    bits_put(round->urgent_vips, vip, is_urgent);
+}
+
+bool reach_round_is_due(const struct reach_round *round, int vip)
+{
+    return (int32_t)(round->tick - round->vips[vip].due_tick) >= 0;
+}
+
+const uint64_t *reach_round_urgent_vips(const struct reach_round *round)
+{
+    return round->urgent_vips;
+}
+
+void reach_round_add_result(struct reach_round *round, int vip, enum reach result)
+{
+    if (round->n_results == RESULTS_MAX) {
+        return; /* The VIP's next probe gives another result. */
+    }
+    round->results[round->n_results++] = (struct asked_vip){
+        .moved = round->vips[vip].move_index, .item = {.vip = (uint16_t)vip, .reach = (uint8_t)result}};
+}
+
+int reach_round_send_echo(const struct reach_round *round, const struct addr *to,
+                          const struct echo_source *source, const struct echo_tag *tag)
+{
+    return echo_send(&round->sockets[to->family == 6], to, source, tag);
+}
+
+void reach_round_touch_neighbour(const struct reach_round *round, const struct addr *neighbour)
+{
+    (void)reach_round_send_echo(round, neighbour, NULL,
+                                &(struct echo_tag){0}); /* An error is like a lost packet. */
+}
+
+void reach_round_receive_echoes(const struct reach_round *round, unsigned max, echo_cb *callback, void *ud)
+{
+    FOR_ALL(socket, round->sockets) {
+        echo_receive(socket, max, callback, ud);
+    }
+}

@@ -1,0 +1,61 @@
+#include "daemon/services/backend_health.h"
+
+#define SILENT_RUNS_PER_REFUSED_PORT 10
+
+bool backend_health_was_refused(const struct backend_health *health)
+{
+    return health->has_last_run_failed ||
+           (health->damping.verdict == DAMPING_FAILS && health->n_silent_runs < SILENT_RUNS_PER_REFUSED_PORT);
+}
+
+/* Returns how many consecutive passes a failed backend needs. */
+static uint8_t count_required_passes(const struct service_check *check, const struct backend_result *result)
+{
+    unsigned n_passes = 1;
+
+    if (result->passes_by_silence) {
+        n_passes = MIN((result->n_other_refused_ports + 1) * SILENT_RUNS_PER_REFUSED_PORT, UINT8_MAX);
+    }
+    return (uint8_t)MAX(check->rise, n_passes);
+}
+
+static void update_reason(struct backend_health *health, const struct backend_result *result)
+{
+    bool is_recovering = result->has_passed && health->damping.verdict == DAMPING_FAILS;
+
+    if (!is_recovering) {
+        TEXT_COPY(health->why, result->detail);
+    } else if (damping_hold_ms(&health->damping) > result->now_ms) {
+        TEXT_COPY(health->why, "it passes again, but failed too often: it is held down");
+    } else if (!result->passes_by_silence) { /* For a UDP port, the last refusal is more informative. */
+        TEXT_COPY(health->why, "it passes again, but not often enough in a row yet");
+    }
+}
+
+bool backend_health_add_result(struct backend_health *health, const struct service_check *check,
+                               const struct backend_result *result)
+{
+    struct damping *damping = &health->damping;
+    bool is_silence = result->passes_by_silence && result->has_passed;
+    bool is_about_to_fail = damping->row > 0 && !damping->last && damping->verdict != DAMPING_FAILS;
+    uint8_t rise = count_required_passes(check, result);
+
+    health->counters.runs++;
+    if (!result->has_passed) {
+        health->counters.failures++;
+    }
+    health->n_silent_runs = is_silence ? (uint8_t)MIN(health->n_silent_runs + 1, UINT8_MAX) : 0;
+    if (is_silence && is_about_to_fail && health->n_silent_runs < rise) {
+        return false; /* A few silent runs do not interrupt a streak of refusals. */
+    }
+    if (damping->verdict == DAMPING_UNKNOWN) {
+        rise = 1; /* A new backend is waiting to be used. */
+    }
+    health->has_last_run_failed = !result->has_passed;
+    bool has_changed = damping_result(damping, result->has_passed, check->fall, rise, result->now_ms);
+    update_reason(health, result);
+    if (has_changed) {
+        health->counters.changes++;
+    }
+    return has_changed;
+}

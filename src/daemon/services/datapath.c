@@ -1,0 +1,327 @@
+#include "daemon/services/datapath.h"
+
+#include <stdlib.h>
+
+#include "io/fence/fence.h"
+#include "io/net/neighbours.h"
+#include "table/bgp.h"
+
+/* Runs balance_adopt(). */
+struct adopt_connections_job
+{
+    struct job job;
+    struct balance *balance;
+    char error[DATAPATH_ERROR_SIZE]; /* "" after a success */
+};
+
+struct datapath
+{
+    const struct context *context;
+    struct balance *balance;
+    bool is_refused;
+    bool is_stale;
+    char error[DATAPATH_ERROR_SIZE];
+    struct adopt_connections_job adopt_job;
+    uint64_t standby_nodes;
+    int n_vips;
+    struct served_vip vips[SERVED_VIPS_MAX];
+
+    /* These arrays are indexed by VIP slot. */
+    bool has_deleted_neighbour[VIPS_MAX]; /* since the VIP last arrived */
+    uint32_t resets_until_s[VIPS_MAX];
+};
+
+struct balance *datapath_balance(const struct datapath *datapath)
+{
+    return datapath->balance;
+}
+
+void datapath_set_balance(struct datapath *datapath, struct balance *balance)
+{
+    if (!balance) {
+        worker_cancel(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
+        datapath->n_vips = 0;
+    }
+    datapath->balance = balance;
+}
+
+void datapath_set_refused(struct datapath *datapath, bool is_refused)
+{
+    datapath->is_refused = is_refused;
+}
+
+bool datapath_is_refused(const struct datapath *datapath)
+{
+    return datapath->is_refused;
+}
+
+void datapath_set_error(struct datapath *datapath, const char *message)
+{
+    if (message[0] != '\0' && !streq(datapath->error, message)) {
+        log_write(LOG_SERVICES, "why=\"%s\"", message);
+    }
+    TEXT_COPY(datapath->error, message);
+}
+
+void datapath_check(struct datapath *datapath, int result)
+{
+    if (result < 0) {
+        datapath_set_error(datapath, fence_error());
+    }
+}
+
+const char *datapath_error(const struct datapath *datapath)
+{
+    return datapath->error;
+}
+
+void datapath_mark_stale(struct datapath *datapath)
+{
+    datapath->is_stale = true;
+}
+
+bool datapath_is_stale(const struct datapath *datapath)
+{
+    return datapath->is_stale;
+}
+
+const struct addr *datapath_find_own_address(const struct context *context, const struct addr *addr)
+{
+    const struct node *self = context_find_node(context, context->self);
+
+    if (!self) {
+        return NULL;
+    }
+    FOR_FIRST(link, self->links, self->n_links) {
+        FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+            if (prefix_contains(own, addr)) {
+                return &own->addr;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- The list of VIPs */
+
+/* The slot may have been given to another VIP since `addr` was listed. */
+static enum balance_state compute_vip_state(const struct context *context, int slot, const struct addr *addr)
+{
+    const struct vip *vip = &context->table->vips[slot];
+    bool is_same_vip = vip->used && addr_equal(&vip->address.addr, addr);
+
+    if (is_same_vip && !context_is_stopping(context)) {
+        if (context_may_hold(context, slot) || core_still_has(context->core, slot, daemon_now())) {
+            return BALANCE_HERE;
+        }
+        if (vip_is_everywhere(vip) && vip->settings.enabled) {
+            return BALANCE_ALONG; /* The eBPF program forwards only while this node has a lease. */
+        }
+    }
+    if ((is_same_vip && context_owns_vip(context, vip)) || netlink_has(context->netlink, addr)) {
+        return BALANCE_BETWEEN;
+    }
+    return BALANCE_ELSEWHERE;
+}
+
+void datapath_begin_rewrite(struct datapath *datapath)
+{
+    datapath->n_vips = 0;
+    datapath->standby_nodes = 0;
+    datapath->is_stale = false;
+}
+
+enum balance_state datapath_add_vip(struct datapath *datapath, int slot)
+{
+    const struct context *context = datapath->context;
+    const struct vip *vip = &context->table->vips[slot];
+    enum balance_state state = compute_vip_state(context, slot, &vip->address.addr);
+
+    FOR_OTHERS(other, node, context) {
+        if (!node->witness && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, other))) {
+            datapath->standby_nodes |= UINT64_C(1) << other;
+        }
+    }
+    datapath->vips[datapath->n_vips++] = (struct served_vip){
+        .slot = slot, .addr = vip->address.addr, .state = state, .is_anycast = vip_is_everywhere(vip)};
+    return state;
+}
+
+const struct served_vip *datapath_vips(const struct datapath *datapath, int *ret_n)
+{
+    *ret_n = datapath->n_vips;
+    return datapath->vips;
+}
+
+const struct served_vip *datapath_find_vip(const struct datapath *datapath, const struct addr *addr)
+{
+    FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
+        if (addr_equal(&vip->addr, addr)) {
+            return vip;
+        }
+    }
+    return NULL;
+}
+
+uint64_t datapath_standby_nodes(const struct datapath *datapath)
+{
+    return datapath->standby_nodes;
+}
+
+void datapath_begin_resets(struct datapath *datapath, int slot)
+{
+    datapath->resets_until_s[slot] = (uint32_t)(daemon_now_ms() / 1000) + BALANCE_ENDS_S;
+    datapath->is_stale = true;
+}
+
+uint32_t datapath_resets_until_s(const struct datapath *datapath, int slot)
+{
+    uint32_t until_s = datapath->resets_until_s[slot];
+
+    if (datapath->context->table->vips[slot].settings.enabled || daemon_now_ms() / 1000 >= until_s) {
+        return 0;
+    }
+    return until_s;
+}
+
+void datapath_update_vip_states(struct datapath *datapath)
+{
+    /* Across a restart the programs go on forwarding, until the lease ends. */
+    if (!datapath->balance || datapath->context->is_restart) {
+        return;
+    }
+    FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
+        enum balance_state state = compute_vip_state(datapath->context, vip->slot, &vip->addr);
+        if (state == vip->state) {
+            continue;
+        }
+        if (datapath_resets_until_s(datapath, vip->slot) != 0) {
+            datapath->is_stale = true; /* Only a full rewrite keeps the resets going. */
+        } else {
+            datapath_check(datapath, balance_hold(datapath->balance, &vip->addr, state));
+        }
+        vip->state = state;
+    }
+    datapath_adopt_local_connections(datapath);
+}
+
+/* ---------------------------------------------------------------- VIPs that arrive and leave */
+
+static void run_adopt_connections_job(void *data)
+{
+    struct adopt_connections_job *job = data;
+    int err = balance_adopt(job->balance);
+
+    TEXT_COPY(job->error, err != 0 ? fence_error() : "");
+}
+
+static void on_connections_adopted(void *ud)
+{
+    const struct datapath *datapath = ud;
+
+    if (datapath->adopt_job.error[0] != '\0') {
+        log_write(LOG_SERVICES, "why=\"%s\"", datapath->adopt_job.error);
+    }
+}
+
+void datapath_adopt_local_connections(struct datapath *datapath)
+{
+    if (balance_has_arrivals(datapath->balance) && !job_is_pending(&datapath->adopt_job.job)) {
+        datapath->adopt_job.balance = datapath->balance;
+        worker_queue(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
+    }
+}
+
+struct stale_neighbour
+{
+    unsigned ifindex;
+    struct addr addr;
+};
+
+/* Deletes one entry of the neighbour table. Runs on the requester's thread. */
+static int delete_neighbour_entry(void *arg)
+{
+    const struct stale_neighbour *neighbour = arg;
+
+    return neighbours_forget(neighbour->ifindex, &neighbour->addr);
+}
+
+/* Packets for a VIP that leaves are passed on to its next owner, so the kernel must not have the MAC address
+ * of an earlier one. The entry is deleted only once: later it holds the packets that wait for the next owner.
+ */
+static void forget_earlier_owner(struct datapath *datapath, const struct served_vip *vip)
+{
+    int err = 0;
+
+    if (datapath->has_deleted_neighbour[vip->slot]) {
+        return;
+    }
+    struct stale_neighbour neighbour = {.ifindex = balance_vip_ifindex(datapath->balance, &vip->addr),
+                                        .addr = vip->addr};
+    if (neighbour.ifindex != 0) {
+        err =
+            requester_ask(datapath->context->requester, delete_neighbour_entry, &neighbour, sizeof neighbour);
+    }
+    datapath->has_deleted_neighbour[vip->slot] = err != REQUESTER_BUSY;
+    if (!requester_is_unanswered(err)) {
+        (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP", err);
+    }
+}
+
+/* The deletion needs the kernel's rtnl lock, which another program may hold just when the VIP leaves. */
+void datapath_prepare_next_leave(struct datapath *datapath)
+{
+    FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
+        if (vip->state == BALANCE_HERE && !datapath->has_deleted_neighbour[vip->slot] &&
+            netlink_has(datapath->context->netlink, &vip->addr)) {
+            forget_earlier_owner(datapath, vip);
+            return;
+        }
+    }
+}
+
+void datapath_vip_arrives(struct datapath *datapath, int slot)
+{
+    datapath->has_deleted_neighbour[slot] = false;
+}
+
+bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr)
+{
+    bool was_forwarded = false;
+
+    FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
+        if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE &&
+            datapath_resets_until_s(datapath, vip->slot) == 0) {
+            forget_earlier_owner(datapath, vip);
+            datapath_check(datapath, balance_leave(datapath->balance, addr));
+            was_forwarded = true;
+        }
+    }
+    return was_forwarded;
+}
+
+void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr)
+{
+    FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
+        if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE) {
+            vip->state = BALANCE_BETWEEN;
+        }
+    }
+}
+
+struct datapath *datapath_new(const struct context *context)
+{
+    struct datapath *datapath = daemon_alloc(sizeof *datapath);
+
+    datapath->context = context;
+    datapath->adopt_job.job = (struct job){.work = run_adopt_connections_job,
+                                           .data = &datapath->adopt_job,
+                                           .done = on_connections_adopted,
+                                           .ud = datapath};
+    return datapath;
+}
+
+void datapath_free(struct datapath *datapath)
+{
+    free(datapath);
+}

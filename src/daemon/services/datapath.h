@@ -1,0 +1,102 @@
+#ifndef VIPD_DAEMON_SERVICES_DATAPATH_H
+#define VIPD_DAEMON_SERVICES_DATAPATH_H
+
+/* The loaded eBPF programs of services, and the state in which they have each VIP of a service.
+ *
+ * A VIP's state follows what this node may hold (docs/safety.md, rule N2). It is updated after each iteration
+ * of the loop, and before the VIP's address is added or removed. */
+
+#include "daemon/context.h"
+#include "io/balance/balance.h"
+
+#define SERVED_VIPS_MAX (SERVICES_MAX * SERVICE_VIPS_MAX)
+#define DATAPATH_ERROR_SIZE 192
+
+/* A VIP of a service. A VIP of several services is listed once for each. */
+struct served_vip
+{
+    int slot;
+    struct addr addr;
+    enum balance_state state;
+    bool is_anycast; /* Every node forwards the VIP, so all nodes exchange its flows. */
+};
+
+struct datapath;
+
+struct datapath *datapath_new(const struct context *context);
+void datapath_free(struct datapath *datapath);
+
+/* Sets the loaded programs, which stay the caller's. NULL waits for the module's job, and forgets all VIPs.
+ */
+void datapath_set_balance(struct datapath *datapath, struct balance *balance);
+
+/* Returns the loaded programs, or NULL if this node has none. */
+struct balance *datapath_balance(const struct datapath *datapath);
+
+/* Sets whether this node has given up loading the programs. */
+void datapath_set_refused(struct datapath *datapath, bool is_refused);
+
+/* Returns what datapath_set_refused() has set. */
+bool datapath_is_refused(const struct datapath *datapath);
+
+/* Sets why services do not work here, and logs that if it is new. "" says that they work. */
+void datapath_set_error(struct datapath *datapath, const char *message);
+
+/* Sets the error of the last call of io/balance, if that call's `result` is negative. */
+void datapath_check(struct datapath *datapath, int result);
+
+/* Returns why services do not work here, or "". */
+const char *datapath_error(const struct datapath *datapath);
+
+/* Requests that all maps be written again, after the health of a backend or the state of a VIP has changed.
+ */
+void datapath_mark_stale(struct datapath *datapath);
+
+/* Returns whether datapath_mark_stale() was called since datapath_begin_rewrite(). */
+bool datapath_is_stale(const struct datapath *datapath);
+
+/* Empties the list of VIPs, before all maps are written again. */
+void datapath_begin_rewrite(struct datapath *datapath);
+
+/* Appends a VIP to the list. Returns its current state, which the caller writes into the maps. */
+enum balance_state datapath_add_vip(struct datapath *datapath, int slot);
+
+/* Returns the list of VIPs. */
+const struct served_vip *datapath_vips(const struct datapath *datapath, int *ret_n);
+
+/* Returns the first listed VIP with that address, or NULL. */
+const struct served_vip *datapath_find_vip(const struct datapath *datapath, const struct addr *addr);
+
+/* Returns the slots of the other nodes that may hold any of the listed VIPs. */
+uint64_t datapath_standby_nodes(const struct datapath *datapath);
+
+/* Writes the current state of each VIP into the maps. */
+void datapath_update_vip_states(struct datapath *datapath);
+
+/* Has a worker thread adopt the connections of local clients, such as containers, for VIPs that have arrived.
+ */
+void datapath_adopt_local_connections(struct datapath *datapath);
+
+/* Records that the address of the VIP is about to be added. */
+void datapath_vip_arrives(struct datapath *datapath, int slot);
+
+/* Stops forwarding for a VIP whose address is about to be removed. Returns whether it was being forwarded;
+ * the caller then sends its last flows, and calls datapath_vip_has_left(). */
+bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr);
+
+/* Records that this node no longer counts as the VIP's forwarder. */
+void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr);
+
+/* Does for one held VIP what would otherwise delay datapath_vip_leaves(). */
+void datapath_prepare_next_leave(struct datapath *datapath);
+
+/* Starts to reset the connections of a disabled VIP. */
+void datapath_begin_resets(struct datapath *datapath, int slot);
+
+/* Returns until when the connections of a disabled VIP are reset, in seconds of daemon_now(), or 0. */
+uint32_t datapath_resets_until_s(const struct datapath *datapath, int slot);
+
+/* Returns this node's own address in the subnet of `addr`, or NULL if it has none there. */
+const struct addr *datapath_find_own_address(const struct context *context, const struct addr *addr);
+
+#endif

@@ -1,0 +1,57 @@
+#ifndef VIPD_DAEMON_SERVICES_FLOW_SYNC_H
+#define VIPD_DAEMON_SERVICES_FLOW_SYNC_H
+
+/* Makes sure that the standby nodes have all flows, so that connections survive a move of their VIP.
+ *
+ * A standby node could compute the backend of most flows, but not of those from before a change of the pool,
+ * nor of those in which the backend speaks first. So the forwarder starts a session with it, sends it a full
+ * copy of the flow table, and from then on the updates (services/flows.h). Once a second it asks how many
+ * datagrams have arrived. After a loss or a restart, a new session begins.
+ *
+ * A planned move waits until the next owner has confirmed all flows, or until its time is up. */
+
+#include "daemon/cluster/datagrams.h"
+#include "daemon/cluster/members.h"
+#include "daemon/context.h"
+#include "daemon/services/datapath.h"
+#include "daemon/services/flow_count.h"
+#include "daemon/services/flows.h"
+#include "daemon/vip/hooks.h"
+
+struct flow_sync;
+
+struct flow_sync_deps
+{
+    const struct members *members;
+    struct datagrams *datagrams;
+    struct hooks *hooks;
+    struct datapath *datapath;
+    struct flows *flows;
+    struct flow_counter *counter;
+};
+
+struct flow_sync *flow_sync_new(const struct context *context, const struct flow_sync_deps *deps);
+void flow_sync_free(struct flow_sync *sync);
+
+/* Starts the module's timer, or makes it fire at once, because there may be something to send. */
+void flow_sync_wake(struct flow_sync *sync);
+
+/* Stops the timer, and ends all sessions. Moves that are waiting go on when the core's own timeout expires.
+ */
+void flow_sync_stop(struct flow_sync *sync);
+
+/* Starts a new session with a node that has connected, because it may have restarted. */
+void flow_sync_peer_connected(struct flow_sync *sync, uint64_t id);
+
+/* Handles a datagram about flows from the node in that slot. */
+void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size_t len);
+
+/* Returns since when this node has been receiving the flows of that node, in seconds of daemon_now(), or 0.
+ */
+uint32_t flow_sync_receiving_since_s(const struct flow_sync *sync, int node);
+
+/* Executes ACT_HOOK for the point before a release. The user's hook runs, and the VIP leaves, once its next
+ * owner has its flows. For a disabled VIP that is once its connections have been reset. */
+void flow_sync_before_release(struct flow_sync *sync, const struct action *action);
+
+#endif

@@ -1,0 +1,47 @@
+#ifndef VIPD_DAEMON_SERVICES_FLOWS_H
+#define VIPD_DAEMON_SERVICES_FLOWS_H
+
+/* Sends the flows of services to the standby nodes as they begin and end, and stores those that other nodes
+ * send. Datagrams may be lost; services/flow_sync.h finds that out from this module's counters. */
+
+#include "daemon/cluster/datagrams.h"
+#include "daemon/context.h"
+#include "daemon/services/datapath.h"
+#include "wire/flows.h"
+
+#define FLOWS_ROUTINE_BUDGET_US 1000 /* Heartbeats wait while flows are being read. */
+#define FLOWS_LEAVE_BUDGET_US 20000  /* for a VIP that leaves; the kernel queues no more than this can read  \
+                                      */
+
+struct flows;
+
+struct flows *flows_new(const struct context *context, struct datagrams *datagrams,
+                        struct datapath *datapath);
+void flows_free(struct flows *flows);
+
+/* Reads the kernel's queue of flows that have begun or ended, and sends them. Returns whether the time budget
+ * ran out before the queue was empty. */
+bool flows_send_updates(struct flows *flows, uint32_t budget_us);
+
+/* Sends as many of the flows as fit into one datagram to each node of the set. Returns how many that were. */
+size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flow_copy *list, size_t n);
+
+/* Ends flows in the kernel, and tells the standby nodes. The list is overwritten. */
+void flows_end(struct flows *flows, struct flow_copy *list, size_t n);
+
+/* Stores the flows of one datagram from the node in that slot. The list is overwritten. */
+void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n);
+
+/* Returns the number of datagrams sent to the node since flows_reset_sent(). */
+uint32_t flows_count_sent(const struct flows *flows, int node);
+
+/* Returns the number of datagrams received from the node since flows_reset_received(). */
+uint32_t flows_count_received(const struct flows *flows, int node);
+
+/* Sets the count of datagrams sent to the node to 0. */
+void flows_reset_sent(struct flows *flows, int node);
+
+/* Sets the count of datagrams received from the node to 0. */
+void flows_reset_received(struct flows *flows, int node);
+
+#endif

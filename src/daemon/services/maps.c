@@ -1,0 +1,237 @@
+#include "daemon/services/maps.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "io/fence/fence.h"
+#include "table/bgp.h"
+#include "table/service_pool.h"
+
+_Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == BACKENDS_MAX,
+               "the maps have room for everything that the table can have");
+
+struct service_maps
+{
+    const struct context *context;
+    struct datapath *datapath;
+    const struct backends *backends;
+    const struct flow_sync *flow_sync;
+    uint32_t
+        synced_since_s[VIPS_MAX]; /* since when this node has had the flows of the VIP's last other owner */
+};
+
+/* The arguments of the calls that write the maps. */
+struct map_contents
+{
+    struct balance_service services[SERVICES_MAX];
+    struct balance_vip vips[SERVICES_MAX][SERVICE_VIPS_MAX];
+    struct balance_backend backends[SERVICES_MAX][BACKENDS_MAX];
+    struct balance_node nodes[NODES_MAX];
+    struct subnet subnets[BALANCE_SUBNETS_MAX];
+    size_t n_services;
+};
+
+struct service_maps *service_maps_new(const struct context *context, struct datapath *datapath,
+                                      const struct backends *backends, const struct flow_sync *flow_sync)
+{
+    struct service_maps *maps = daemon_alloc(sizeof *maps);
+
+    maps->context = context;
+    maps->datapath = datapath;
+    maps->backends = backends;
+    maps->flow_sync = flow_sync;
+    return maps;
+}
+
+void service_maps_free(struct service_maps *maps)
+{
+    free(maps);
+}
+
+/* Writes the IP and MAC addresses of all nodes. Returns 0 or a negative errno. */
+static int write_nodes(const struct service_maps *maps, struct map_contents *contents)
+{
+    const struct table *table = maps->context->table;
+    size_t n_links = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        n_links += node->n_links;
+    }
+    AUTO_FREE struct addr *addrs = HEAP_NEW(struct addr, NODES_MAX + n_links * LINK_PREFIXES_MAX);
+    AUTO_FREE uint8_t *macs = HEAP_NEW(uint8_t, n_links * MAC_SIZE);
+    if (!addrs || !macs) {
+        return 0; /* The maps keep their entries until the next round. */
+    }
+
+    struct addr *next_addr = addrs;
+    uint8_t *next_mac = macs;
+    FOR_EACH_NODE(slot, node, table) {
+        struct balance_node *entry = &contents->nodes[slot];
+        entry->addrs = next_addr;
+        entry->macs = (const uint8_t(*)[MAC_SIZE])next_mac;
+        *next_addr++ = node->at.addr;
+        FOR_FIRST(link, node->links, node->n_links) {
+            memcpy(next_mac, link->mac, MAC_SIZE);
+            next_mac += MAC_SIZE;
+            FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+                *next_addr++ = own->addr;
+            }
+        }
+        entry->n_macs = node->n_links;
+        entry->n_addrs = (unsigned)(next_addr - entry->addrs);
+    }
+    return balance_nodes(datapath_balance(maps->datapath), contents->nodes, NODES_MAX);
+}
+
+/* Writes the host's own addresses with their interfaces. Returns 0 or a negative errno. */
+static int write_subnets(const struct service_maps *maps, struct map_contents *contents)
+{
+    size_t n_subnets = 0;
+
+    FOR_ADDRESSES(entry, netlink_mirror(maps->context->netlink)) {
+        if (!entry->marked && n_subnets < BALANCE_SUBNETS_MAX) {
+            contents->subnets[n_subnets++] = (struct subnet){
+                .address = {.addr = entry->addr, .len = entry->len}, .ifindex = (unsigned)entry->ifindex};
+        }
+    }
+    return balance_subnets(datapath_balance(maps->datapath), contents->subnets, n_subnets);
+}
+
+/* Returns this node's address in the VIP's subnet, or else its listening address if that has the VIP's
+ * family. Without either, the result has no family. */
+static struct addr choose_own_address(const struct context *context, const struct addr *vip)
+{
+    const struct addr *in_subnet = datapath_find_own_address(context, vip);
+    const struct node *self = context_find_node(context, context->self);
+
+    if (in_subnet) {
+        return *in_subnet;
+    }
+    if (self && self->at.addr.family == vip->family) {
+        return self->at.addr;
+    }
+    return (struct addr){0};
+}
+
+/* Also adds the VIP to the datapath's list. */
+static struct balance_vip describe_vip(struct service_maps *maps, int slot)
+{
+    const struct context *context = maps->context;
+    const struct vip *vip = &context->table->vips[slot];
+    const struct link *link = core_link_for(context->core, slot);
+    int self = context_own_slot(context);
+    struct balance_vip entry = {
+        .addr = vip->address.addr,
+        .ifindex = link ? netlink_index(context->netlink, link->name) : 0,
+        .owner = vip->owner == self ? -1 : vip->owner,
+        .before = vip->prev == self ? -1 : vip->prev,
+        .own = choose_own_address(context, &vip->address.addr),
+        .ends_s = datapath_resets_until_s(maps->datapath, slot),
+    };
+
+    entry.state = datapath_add_vip(maps->datapath, slot);
+    if (vip_is_everywhere(vip)) {
+        maps->synced_since_s[slot] =
+            0; /* A flow of an anycast VIP goes on even if no node has reported it. */
+        if (self != SLOT_NONE) {
+            (void)bgp_owner_beside(context->table, self, vip, &entry.beside); /* Otherwise it stays empty. */
+        }
+    } else if (vip->owner != self && vip->owner != SLOT_NONE) {
+        maps->synced_since_s[slot] = flow_sync_receiving_since_s(maps->flow_sync, vip->owner);
+    }
+    entry.since_s = maps->synced_since_s[slot];
+    return entry;
+}
+
+/* Such a node runs the same programs, so the backend on it can be shown the client's address. */
+static bool is_forwarding_node(const struct table *table, const struct addr *addr)
+{
+    int node = table_node_by_addr(table, addr);
+
+    return node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
+}
+
+static void describe_backends(const struct service_maps *maps, int slot, const struct service *chooser,
+                              struct balance_backend ret[BACKENDS_MAX])
+{
+    const struct context *context = maps->context;
+    const struct service *service = &context->table->services[slot];
+    const struct service_health health = backends_health(maps->backends, slot);
+    uint32_t taking_new_flows = service_used(service, &health, NULL);
+    uint32_t keeping_flows = service_kept(service, &health);
+
+    for (int i = 0; i < service_n_known(service); i++) {
+        const struct backend *backend = &service->backends[i];
+        const struct addr *own = datapath_find_own_address(context, &backend->at.addr);
+        ret[i] = (struct balance_backend){
+            .at = backend->at,
+            .weight = backend->weight ? backend->weight : 1,
+            .place = i < service->n_backends ? service_place(chooser, backend) : backend->place,
+            .takes = has_bit(taking_new_flows, i),
+            .keeps = has_bit(keeping_flows, i),
+            .node = is_forwarding_node(context->table, &backend->at.addr),
+            .own = own ? *own : (struct addr){0},
+        };
+    }
+}
+
+static void append_service(struct service_maps *maps, int slot, struct map_contents *contents)
+{
+    const struct service *service = &maps->context->table->services[slot];
+    const struct service *chooser = service_chooser(maps->context->table, service);
+    size_t position = contents->n_services++;
+
+    for (int i = 0; i < service->n_vips; i++) {
+        contents->vips[position][i] = describe_vip(maps, service->vips[i]);
+    }
+    describe_backends(maps, slot, chooser, contents->backends[position]);
+    contents->services[position] = (struct balance_service){
+        .id = (uint16_t)slot,
+        .udp = service->protocol == SERVICE_UDP,
+        .direct = service->mode == SERVICE_DIRECT,
+        .sticky = service->sticky,
+        .seed = service->seed,
+        .clients = chooser->seed,
+        .vips = contents->vips[position],
+        .ports = service->ports,
+        .allow = service->allow,
+        .backends = contents->backends[position],
+        .n_vips = service->n_vips,
+        .n_ports = service->n_ports,
+        .n_allow = service->n_allow,
+        .n_backends = (unsigned)service_n_known(service),
+    };
+}
+
+/* Returns 0 or a negative errno. */
+static int write_contents(const struct service_maps *maps, struct map_contents *contents)
+{
+    int err = write_nodes(maps, contents);
+    if (err != 0) {
+        return err;
+    }
+    err = write_subnets(maps, contents);
+    if (err != 0) {
+        return err;
+    }
+    return balance_set(datapath_balance(maps->datapath), contents->services, contents->n_services);
+}
+
+bool service_maps_write(struct service_maps *maps)
+{
+    const struct table *table = maps->context->table;
+    AUTO_FREE struct map_contents *contents = HEAP_NEW(struct map_contents, 1);
+
+    if (!contents) {
+        return false;
+    }
+    datapath_begin_rewrite(maps->datapath);
+    for (int slot = 0; slot < table->services_end; slot++) {
+        if (table->services[slot].name[0] != '\0') {
+            append_service(maps, slot, contents);
+        }
+    }
+    int err = write_contents(maps, contents);
+    datapath_set_error(maps->datapath, err != 0 ? fence_error() : "");
+    return true;
+}

@@ -1,0 +1,81 @@
+#ifndef VIPD_DAEMON_VIP_ADDRESSES_H
+#define VIPD_DAEMON_VIP_ADDRESSES_H
+
+/* Adds, removes, renews and announces the addresses of the VIPs that this node holds.
+ *
+ * The core waits for the kernel's answer to each change (docs/safety.md, rule N3). Every address has a
+ * lifetime that this module renews, so the address expires if the daemon dies and never returns. */
+
+#include "daemon/context.h"
+#include "daemon/fence/map.h"
+#include "daemon/own_report.h"
+#include "daemon/vip/adopt.h"
+#include "daemon/vip/conflict.h"
+
+struct addresses;
+
+struct addresses_ops
+{
+    /* A batch of addresses is about to be added. */
+    void (*batch_begins)(void *ud);
+    /* The address of this VIP is about to be added. */
+    void (*before_add)(void *ud, int slot);
+    /* The kernel has accepted the address of this VIP. */
+    void (*after_add)(void *ud, int slot);
+    /* This address is about to be removed. */
+    void (*before_remove)(void *ud, const struct addr *addr);
+    /* A round of renewals over all addresses begins. */
+    void (*renewal_begins)(void *ud);
+};
+
+struct addresses_deps
+{
+    struct own_report *own_report;
+    struct fence_map *map;
+    struct adopt *adopt;
+    struct conflict_detector *conflict;
+};
+
+struct addresses *addresses_new(const struct context *context, const struct addresses_deps *deps,
+                                const struct addresses_ops *ops, void *ud);
+void addresses_free(struct addresses *addresses);
+
+/* Opens the sockets for announcements, and starts the renewals. Returns 0 or a negative errno. */
+NODISCARD int addresses_open(struct addresses *addresses);
+
+/* Closes the sockets for announcements. The addresses stay. */
+void addresses_close(struct addresses *addresses);
+
+/* Executes the ACT_ADDR_ADD or ACT_ADDR_DEL at the head of the list, in one batch with the actions of the
+ * same type that follow it. Returns the number of actions that it has consumed. */
+unsigned addresses_execute(struct addresses *addresses, const struct action *actions, unsigned n_actions);
+
+/* Puts the address of a held VIP on the right interface in the right form, and announces it there.
+ * Returns which correction was made, or NETLINK_FORM_CORRECT if none was needed or possible. */
+enum netlink_form addresses_correct(struct addresses *addresses, int slot);
+
+/* Brings the next renewal forward if the table has shrunk, which shortens the lifetimes. */
+void addresses_reschedule_renewal(struct addresses *addresses);
+
+/* Starts the next renewal within a few milliseconds. */
+void addresses_renew_soon(struct addresses *addresses);
+
+/* Starts a burst of gratuitous ARP packets or unsolicited neighbour advertisements for the VIP. */
+void addresses_announce(struct addresses *addresses, uint16_t slot);
+
+/* Sends a single announcement, to defend the VIP against another host's claim. */
+void addresses_defend(struct addresses *addresses, uint16_t slot);
+
+/* Stops the announcements of the VIP. */
+void addresses_stop_announcing(struct addresses *addresses, uint16_t slot);
+
+/* Announces all VIPs on an interface that has come up, including those with a virtual MAC address. */
+void addresses_announce_link(struct addresses *addresses, const char *dev);
+
+/* Announces the VIPs that are directly on an interface whose MAC address has changed. */
+void addresses_announce_new_mac(struct addresses *addresses, const char *dev);
+
+/* Writes the numbers of sent and failed announcements into the metrics. */
+void addresses_update_metrics(const struct addresses *addresses);
+
+#endif

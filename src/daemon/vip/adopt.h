@@ -1,0 +1,43 @@
+#ifndef VIPD_DAEMON_VIP_ADOPT_H
+#define VIPD_DAEMON_VIP_ADOPT_H
+
+/* Adopts or removes the addresses that an earlier process left in the kernel (docs/safety.md, rule N4). */
+
+#include "daemon/context.h"
+#include "daemon/fence/map.h"
+
+struct adopt;
+
+struct adopt *adopt_new(const struct context *context, struct fence_map *map);
+void adopt_free(struct adopt *adopt);
+
+/* Lists the addresses with vipd's mark. They stay if this node `is_member` and the earlier fence is in force
+ * on every interface; otherwise they are removed.
+ *
+ * Returns 0, or a negative errno after it has stopped the daemon. */
+NODISCARD int adopt_open(struct adopt *adopt, bool is_member);
+
+/* Removes the addresses if an interface without a fence has appeared before the table has caught up. */
+void adopt_links_changed(struct adopt *adopt);
+
+/* Returns the number of addresses that wait to be passed to the core. */
+uint32_t adopt_count(const struct adopt *adopt);
+
+/* Returns whether the address waits to be passed to the core. */
+bool adopt_has(const struct adopt *adopt, const struct addr *addr);
+
+/* Adds the addresses of VIPs to the EV_DISK event with which the core catches up, and removes the other
+ * addresses from the kernel. The event points to the list until adopt_forget(). */
+void adopt_fill_event(struct adopt *adopt, struct event *event);
+
+/* Frees the list of addresses. */
+void adopt_forget(struct adopt *adopt);
+
+/* Returns whether the VIP's address was adopted during a rolling upgrade, and so keeps its scope and prefix
+ * length. */
+bool adopt_keeps_form(const struct adopt *adopt, int slot);
+
+/* Records that this process adds the VIP's address itself, in the current form. */
+void adopt_drop_form(struct adopt *adopt, int slot);
+
+#endif

@@ -1,0 +1,53 @@
+#ifndef VIPD_DAEMON_VIP_CONFLICT_H
+#define VIPD_DAEMON_VIP_CONFLICT_H
+
+/* Detects address conflicts (RFC 5227): probes for a VIP with ARP or ND, and watches what other hosts claim.
+ *
+ * The module also remembers which hosts have asked for a VIP, so that a new owner can announce it to them. */
+
+#include "daemon/context.h"
+#include "io/net/announce.h"
+
+struct conflict_detector;
+
+struct conflict_ops
+{
+    /* Another host has claimed the address of a VIP that this node neither owns nor has. */
+    void (*vip_claimed)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
+    /* A packet has shown the MAC address of an address that is no VIP. */
+    void (*neighbour_seen)(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
+};
+
+struct conflict_detector *conflict_new(const struct context *context, const struct conflict_ops *ops,
+                                       void *ud);
+void conflict_free(struct conflict_detector *detector);
+
+/* Opens the packet sockets. Returns 0 or a negative errno. */
+NODISCARD int conflict_open(struct conflict_detector *detector);
+
+/* Closes the packet sockets. */
+void conflict_close(struct conflict_detector *detector);
+
+/* Updates the socket filter for the table's VIPs. Returns whether conflict_set_links() must be called again.
+ */
+bool conflict_table_changed(struct conflict_detector *detector);
+
+/* Sets the interfaces on which the module watches ARP and ND packets. */
+void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names);
+
+/* Executes ACT_PROBE. The result reaches the core as EV_PROBE or EV_FOREIGN. */
+void conflict_start_probe(struct conflict_detector *detector, const struct action *action);
+
+/* Sends one probe for a VIP that this node holds, to find out whether another host has its address, too. */
+void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot);
+
+/* Sends one ARP request or neighbour solicitation for `target`. The reply reaches neighbour_seen(). */
+void conflict_solicit(struct conflict_detector *detector, const char *dev, const struct addr *target,
+                      const struct addr *from);
+
+/* Lists the gateways and the hosts that have asked for the VIP, in batches. `*at` is 0 before the first batch
+ * and after the last one. Returns the number of hosts in `ret`. */
+int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip, uint32_t *at,
+                          struct announce_user ret[ANNOUNCE_USERS_MAX]);
+
+#endif

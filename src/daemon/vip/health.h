@@ -1,0 +1,24 @@
+#ifndef VIPD_DAEMON_VIP_HEALTH_H
+#define VIPD_DAEMON_VIP_HEALTH_H
+
+/* Runs this node's health checks, and passes their results to the core (docs/design/health-checks.md). */
+
+#include "api/api.h"
+#include "daemon/context.h"
+#include "daemon/vip/host.h"
+
+struct health_checks;
+
+struct health_checks *health_new(const struct context *context, const struct host *host);
+void health_free(struct health_checks *health);
+
+/* Stops all checks, and abandons those that are running. */
+void health_close(struct health_checks *health);
+
+/* Starts and stops checks if the table has changed since the last call. */
+void health_poll(struct health_checks *health);
+
+/* Returns the last result of each check, as an array of CHECKS_MAX elements that is indexed by slot. */
+const struct api_check *health_results(const struct health_checks *health);
+
+#endif

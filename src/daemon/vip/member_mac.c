@@ -1,0 +1,40 @@
+#include "daemon/vip/member_mac.h"
+
+#include <string.h>
+
+#include "table/lookup.h"
+#include "table/vmac.h"
+
+static bool node_has_mac(const struct node *node, const uint8_t mac[MAC_SIZE])
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (memcmp(link->mac, mac, MAC_SIZE) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool member_mac_is_of_node(const struct table *table, int node, const struct addr *addr,
+                           const uint8_t mac[MAC_SIZE])
+{
+    int slot = table_vip_by_addr(table, addr);
+
+    if (slot != SLOT_NONE && table->vips[slot].settings.vmac != 0 && table->vips[slot].owner == node) {
+        return vmac_is(&table->vips[slot], mac);
+    }
+    return node_has_mac(&table->nodes[node], mac);
+}
+
+bool member_mac_is_of_cluster(const struct table *table, int vip, const uint8_t mac[MAC_SIZE])
+{
+    if (table->vips[vip].owner != SLOT_NONE && vmac_is(&table->vips[vip], mac)) {
+        return true;
+    }
+    FOR_EACH_NODE(slot, node, table) {
+        if (node_has_mac(node, mac)) {
+            return true;
+        }
+    }
+    return false;
+}

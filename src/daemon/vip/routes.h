@@ -1,0 +1,75 @@
+#ifndef VIPD_DAEMON_VIP_ROUTES_H
+#define VIPD_DAEMON_VIP_ROUTES_H
+
+/* Keeps the routes and rules of VIPs in the kernel (docs/design/addresses.md).
+ *
+ * One pass over all VIPs adds what vip/objects.h lists for them, and then deletes what no VIP needs any more,
+ * including unused macvlan devices. A repair is a pass that also corrects addresses, and adds again what may
+ * have vanished. Only routes and rules with vipd's mark are ever deleted.
+ *
+ * If the kernel refuses a route or rule, that is logged once, and reported to the cluster until it succeeds.
+ */
+
+#include "daemon/context.h"
+#include "daemon/own_report.h"
+#include "daemon/vip/addresses.h"
+#include "daemon/vip/adopt.h"
+#include "daemon/vip/host.h"
+
+#define LOST_SUBNETS_MAX 32 /* If more subnets are lost at a time, the VIPs in the others move at once. */
+
+/* A subnet in which an interface has just lost its address, and may soon have one again. */
+struct lost_subnet
+{
+    char dev[DEV_SIZE];
+    struct prefix subnet;
+    uint64_t since_ms;
+};
+
+struct vip_routes;
+
+struct vip_routes_deps
+{
+    struct own_report *own_report;
+    const struct host *host;
+    const struct adopt *adopt;
+    struct addresses *addresses;
+};
+
+struct vip_routes *vip_routes_new(const struct context *context, const struct vip_routes_deps *deps);
+void vip_routes_free(struct vip_routes *routes);
+
+/* Adopts the subnet routes that an earlier process left, and deletes its other routes and rules except those
+ * for BGP. Returns 0 or a negative errno. */
+NODISCARD int vip_routes_open(struct vip_routes *routes);
+
+/* Deletes all routes and rules of VIPs. */
+void vip_routes_remove_all(struct vip_routes *routes);
+
+/* Sets the lost subnets, whose routes vipd provides in place of the host. The next pass adds them. */
+void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_subnet *lost, int n_lost);
+
+/* Installs the routes and rules of a VIP whose address was just added. */
+void vip_routes_install(struct vip_routes *routes, int slot);
+
+/* Makes one pass over all VIPs. */
+void vip_routes_reconcile(struct vip_routes *routes);
+
+/* Repairs all addresses, routes and rules. Must not be called while the dispatcher executes actions. */
+void vip_routes_repair(struct vip_routes *routes);
+
+/* Schedules vip_routes_repair() a few milliseconds ahead. This is safe in any callback of the loop. */
+void vip_routes_schedule_repair(struct vip_routes *routes);
+
+/* Repairs all addresses, but only the next few routes and rules. This is the periodic check, which finds the
+ * routes that the kernel deletes without a notification. */
+void vip_routes_repair_some(struct vip_routes *routes);
+
+/* Schedules the repair of all addresses for the loop's next iteration. */
+void vip_routes_schedule_address_repair(struct vip_routes *routes);
+
+/* Returns a warning about a rule of the host that concerns a VIP but is too complex to be copied, or NULL.
+ * The string is valid until the next call. */
+const char *vip_routes_describe_uncopied_rule(struct vip_routes *routes);
+
+#endif

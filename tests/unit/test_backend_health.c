@@ -1,0 +1,78 @@
+/* Tests of daemon/services/backend_health: how the results of checks become the verdict on a backend. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "daemon/services/backend_health.h"
+
+#define N_PORTS 3
+
+static const struct service_check CHECK = {.kind = SERVICE_CHECK_PORT, .fall = 3, .rise = 2};
+
+/* Adds a result for one of the UDP ports of a host. */
+static void add_udp_result(struct backend_health ports[N_PORTS], int port, bool is_refused)
+{
+    struct backend_result result = {.has_passed = !is_refused,
+                                    .detail = is_refused ? "connection refused" : "",
+                                    .now_ms = 1,
+                                    .passes_by_silence = true};
+
+    for (int other = 0; other < N_PORTS; other++) {
+        if (other != port && backend_health_was_refused(&ports[other])) {
+            result.n_other_refused_ports++;
+        }
+    }
+    (void)backend_health_add_result(&ports[port], &CHECK, &result);
+}
+
+/* The host refuses only one datagram a second, so most runs are silent. */
+static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
+{
+    struct backend_health ports[N_PORTS] = {0};
+
+    for (int port = 0; port < N_PORTS; port++) {
+        for (int run = 0; run < CHECK.fall; run++) {
+            add_udp_result(ports, port, true);
+        }
+        assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
+    }
+    /* Ports 1 and 2 take turns at getting the refusal. */
+    for (int round = 0; round < 25; round++) {
+        for (int port = 0; port < N_PORTS; port++) {
+            add_udp_result(ports, port, port == 1 + round % 2);
+            assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
+        }
+    }
+    /* All servers listen again. */
+    for (int round = 0; round < 30; round++) {
+        for (int port = 0; port < N_PORTS; port++) {
+            add_udp_result(ports, port, false);
+        }
+    }
+    for (int port = 0; port < N_PORTS; port++) {
+        assert_int_equal(ports[port].damping.verdict, DAMPING_PASSES);
+    }
+}
+
+static void test_new_backend_passes_after_one_run(void **state)
+{
+    struct backend_health health = {0};
+
+    assert_true(backend_health_add_result(&health, &CHECK,
+                                          &(struct backend_result){.has_passed = true, .detail = ""}));
+    assert_int_equal(health.damping.verdict, DAMPING_PASSES);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
+        cmocka_unit_test(test_new_backend_passes_after_one_run),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
