@@ -162,7 +162,7 @@ if(MICROHTTPD_FOUND)
   add_dependencies(vipctl vipd-web) # which it becomes with `vipctl web`
 else()
   get_target_property(web_sources web SOURCES)
-  list(FILTER web_sources EXCLUDE REGEX "/(answers|server|stream)\\.c$") # the rest has tests of its own
+  list(FILTER web_sources EXCLUDE REGEX "/(response_cache|server|stream)\\.c$") # the rest has tests of its own
   set_property(TARGET web PROPERTY SOURCES ${web_sources})
   message(WARNING "the web page is left out: libmicrohttpd is missing. ${prepare}")
 endif()

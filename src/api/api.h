@@ -11,7 +11,7 @@
  *                   api_wait_ms() have passed
  *       API_EVENTS  of this node's own table: api_read() once api_events_due() is true or api_events_ms() have passed
  *       API_HOLDER  on the node that holds the VIP that it names: api_announce(), and what it says
- *       API_REPORT  from another node, which waits for no answer: api_report_read()
+ *       API_REPORT  from another node, which waits for no answer: api_parse_service_report()
  *       API_CHANGE  on the leader: api_command(), then EV_REQUEST with the command, then api_outcome()
  *       API_NODE    of the node that the argument "node" names (default: this one), and passed on to it: keys.c
  *       API_DAEMON  on the leader, but no command of the log ("leader.transfer"): api_transfer(), then api_outcome()
@@ -143,7 +143,7 @@ struct api_survey
 {
     uint64_t changed; /* the table's, and the nodes that were usable: 0 = not begun */
     uint64_t usable;
-    uint64_t lost_with[NODES_MAX]; /* for each node that was looked at: standing_lost_with() */
+    uint64_t lost_with[NODES_MAX]; /* for each node that was looked at: standing_find_lost_nodes() */
     int next; /* node slot to be looked at; NODES_MAX = done */
     uint32_t stranded[NODES_MAX];                 /* VIPs that nobody could hold without that node ... */
     uint16_t named[NODES_MAX][API_SURVEY_NAMED];  /* ... the first of them, by slot */

@@ -9,17 +9,17 @@
 /* The parameters of an exponential backoff. */
 struct backoff
 {
-    uint32_t free;      /* number of consecutive failures that cause no delay */
-    uint32_t window_ms; /* time without a failure, after the end of a delay, that resets the count */
-    uint32_t first_ms;  /* first delay; each further failure doubles the delay */
-    uint32_t most_ms;   /* maximum delay */
+    uint32_t free;         /* number of consecutive failures that cause no delay */
+    uint32_t window_ms;    /* time without a failure, after the end of a delay, that resets the count */
+    uint32_t first_ms;     /* first delay; each further failure doubles the delay */
+    uint32_t max_delay_ms; /* maximum delay */
 };
 
 /* Returns the delay that follows the given number of consecutive failures. */
-uint32_t backoff_ms(struct backoff rule, uint32_t failures);
+uint32_t backoff_delay_ms(struct backoff rule, uint32_t failures);
 
 /* Counts a new failure that occurs `after_ms` after the start of the previous delay. Returns the new number
  * of consecutive failures, which is 1 if the rule's window has passed. */
-uint16_t backoff_count(struct backoff rule, uint32_t failures, uint64_t after_ms);
+uint16_t backoff_count_failure(struct backoff rule, uint32_t failures, uint64_t after_ms);
 
 #endif

@@ -46,7 +46,7 @@ static inline bool text_copy(char *to, size_t size, const char *text)
 
 /* Copies `len` bytes of `text` to `to` and pads with zeros up to `size`, so that equal strings can be
  * compared with memcmp(). Returns false, and writes nothing, if the bytes and a NUL do not fit. */
-static inline bool text_fill(char *to, size_t size, const char *text, size_t len)
+static inline bool text_copy_padded(char *to, size_t size, const char *text, size_t len)
 {
     if (len >= size) {
         return false;
@@ -76,11 +76,11 @@ static inline bool streq(const char *a, const char *b)
 /* clang-format off */
 #define FOR_BITS(slot, set) \
     for (struct { uint64_t left; bool once; } slot##_of = {(set), true}; slot##_of.once; slot##_of.once = false) \
-        for (int slot; (slot = bits_take(&slot##_of.left)) >= 0;)
+        for (int slot; (slot = bits_pop_lowest(&slot##_of.left)) >= 0;)
 /* clang-format on */
 
 /* Clears the lowest bit that is set in *set. Returns its index, or -1 if no bit is set. */
-static inline int bits_take(uint64_t *set)
+static inline int bits_pop_lowest(uint64_t *set)
 {
     int slot = *set != 0 ? __builtin_ctzll(*set) : -1;
     *set &= *set - 1;
@@ -93,13 +93,13 @@ static inline bool has_bit(uint64_t set, int slot)
 }
 
 /* Returns true if bit `slot` is set in a bit set that is stored as an array of 64-bit words. */
-static inline bool bits_have(const uint64_t set[], int slot)
+static inline bool bitset_test(const uint64_t set[], int slot)
 {
     return has_bit(set[slot >> 6], slot & 63);
 }
 
 /* Sets or clears bit `slot` in a bit set that is stored as an array of 64-bit words. */
-static inline void bits_put(uint64_t set[], int slot, bool value)
+static inline void bitset_assign(uint64_t set[], int slot, bool value)
 {
     uint64_t *word = &set[slot >> 6];
     uint64_t mask = UINT64_C(1) << (slot & 63);

@@ -28,7 +28,7 @@ static inline uint64_t big_endian_get(const uint8_t *from, size_t size)
 
 /* Reads the big-endian integer of `size` bytes at *cursor, and advances *cursor past it. Returns the integer.
  */
-static inline uint64_t big_endian_take(const uint8_t **cursor, size_t size)
+static inline uint64_t big_endian_consume(const uint8_t **cursor, size_t size)
 {
     uint64_t number = big_endian_get(*cursor, size);
 

@@ -4,7 +4,7 @@
 
 #include <time.h>
 
-struct buffer buffer_of(char *bytes, size_t size)
+struct buffer buffer_from_array(char *bytes, size_t size)
 {
     bytes[0] = '\0';
     return (struct buffer){.bytes = bytes, .size = size};
@@ -18,20 +18,20 @@ static size_t extend_string_length(struct buffer *buffer, size_t n)
     size_t n_fitting = MIN(n, n_free);
 
     buffer->lost += n - n_fitting;
-    buffer_cut(buffer, buffer->used + n_fitting);
+    buffer_truncate(buffer, buffer->used + n_fitting);
     return n_fitting;
 }
 
-void buffer_add(struct buffer *buffer, const char *bytes, size_t n)
+void buffer_append_bytes(struct buffer *buffer, const char *bytes, size_t n)
 {
     char *to = buffer->bytes + buffer->used;
 
     memcpy(to, bytes, extend_string_length(buffer, n));
 }
 
-void buffer_put(struct buffer *buffer, const char *text)
+void buffer_append(struct buffer *buffer, const char *text)
 {
-    buffer_add(buffer, text, strlen(text));
+    buffer_append_bytes(buffer, text, strlen(text));
 }
 
 void buffer_print(struct buffer *buffer, const char *format, ...)
@@ -54,15 +54,15 @@ char *text_format(char *ret, size_t size, const char *format, ...)
     return ret;
 }
 
-struct buffer *buffer_next(struct buffer *buffer, const char *separator)
+struct buffer *buffer_append_separator(struct buffer *buffer, const char *separator)
 {
     if (buffer->used > 0) {
-        buffer_put(buffer, separator);
+        buffer_append(buffer, separator);
     }
     return buffer;
 }
 
-void buffer_cut(struct buffer *buffer, size_t used)
+void buffer_truncate(struct buffer *buffer, size_t used)
 {
     buffer->used = used;
     buffer->bytes[used] = '\0';

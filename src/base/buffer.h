@@ -15,30 +15,30 @@ struct buffer
 };
 
 /* Returns an empty buffer that writes into the `size` bytes at `bytes`. The caller owns that memory. */
-struct buffer buffer_of(char *bytes, size_t size);
+struct buffer buffer_from_array(char *bytes, size_t size);
 
 /* Appends `n` bytes to the buffer. */
-void buffer_add(struct buffer *buffer, const char *bytes, size_t n);
+void buffer_append_bytes(struct buffer *buffer, const char *bytes, size_t n);
 
 /* Appends a NUL-terminated string to the buffer. */
-void buffer_put(struct buffer *buffer, const char *text);
+void buffer_append(struct buffer *buffer, const char *text);
 
 /* Appends a string that is formatted as by printf() to the buffer. */
 void buffer_print(struct buffer *buffer, const char *format, ...) PRINTF(2, 3);
 
 /* Starts the next item of a list: appends `separator` unless the buffer is empty. Returns `buffer`. */
-struct buffer *buffer_next(struct buffer *buffer, const char *separator);
+struct buffer *buffer_append_separator(struct buffer *buffer, const char *separator);
 
 /* Truncates the string in the buffer to the length `used`. */
-void buffer_cut(struct buffer *buffer, size_t used);
+void buffer_truncate(struct buffer *buffer, size_t used);
 
 /* Formats a string into `ret` as snprintf() does. Returns `ret`. */
 char *text_format(char *ret, size_t size, const char *format, ...) PRINTF(3, 4);
 
 /* PHRASE() formats a string as printf() does, into a temporary array that lives until the end of the
  * enclosing block. */
-#define PHRASE_SIZE 4096
-#define PHRASE(...) text_format((char[PHRASE_SIZE]){0}, PHRASE_SIZE, __VA_ARGS__)
+#define FORMAT_TEMP_SIZE 4096
+#define FORMAT_TEMP(...) text_format((char[FORMAT_TEMP_SIZE]){0}, FORMAT_TEMP_SIZE, __VA_ARGS__)
 
 /* Formats a Unix time in milliseconds as local time, with a format of strftime(). Returns `ret`, or "" if the
  * time cannot be formatted. */

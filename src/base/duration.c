@@ -80,7 +80,7 @@ static const char *parse_duration_term(const char *text, uint64_t *ret_ms)
     return at + unit_len;
 }
 
-bool duration_read(const char *text, uint64_t *ret_ms)
+bool duration_parse_ms(const char *text, uint64_t *ret_ms)
 {
     uint64_t sum_ms = 0;
     const char *at = text + strspn(text, " ");

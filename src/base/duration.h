@@ -8,6 +8,6 @@
 
 /* Parses a duration into milliseconds. Returns false, and leaves *ret_ms unchanged, if the text is malformed,
  * lacks a unit, is not a whole number of milliseconds, or exceeds a hundred years. */
-bool duration_read(const char *text, uint64_t *ret_ms);
+bool duration_parse_ms(const char *text, uint64_t *ret_ms);
 
 #endif

@@ -88,7 +88,7 @@ const char *file_error(int error)
     return strerror(error);
 }
 
-bool file_fill_descriptors(int flags)
+bool file_open_missing_stdio(int flags)
 {
     bool had_stdout = fcntl(STDOUT_FILENO, F_GETFD) >= 0;
     int fd;

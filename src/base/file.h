@@ -21,6 +21,6 @@ const char *file_error(int error);
 /* Opens /dev/null with `flags` in place of each of stdin, stdout and stderr that is closed. Otherwise a
  * socket could get such a descriptor and receive the program's output, and libuv would abort when it closes
  * the socket. Returns true if stdout was closed. */
-bool file_fill_descriptors(int flags);
+bool file_open_missing_stdio(int flags);
 
 #endif

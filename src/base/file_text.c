@@ -29,7 +29,7 @@ char *file_text(const char *path, size_t max_size, bool *ret_unchanged, int *ret
     }
 
     size_t size = (size_t)n_read;
-    bool is_utf16 = utf16_is(text, size);
+    bool is_utf16 = utf16_is_detected(text, size);
     bool has_utf8_bom = size >= UTF8_BOM_SIZE && memcmp(text, UTF8_BOM, UTF8_BOM_SIZE) == 0;
 
     if (is_utf16) {

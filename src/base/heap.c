@@ -5,12 +5,12 @@
 /* A growable array starts with this many elements, and doubles whenever it is full. */
 #define INITIAL_CAPACITY 16
 
-void *heap_new(size_t n, size_t size)
+void *heap_alloc_array(size_t n, size_t size)
 {
     return calloc(MAX(n, 1), size);
 }
 
-bool heap_grow(void *array, size_t n, size_t size)
+bool heap_grow_array(void *array, size_t n, size_t size)
 {
     void **items = array;
     bool is_power_of_two = (n & (n - 1)) == 0;

@@ -30,7 +30,7 @@ static inline void fd_close(int *fd)
 }
 
 /* Sets *fd to -1, so that AUTO_CLOSE does not close it. Returns the descriptor, which the caller now owns. */
-static inline int fd_take(int *fd)
+static inline int fd_take_ownership(int *fd)
 {
     int taken = *fd;
     *fd = -1;
@@ -39,13 +39,13 @@ static inline int fd_take(int *fd)
 
 /* Allocates a zeroed array of `n` elements; `n` may be 0. Returns the array, which the caller frees, or NULL
  * if there is no memory. */
-#define HEAP_NEW(type, n) ((type *)heap_new(n, sizeof(type)))
-void *heap_new(size_t n, size_t size);
+#define HEAP_NEW(type, n) ((type *)heap_alloc_array(n, sizeof(type)))
+void *heap_alloc_array(size_t n, size_t size);
 
 /* Ensures capacity for one more element in an array that has `n` elements. The array starts as NULL, and its
  * capacity is derived from `n`, so call this before every append. Returns false, and leaves the array
  * unchanged, if there is no memory. */
-#define HEAP_GROW(array, n) heap_grow(&(array), (size_t)(n), sizeof *(array))
-NODISCARD bool heap_grow(void *array, size_t n, size_t size);
+#define HEAP_GROW(array, n) heap_grow_array(&(array), (size_t)(n), sizeof *(array))
+NODISCARD bool heap_grow_array(void *array, size_t n, size_t size);
 
 #endif

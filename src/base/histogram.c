@@ -7,7 +7,7 @@ static const uint64_t BOUNDS_US[HISTOGRAM_BOUNDS] = {
     750000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 300000000,
 };
 
-void histogram_note(struct histogram *histogram, uint64_t duration_us)
+void histogram_add_sample(struct histogram *histogram, uint64_t duration_us)
 {
     unsigned bucket = 0;
 

@@ -16,7 +16,7 @@ struct histogram
 };
 
 /* Counts a duration in the first bucket whose upper bound it does not exceed. */
-void histogram_note(struct histogram *histogram, uint64_t duration_us);
+void histogram_add_sample(struct histogram *histogram, uint64_t duration_us);
 
 /* Returns the inclusive upper bound of a bucket in microseconds. `bucket` is less than HISTOGRAM_BOUNDS. */
 uint64_t histogram_bound_us(unsigned bucket);

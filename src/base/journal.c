@@ -26,7 +26,7 @@ static void wait_for_empty_send_queue(int fd, int max_ms)
     }
 }
 
-void journal_await(const char *path, int max_ms)
+void journal_wait_until_read(const char *path, int max_ms)
 {
     static const char EMPTY_ENTRY[] = "\n"; /* journald does not store an entry that has no fields. */
     struct sockaddr_un journal = {.sun_family = AF_UNIX};

@@ -13,7 +13,7 @@ void json_write_string(const char *text, enum json_newline newline, json_write_f
     write_bytes(user_data, "\"", 1);
     while (*text != '\0') {
         uint32_t code;
-        size_t len = utf8_take(text, &code);
+        size_t len = utf8_decode_char(text, &code);
 
         if (code == '"' || code == '\\') {
             write_bytes(user_data, "\\", 1);

@@ -169,7 +169,7 @@ static void message_name(enum log_id id, char ret[NAME_TEXT_MAX])
 /* A peer's bytes may be in a field: a newline would forge a line, an escape steer the terminal. */
 static void clean(char *text)
 {
-    utf8_clean(text, '?');
+    utf8_replace_controls(text, '?');
 }
 
 /* "sentence (fields) [advice]" */
@@ -402,7 +402,7 @@ void log_stop(void)
         stop_thread();
     }
     if (state.journal && !queue.runs) {
-        journal_await(JOURNAL_SOCKET, END_S * 1000);
+        journal_wait_until_read(JOURNAL_SOCKET, END_S * 1000);
     }
 }
 
@@ -414,7 +414,7 @@ static void report_suppressed(int64_t now_ms)
         uint32_t more = throttle_end(&state.throttles[id], now_ms, WINDOW_MS);
 
         if (more > 0) {
-            emit((enum log_id)id, PHRASE("suppressed=%u window_ms=%d", more, WINDOW_MS));
+            emit((enum log_id)id, FORMAT_TEMP("suppressed=%u window_ms=%d", more, WINDOW_MS));
         }
     }
 }

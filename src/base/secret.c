@@ -29,7 +29,7 @@ static size_t redact_invitation(const char *text, struct buffer *out)
     if (len == prefix_len) {
         return 0;
     }
-    buffer_put(out, SECRET_INVITATION SECRET_HIDDEN);
+    buffer_append(out, SECRET_INVITATION SECRET_HIDDEN);
     return len;
 }
 
@@ -52,15 +52,15 @@ static size_t redact_url(const char *text, struct buffer *out)
     }
 
     const char *host = at_sign != NULL ? at_sign + 1 : authority;
-    buffer_put(out, SCHEME_SEPARATOR);
-    buffer_add(out, host, (size_t)(path - host));
-    buffer_put(out, "/" SECRET_HIDDEN);
+    buffer_append(out, SCHEME_SEPARATOR);
+    buffer_append_bytes(out, host, (size_t)(path - host));
+    buffer_append(out, "/" SECRET_HIDDEN);
     return (size_t)(path + path_len - text);
 }
 
-const char *secret_hide(const char *text, char *ret, size_t size)
+const char *secret_redact(const char *text, char *ret, size_t size)
 {
-    struct buffer out = buffer_of(ret, size);
+    struct buffer out = buffer_from_array(ret, size);
 
     while (*text != '\0' && out.used + 1 < size) {
         size_t n_consumed = redact_invitation(text, &out);
@@ -69,7 +69,7 @@ const char *secret_hide(const char *text, char *ret, size_t size)
             n_consumed = redact_url(text, &out);
         }
         if (n_consumed == 0) {
-            buffer_add(&out, text, 1);
+            buffer_append_bytes(&out, text, 1);
             n_consumed = 1;
         }
         text += n_consumed;

@@ -4,7 +4,7 @@
 
 #define IPV4_MAPPED_OFFSET 12 /* position of the IPv4 address within ::ffff:a.b.c.d */
 
-socklen_t sockaddr_from(const struct endpoint *endpoint, struct sockaddr_storage *ret)
+socklen_t sockaddr_from_endpoint(const struct endpoint *endpoint, struct sockaddr_storage *ret)
 {
     memset(ret, 0, sizeof *ret);
     if (endpoint->addr.family == 6) {
@@ -21,7 +21,7 @@ socklen_t sockaddr_from(const struct endpoint *endpoint, struct sockaddr_storage
     return sizeof *in;
 }
 
-bool sockaddr_to(const void *from, struct endpoint *ret)
+bool sockaddr_to_endpoint(const void *from, struct endpoint *ret)
 {
     sa_family_t family = ((const struct sockaddr *)from)->sa_family;
     struct endpoint endpoint = {0};

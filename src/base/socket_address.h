@@ -9,10 +9,10 @@
 #include "base/addr.h"
 
 /* Converts an endpoint, whose family must be 4 or 6, to a socket address. Returns the length of *ret. */
-socklen_t sockaddr_from(const struct endpoint *endpoint, struct sockaddr_storage *ret);
+socklen_t sockaddr_from_endpoint(const struct endpoint *endpoint, struct sockaddr_storage *ret);
 
 /* Converts any type of struct sockaddr to an endpoint. An IPv4-mapped address becomes an IPv4 address.
  * Returns false, and leaves *ret unchanged, if the family is neither AF_INET nor AF_INET6. */
-bool sockaddr_to(const void *from, struct endpoint *ret);
+bool sockaddr_to_endpoint(const void *from, struct endpoint *ret);
 
 #endif

@@ -35,7 +35,7 @@ static bool is_bracketed_ipv6_address(const char *text, size_t len)
     if (text[len - 1] != ']') {
         return false;
     }
-    if (!text_fill(address, sizeof address, text + 1, len - 2)) {
+    if (!text_copy_padded(address, sizeof address, text + 1, len - 2)) {
         return false;
     }
     address[strcspn(address, "%")] = '\0'; /* A link-local address may have a zone, which is ignored. */
@@ -58,7 +58,7 @@ static const char *find_host_end(const char *host, const char *end)
     return colon != NULL ? colon : end;
 }
 
-const char *url_trouble(const char *url)
+const char *url_validate_authority(const char *url)
 {
     const char *separator = strstr(url, "://");
     const char *authority = separator != NULL ? separator + strlen("://") : url;

@@ -22,7 +22,7 @@ bool utf16_has_byte_order_mark(const char *bytes, size_t size)
     return memcmp(bytes, "\xff\xfe", UNIT_SIZE) == 0 || memcmp(bytes, "\xfe\xff", UNIT_SIZE) == 0;
 }
 
-bool utf16_is(const char *bytes, size_t size)
+bool utf16_is_detected(const char *bytes, size_t size)
 {
     if (size < UNIT_SIZE) {
         return false;

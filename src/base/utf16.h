@@ -15,9 +15,9 @@ bool utf16_has_byte_order_mark(const char *bytes, size_t size);
 
 /* Returns true if the bytes appear to be UTF-16: they begin with a byte-order mark, or exactly one of the
  * first two bytes is NUL. */
-bool utf16_is(const char *bytes, size_t size);
+bool utf16_is_detected(const char *bytes, size_t size);
 
-/* Converts bytes for which utf16_is() is true to NUL-terminated UTF-8 in `ret`, which has
+/* Converts bytes for which utf16_is_detected() is true to NUL-terminated UTF-8 in `ret`, which has
  * UTF16_CONVERTED_SIZE(size) bytes. The byte-order mark is dropped, and an unpaired surrogate becomes U+FFFD.
  * Returns the length of the result. The function keeps no other copy, so it is suitable for secrets. */
 size_t utf16_convert_into(const char *bytes, size_t size, char *ret);

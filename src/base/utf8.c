@@ -26,7 +26,7 @@ static size_t get_sequence_length(unsigned char lead_byte)
     return lead_byte < 0xf8 ? 4 : 0;
 }
 
-size_t utf8_take(const char *text, uint32_t *ret_code)
+size_t utf8_decode_char(const char *text, uint32_t *ret_code)
 {
     static const uint32_t MIN_CODE_BY_LENGTH[] = {0, 0, 0x80, 0x800, 0x10000};
     const unsigned char *bytes = (const unsigned char *)text;
@@ -62,13 +62,13 @@ bool utf8_is_control(uint32_t code)
            code == 0xfeff || code == UTF8_INVALID;
 }
 
-void utf8_clean(char *text, char replacement)
+void utf8_replace_controls(char *text, char replacement)
 {
     char *to = text;
 
     while (*text != '\0') {
         uint32_t code;
-        size_t len = utf8_take(text, &code);
+        size_t len = utf8_decode_char(text, &code);
 
         if (utf8_is_control(code)) {
             *to++ = replacement;
@@ -88,7 +88,7 @@ bool utf8_is_word(const char *text)
     while (*at != '\0') {
         uint32_t code;
 
-        at += utf8_take(at, &code);
+        at += utf8_decode_char(at, &code);
         if (code == ' ' || code == 0xa0 || utf8_is_control(code)) {
             return false;
         }
@@ -104,7 +104,7 @@ bool utf8_is_invisible(uint32_t code)
            code == 0xfeff || code == 0xffa0 || (code >= 0xe0000 && code <= 0xe007f);
 }
 
-bool utf8_is_odd_blank(uint32_t code)
+bool utf8_is_non_ascii_space(uint32_t code)
 {
     return code == 0xa0 || code == 0x1680 || (code >= 0x2000 && code <= 0x200a) || code == 0x202f ||
            code == 0x205f || code == 0x3000;
@@ -138,7 +138,7 @@ static bool is_word_character(uint32_t code)
     if (is_ascii_letter(code)) {
         return true;
     }
-    return code >= LATIN1_LETTERS_MIN && !utf8_is_invisible(code) && !utf8_is_odd_blank(code) &&
+    return code >= LATIN1_LETTERS_MIN && !utf8_is_invisible(code) && !utf8_is_non_ascii_space(code) &&
            !utf8_is_control(code);
 }
 
@@ -149,7 +149,7 @@ static const char *find_word_end(const char *text, bool *ret_looks_latin)
     *ret_looks_latin = true;
     while (*text != '\0') {
         uint32_t code;
-        size_t len = utf8_take(text, &code);
+        size_t len = utf8_decode_char(text, &code);
 
         if (!is_word_character(code)) {
             break;
@@ -162,7 +162,7 @@ static const char *find_word_end(const char *text, bool *ret_looks_latin)
     return text;
 }
 
-const char *utf8_reveal(const char *text, char *ret, size_t size)
+const char *utf8_escape_misleading(const char *text, char *ret, size_t size)
 {
     const char *word_end = text;
     bool word_looks_latin = false;
@@ -171,14 +171,14 @@ const char *utf8_reveal(const char *text, char *ret, size_t size)
     while (*text != '\0') {
         char shown[sizeof "<U+FFFFFFFF>"] = "?";
         uint32_t code;
-        size_t len = utf8_take(text, &code);
+        size_t len = utf8_decode_char(text, &code);
 
         if (text >= word_end) {
             word_end = find_word_end(text, &word_looks_latin);
         }
 
         bool is_disguised = text < word_end && word_looks_latin && is_latin_lookalike(code);
-        if (utf8_is_invisible(code) || utf8_is_odd_blank(code) || is_disguised) {
+        if (utf8_is_invisible(code) || utf8_is_non_ascii_space(code) || is_disguised) {
             TEXT_PRINT(shown, "<U+%04X>", (unsigned)code);
         } else if (!utf8_is_control(code)) {
             TEXT_PRINT(shown, "%.*s", (int)len, text);

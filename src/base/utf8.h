@@ -12,7 +12,7 @@
 
 /* Decodes the character at `text` into *ret_code. Returns its length in bytes. A byte that begins no valid
  * character has the length 1 and the code UTF8_INVALID. */
-size_t utf8_take(const char *text, uint32_t *ret_code);
+size_t utf8_decode_char(const char *text, uint32_t *ret_code);
 
 /* Returns true for code points that are unsafe to print: control characters (C0, C1, DEL), line separators,
  * marks that change the direction of text, the byte-order mark, and UTF8_INVALID. */
@@ -20,7 +20,7 @@ bool utf8_is_control(uint32_t code);
 
 /* Replaces, in place, each character for which utf8_is_control() is true with the printable ASCII character
  * `replacement`. */
-void utf8_clean(char *text, char replacement);
+void utf8_replace_controls(char *text, char replacement);
 
 /* Returns true if `text` is not empty and has no space, no-break space or control character. */
 bool utf8_is_word(const char *text);
@@ -31,12 +31,12 @@ bool utf8_is_invisible(uint32_t code);
 
 /* Returns true for non-ASCII spaces, such as the no-break space, which parsers do not treat as white space.
  */
-bool utf8_is_odd_blank(uint32_t code);
+bool utf8_is_non_ascii_space(uint32_t code);
 
 /* Copies `text` for an error message, making misleading characters visible in the form <U+200B>. These are
  * invisible characters, non-ASCII spaces, and Greek or Cyrillic letters in a word that looks Latin. Other
  * control characters become '?'. A result longer than `size` - 1 bytes is truncated between characters.
  * Returns `ret`. */
-const char *utf8_reveal(const char *text, char *ret, size_t size);
+const char *utf8_escape_misleading(const char *text, char *ret, size_t size);
 
 #endif

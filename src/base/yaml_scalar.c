@@ -73,15 +73,15 @@ bool yaml_needs_quotes(const char *text, enum yaml_context context)
 void yaml_append_scalar(struct buffer *out, const char *text)
 {
     if (!yaml_needs_quotes(text, YAML_CONTEXT_FLOW)) {
-        buffer_put(out, text);
+        buffer_append(out, text);
         return;
     }
-    buffer_put(out, "\"");
+    buffer_append(out, "\"");
     for (const char *c = text; *c != '\0'; c++) {
         if (*c == '"' || *c == '\\') {
-            buffer_put(out, "\\");
+            buffer_append(out, "\\");
         }
-        buffer_add(out, c, 1);
+        buffer_append_bytes(out, c, 1);
     }
-    buffer_put(out, "\"");
+    buffer_append(out, "\"");
 }

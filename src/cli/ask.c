@@ -356,7 +356,7 @@ int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_ar
 {
     args_text(args, "rename", arguments_option(cli, "name"));
     args_put(args, key, set);
-    return cli_change(cli, op, args, PHRASE("%s %s", kind, cli->args[0]), done);
+    return cli_change(cli, op, args, FORMAT_TEMP("%s %s", kind, cli->args[0]), done);
 }
 
 /* Deletes the named objects one by one, and stores one reply for each in `replies`. Returns 0 or an exit code. */
@@ -369,7 +369,7 @@ static int delete_named_objects(struct cli *cli, const char *op, const char *kin
         }
         cli_done(cli, replies[i], i + 1);
         if (!is_json(cli)) {
-            cli_changed(cli, replies[i], PHRASE("%s %s", kind, cli->args[i]), "deleted");
+            cli_changed(cli, replies[i], FORMAT_TEMP("%s %s", kind, cli->args[i]), "deleted");
         }
     }
     if (!is_json(cli)) {

@@ -56,7 +56,7 @@ static int tell(struct cli *cli, enum vipd_code code, const char *hint, const ch
 
     code = code_of(cli, code);
     hint = hint != NULL ? hint : remedy_of(text);
-    text = utf8_reveal(text, shown, sizeof shown);
+    text = utf8_escape_misleading(text, shown, sizeof shown);
     if (cli->said != NULL) {
         snprintf(cli->said, TEXT_SIZE, "%s", text);
     }

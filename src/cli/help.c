@@ -217,7 +217,7 @@ static void keywords_of_keepalived(FILE *to)
     const char *names, *instead;
 
     fputs(".SH KEYWORDS OF KEEPALIVED\nWhat takes the place of each; vipctl import says it of those that a file has.\n", to);
-    for (size_t i = 0; import_keywords(i, &names, &instead); i++) {
+    for (size_t i = 0; import_get_keyword_row(i, &names, &instead); i++) {
         fputs(".TP\n.B ", to);
         man_put(to, names);
         fputc('\n', to);

@@ -153,7 +153,7 @@ static bool find_vipd_executable(char ret[PATH_MAX])
 {
     char vipctl_path[PATH_MAX];
     const char *directory = dirname(get_own_executable_path(vipctl_path));
-    const char *candidates[] = {PHRASE("%s/vipd", directory), PHRASE("%s/../sbin/vipd", directory),
+    const char *candidates[] = {FORMAT_TEMP("%s/vipd", directory), FORMAT_TEMP("%s/../sbin/vipd", directory),
                                 "/usr/sbin/vipd", "/usr/local/sbin/vipd"};
 
     FOR_ALL(candidate, candidates) {
@@ -166,9 +166,9 @@ static bool find_vipd_executable(char ret[PATH_MAX])
 
 bool host_find_installed_file(const struct host *host, const char *name, char ret[PATH_MAX])
 {
-    const char *vipd_directory = dirname(PHRASE("%s", host->vipd));
+    const char *vipd_directory = dirname(FORMAT_TEMP("%s", host->vipd));
 
-    return realpath(PHRASE("%.3000s/../%.1000s", vipd_directory, name), ret) != NULL;
+    return realpath(FORMAT_TEMP("%.3000s/../%.1000s", vipd_directory, name), ret) != NULL;
 }
 
 /* Returns whether a file in the data directory shows that this host was a node. An earlier attempt to join
@@ -284,8 +284,8 @@ static int report_existing_config(struct cli *cli, const struct host *host)
     if (node != NULL) {
         node[strcspn(node, ",\n")] = '\0';
     }
-    const char *hint = PHRASE("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
-                              choose_existing_node_hint(host), host->config, host->data);
+    const char *hint = FORMAT_TEMP("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
+                                   choose_existing_node_hint(host), host->config, host->data);
     return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config,
                     node != NULL ? node : "one");
 }
@@ -317,9 +317,10 @@ static int check_host_is_not_a_node(struct cli *cli, const struct host *host)
         return report_existing_config(cli, host);
     }
     if (directory_has_node_data(host->data)) {
-        const char *hint = PHRASE("put that node's %.1000s back, or, when nobody needs that data: vipctl "
-                                  "node remove on its cluster, and here rm -r %.1000s/*",
-                                  host->config, host->data);
+        const char *hint =
+            FORMAT_TEMP("put that node's %.1000s back, or, when nobody needs that data: vipctl "
+                        "node remove on its cluster, and here rm -r %.1000s/*",
+                        host->config, host->data);
         return complain(cli, VIPD_CONFLICT, hint, "%s has the data of a node that this host was", host->data);
     }
     return 0;
@@ -591,8 +592,8 @@ int host_check_daemon_is_alive(struct cli *cli, struct host *host)
     }
     host->pid = 0;
     read_fatal_reason(host, reason);
-    const char *hint = PHRASE("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on", host->log,
-                              host->vipd, host->config);
+    const char *hint = FORMAT_TEMP("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on",
+                                   host->log, host->vipd, host->config);
     return complain(cli, VIPD_FAILED, hint, "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);
 }
 

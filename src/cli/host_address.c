@@ -59,7 +59,7 @@ static bool get_usable_interface_address(const struct ifaddrs *entry, struct end
     if (entry->ifa_addr == NULL || (entry->ifa_flags & IFF_UP) == 0) {
         return false;
     }
-    if (!sockaddr_to(entry->ifa_addr, ret)) {
+    if (!sockaddr_to_endpoint(entry->ifa_addr, ret)) {
         return false;
     }
     return is_global_address(&ret->addr);
@@ -115,7 +115,7 @@ static bool get_route_source_address(const char *destination, struct endpoint *r
     if (endpoint_parse(destination, ret) != 0) {
         return false;
     }
-    socklen_t len = sockaddr_from(ret, &address);
+    socklen_t len = sockaddr_from_endpoint(ret, &address);
     AUTO_CLOSE int fd = socket(address.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
         return false;
@@ -129,7 +129,7 @@ static bool get_route_source_address(const char *destination, struct endpoint *r
     if (getsockname(fd, (struct sockaddr *)&address, &len) != 0) {
         return false;
     }
-    return sockaddr_to(&address, ret);
+    return sockaddr_to_endpoint(&address, ret);
 }
 
 /* Gets the source address of the IPv4 default route, or else that of the IPv6 default route. It looks up the
@@ -230,7 +230,7 @@ static int report_address_not_local(struct cli *cli, const char *name, const str
     struct address_matches local = {.count = 0};
 
     collect_local_addresses(ANY_FAMILY, &local);
-    const char *hint = local.count > 0 ? PHRASE("it has %s", local.list) : "it has none yet";
+    const char *hint = local.count > 0 ? FORMAT_TEMP("it has %s", local.list) : "it has none yet";
     if (name == NULL) {
         return complain(cli, VIPD_USAGE, hint, "this host has no address %s that others can reach",
                         ADDR_TEXT(address));
@@ -254,7 +254,7 @@ static int resolve_host_name(struct cli *cli, const char *name, struct address_m
     }
     for (const struct addrinfo *result = results; result != NULL && matches->count == 0;
          result = result->ai_next) {
-        if (!sockaddr_to(result->ai_addr, &found)) {
+        if (!sockaddr_to_endpoint(result->ai_addr, &found)) {
             continue;
         }
         if (is_loopback_address(&found.addr)) {
@@ -314,7 +314,7 @@ static int resolve_address_option(struct cli *cli, const char *given, struct add
 static bool is_endpoint_in_use(const struct endpoint *endpoint, int type)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(endpoint, &address);
+    socklen_t len = sockaddr_from_endpoint(endpoint, &address);
     AUTO_CLOSE int fd = socket(address.ss_family, type | SOCK_CLOEXEC, 0);
     const int is_tcp = type == SOCK_STREAM;
 

@@ -52,7 +52,7 @@ int main(int argc, char **argv)
     struct cli cli = { .socket = getenv("VIPD_SOCKET"), .out = stdout };
 
     commands_prepare();
-    bool unheard = file_fill_descriptors(O_RDONLY); /* nothing can be written there, as to one that is closed */
+    bool unheard = file_open_missing_stdio(O_RDONLY); /* nothing can be written there, as to one that is closed */
     signal(SIGPIPE, SIG_DFL); /* `vipctl vip list | head` ends quietly, also where a parent ignores the signal */
     if (cli.socket != NULL && cli.socket[0] == '\0') {
         cli.socket = NULL;

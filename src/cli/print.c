@@ -51,7 +51,7 @@ void output_clean(char *text)
         if (len == 0) {
             uint32_t code;
 
-            len = utf8_take(at, &code);
+            len = utf8_decode_char(at, &code);
             is_safe = !utf8_is_control(code);
         }
         if (is_safe) {

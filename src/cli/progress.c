@@ -75,7 +75,7 @@ static void cut(char *to, size_t size, const char *text, unsigned room)
     for (; *text != '\0' && columns < room; text += step, columns++) {
         uint32_t code;
 
-        step = utf8_take(text, &code);
+        step = utf8_decode_char(text, &code);
         bool control = utf8_is_control(code);
         if (n + step >= size) {
             break;
@@ -109,7 +109,7 @@ static void add_took(const struct vipd_value *node, const char *key, const char 
     const struct vipd_value *took = vipd_get(node, key);
 
     if (took != NULL) {
-        buffer_print(buffer_next(text, ", "), "%s %s", what, TOOK(vipd_int(took, 0)));
+        buffer_print(buffer_append_separator(text, ", "), "%s %s", what, TOOK(vipd_int(took, 0)));
     }
 }
 
@@ -117,17 +117,17 @@ static void add_took(const struct vipd_value *node, const char *key, const char 
 static void stages_of(const struct vipd_value *row, const struct vipd_value *node, char *buf, size_t size)
 {
     const char *state = get_text(node, "state");
-    struct buffer text = buffer_of(buf, size);
+    struct buffer text = buffer_from_array(buf, size);
 
     add_took(node, "drain_ms", "drain", &text);
     add_took(node, "command_ms", "command", &text);
     add_took(node, "return_ms", streq(state, "failed") ? "waited" : "healthy", &text);
     if (has_text(row, "node", get_text(node, "name")) && !streq(state, "failed")) {
-        buffer_print(buffer_next(&text, ", "), "%s for %s", streq(state, "returning") ? "waited" : name_of(state),
+        buffer_print(buffer_append_separator(&text, ", "), "%s for %s", streq(state, "returning") ? "waited" : name_of(state),
                      TOOK(wall_ms() - get_int(node, "since_ms")));
     }
     if (streq(state, "done") && get_bool(node, "was_drained")) {
-        buffer_put(&text, "; stays drained, as before");
+        buffer_append(&text, "; stays drained, as before");
     }
 }
 
@@ -170,7 +170,7 @@ static void put_node(FILE *to, const struct vipd_value *row, const struct vipd_v
     const char *mark = choose_node_mark(state, current, moves, turn);
     stages_of(row, node, stages, sizeof stages);
     cut(shown, sizeof shown, stages, width > names + 20 ? width - names - 20 : 0);
-    fprintf(to, "  %s %-*.24s  %s  %s\n", mark, (int)names, name, COLOURED(PHRASE("%-10s", name_of(state)), text_state_colour(state)), shown);
+    fprintf(to, "  %s %-*.24s  %s  %s\n", mark, (int)names, name, COLOURED(FORMAT_TEMP("%-10s", name_of(state)), text_state_colour(state)), shown);
 }
 
 static void count_nodes(const struct vipd_value *row, unsigned *ret_over, unsigned *ret_all)
@@ -231,7 +231,7 @@ static unsigned put_block(FILE *to, const struct vipd_value *row, unsigned turn,
     }
     const char *waits = get_text_or(row, "waits", NULL);
     if (waits != NULL) {
-        cut(shown, sizeof shown, PHRASE("%s is waited for: %s", current, waits), width - 5);
+        cut(shown, sizeof shown, FORMAT_TEMP("%s is waited for: %s", current, waits), width - 5);
         fprintf(to, "    %s\n", shown);
         lines++;
     }
@@ -292,7 +292,7 @@ static bool keep_early(struct progress *p, const char *line)
 
 static void say_took(struct progress *p, const struct vipd_value *node, const char *key, const char *what)
 {
-    note(p, get_text(node, "name"), PHRASE("%s (%s)", what, TOOK(get_int(node, key))));
+    note(p, get_text(node, "name"), FORMAT_TEMP("%s (%s)", what, TOOK(get_int(node, key))));
 }
 
 /* The stages of one node in a rolling maintenance. Those up to STAGE_DONE are passed in this order. */
@@ -379,7 +379,7 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
         print_stage_reached(p, node, (enum node_stage)stage);
     }
     if (now == STAGE_FAILED && *shown < STAGE_FAILED) {
-        note(p, name, PHRASE("FAILED: %.200s", why));
+        note(p, name, FORMAT_TEMP("FAILED: %.200s", why));
     } else if (now == STAGE_SKIPPED && *shown < STAGE_SKIPPED && *shown > STAGE_WAITING) {
         note(p, name, "skipped");
     }
@@ -488,7 +488,7 @@ static void tell_stopped(struct cli *cli, const struct vipd_value *row)
     while (node != NULL && at != NULL && !has_text(at, "name", node)) {
         at = vipd_next(at);
     }
-    say(cli, "%s\n", COLOURED(PHRASE(node != NULL ? "stopped at %s: %s" : "stopped: %s%s", node != NULL ? node : why,
+    say(cli, "%s\n", COLOURED(FORMAT_TEMP(node != NULL ? "stopped at %s: %s" : "stopped: %s%s", node != NULL ? node : why,
              node != NULL ? why : ""), COLOUR_BAD));
     if (node == NULL) {
         say(cli, "when that is mended: vipctl maintenance resume; or vipctl maintenance abort\n");

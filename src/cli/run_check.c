@@ -62,13 +62,13 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (strstr("fails passes unknown", key) == NULL) {
         return NULL;
     }
-    struct buffer names = buffer_of(buf, TEXT_SIZE);
+    struct buffer names = buffer_from_array(buf, TEXT_SIZE);
     *ret = text_state_colour(key);
     FOR_EACH (node, vipd_get(row, "nodes")) {
         bool is_one = streq(vipd_text(node, ""), key);
         n += is_one;
         if (is_one && n <= NODES_NAMED) {
-            buffer_put(buffer_next(&names, ","), vipd_key(node));
+            buffer_append(buffer_append_separator(&names, ","), vipd_key(node));
         }
     }
     if (n > NODES_NAMED) {

@@ -87,7 +87,7 @@ static void offer_settings(struct cli *cli, struct typed typed)
 
     if (equals == NULL) {
         for (unsigned i = 0; setting_name(i) != NULL; i++) {
-            (void)offer(cli, typed, PHRASE("%s=", setting_name(i)), NULL);
+            (void)offer(cli, typed, FORMAT_TEMP("%s=", setting_name(i)), NULL);
         }
         return;
     }
@@ -164,7 +164,7 @@ static void offer_first(struct cli *cli, struct typed typed)
             before++;
         }
         if (before == i) {
-            (void)offer(cli, typed, PHRASE("%.*s", (int)n, commands[i].words), commands[i].words[n] == '\0' ? commands[i].summary : NULL);
+            (void)offer(cli, typed, FORMAT_TEMP("%.*s", (int)n, commands[i].words), commands[i].words[n] == '\0' ? commands[i].summary : NULL);
         }
     }
 }

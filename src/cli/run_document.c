@@ -65,7 +65,7 @@ static void write_service_drains(struct writer *writer, const struct vipd_value 
     FOR_EACH (row, services) {
         FOR_EACH (at, vipd_get(row, "backends")) {
             if (has_text(at, "state", "draining")) {
-                write_line(writer, PHRASE("service drain %s %s", get_text(row, "name"), get_uint(at, "port") != 0 ? BACKEND(at) : get_text(at, "address")));
+                write_line(writer, FORMAT_TEMP("service drain %s %s", get_text(row, "name"), get_uint(at, "port") != 0 ? BACKEND(at) : get_text(at, "address")));
             }
         }
     }
@@ -93,10 +93,10 @@ static int state_write(struct cli *cli)
         const char *status = get_text(node, "status");
         write_pins(&writer, vipd_reply_result(vips), name);
         if (wanted != NULL) {
-            write_line(&writer, PHRASE("node set %s --role %s", name, wanted));
+            write_line(&writer, FORMAT_TEMP("node set %s --role %s", name, wanted));
         }
         if (streq(status, "draining") || streq(status, "drained")) {
-            write_line(&writer, PHRASE("drain %s", name));
+            write_line(&writer, FORMAT_TEMP("drain %s", name));
         }
     }
     write_service_drains(&writer, vipd_get(vipd_reply_result(services), "rows"));
@@ -184,7 +184,7 @@ static int read_file(struct cli *cli, const char *path, char **ret)
     size_t n = got < 0 ? 0 : (size_t)got;
     char *narrow = NULL;
     if (error == 0 && n <= DOCUMENT_MAX) {
-        narrow = import_utf16(text, n, &n);
+        narrow = import_convert_utf16(text, n, &n);
     }
     if (narrow != NULL) {
         free(text);
@@ -250,7 +250,7 @@ static struct vipd_args *document_args(struct cli *cli, int *ret_code, char **re
         return NULL;
     }
     *ret_code = read_file(cli, path, &text);
-    if (*ret_code == 0 && import_reads(text)) {
+    if (*ret_code == 0 && import_recognizes_config(text)) {
         *ret_code = complain(cli, VIPD_USAGE, "vipctl import makes a document of it", "%s is a configuration of another program", path);
         free(text);
     }

@@ -60,7 +60,7 @@ static void show_line(struct cli *cli, struct lines *lines, const struct vipd_va
 
 static void show_event(struct cli *cli, struct lines *lines, const struct vipd_value *row)
 {
-    show_line(cli, lines, row, get_text_or(row, "text", PHRASE("%.100s %.100s", get_text(row, "kind"), get_text(row, "subject")))); /* an older daemon sends no sentence */
+    show_line(cli, lines, row, get_text_or(row, "text", FORMAT_TEMP("%.100s %.100s", get_text(row, "kind"), get_text(row, "subject")))); /* an older daemon sends no sentence */
 }
 
 static void show_events(struct cli *cli, struct lines *lines, const struct vipd_value *rows)
@@ -114,7 +114,7 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
 {
     const char *text = get_text(row, "text"), *to = NULL, *why = strstr(text, ": ");
     unsigned n = 0, nowhere = 0, nodes = 0;
-    struct buffer line = buffer_of((char[SENTENCE_SIZE]){ 0 }, SENTENCE_SIZE);
+    struct buffer line = buffer_from_array((char[SENTENCE_SIZE]){ 0 }, SENTENCE_SIZE);
 
     for (const struct vipd_value *at = move; at != end; at = vipd_next(at)) {
         const char *name = get_text_or(at, "to", NULL);
@@ -132,12 +132,12 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
         return;
     }
     if (row != move) {
-        buffer_add(&line, text, why != NULL ? (size_t)(why - text) : strlen(text));
+        buffer_append_bytes(&line, text, why != NULL ? (size_t)(why - text) : strlen(text));
     }
     if (n == 1) {
-        buffer_print(buffer_next(&line, "; "), "VIP %s %s", get_text(move, "subject"), nowhere > 0 ? "has no node" : "moved");
+        buffer_print(buffer_append_separator(&line, "; "), "VIP %s %s", get_text(move, "subject"), nowhere > 0 ? "has no node" : "moved");
     } else if (n > nowhere) {
-        buffer_print(buffer_next(&line, "; "), "%u VIP%s moved", n - nowhere, plural(n - nowhere));
+        buffer_print(buffer_append_separator(&line, "; "), "%u VIP%s moved", n - nowhere, plural(n - nowhere));
     }
     if (nodes == 1) {
         buffer_print(&line, " to %s", to);
@@ -145,7 +145,7 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
         buffer_print(&line, " to %u nodes", nodes);
     }
     if (n > 1 && nowhere > 0) {
-        buffer_print(buffer_next(&line, "; "), "%u %s%s no node", nowhere, nodes == 0 ? "VIPs " : "", nowhere == 1 ? "has" : "have");
+        buffer_print(buffer_append_separator(&line, "; "), "%u %s%s no node", nowhere, nodes == 0 ? "VIPs " : "", nowhere == 1 ? "has" : "have");
     }
     if (row == move && why != NULL) {
         buffer_print(&line, "%.200s", why);
@@ -185,7 +185,7 @@ static void show_missed(struct cli *cli, uint64_t missed)
         print_uint(cli, "count", missed);
         print_close(cli);
     } else if (missed > 0) {
-        say(cli, "%s\n", COLOURED(PHRASE("%ju events are missing here: they came and went too fast", missed), COLOUR_WARN));
+        say(cli, "%s\n", COLOURED(FORMAT_TEMP("%ju events are missing here: they came and went too fast", missed), COLOUR_WARN));
     }
 }
 

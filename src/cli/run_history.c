@@ -40,12 +40,12 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
         const char *key, *before, *after;
     } stages[] = { { "released_ms", "released ", "" }, { "held_ms", "held ", "" }, { "silent_ms", "silent ", "" },
                    { "fenced_ms", "", " after the fence" } };
-    struct buffer text = buffer_of(buf, TEXT_SIZE);
+    struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_ALL(stage, stages) {
         const struct vipd_value *ms = vipd_get(row, stage->key);
         if (ms != NULL) {
-            buffer_print(buffer_next(&text, ", "), "%s%jums%s", stage->before, vipd_uint(ms, 0), stage->after);
+            buffer_print(buffer_append_separator(&text, ", "), "%s%jums%s", stage->before, vipd_uint(ms, 0), stage->after);
         }
     }
     return buf;

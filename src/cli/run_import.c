@@ -125,7 +125,7 @@ static int import_file_argument(struct cli *cli, struct import *import, const ch
     if (err < 0) {
         return report_unreadable_input(cli, path, err);
     }
-    import_file(import, names_node ? node : NULL, streq(path, "-") ? "stdin" : path, bytes, size);
+    import_add_file(import, names_node ? node : NULL, streq(path, "-") ? "stdin" : path, bytes, size);
     free(bytes);
     return 0;
 }
@@ -149,22 +149,22 @@ static const char *get_note_severity_name(enum import_weight weight, bool for_js
 static void print_import_notes(const struct import *import)
 {
     size_t n_notes;
-    const struct import_note *notes = import_notes(import, &n_notes);
+    const struct import_note *notes = import_get_notes(import, &n_notes);
 
     FOR_FIRST(note, notes, n_notes) {
         char keyword[128];
         char text[2048];
         char file[IMPORT_PATH_SIZE];
 
-        fprintf(stderr, "%s:", utf8_reveal(note->file, file, sizeof file));
+        fprintf(stderr, "%s:", utf8_escape_misleading(note->file, file, sizeof file));
         if (note->line > 0) {
             fprintf(stderr, "%d:", note->line);
         }
         if (note->keyword[0] != '\0') {
-            fprintf(stderr, " %s:", utf8_reveal(note->keyword, keyword, sizeof keyword));
+            fprintf(stderr, " %s:", utf8_escape_misleading(note->keyword, keyword, sizeof keyword));
         }
         fprintf(stderr, " %s: %s\n", get_note_severity_name(note->weight, false),
-                utf8_reveal(note->text, text, sizeof text));
+                utf8_escape_misleading(note->text, text, sizeof text));
     }
 }
 
@@ -184,11 +184,11 @@ static void print_import_as_json(struct cli *cli, const struct import *import, b
 {
     size_t n_notes;
     size_t n_files;
-    const struct import_note *notes = import_notes(import, &n_notes);
-    const struct import_product *files = import_products(import, &n_files);
+    const struct import_note *notes = import_get_notes(import, &n_notes);
+    const struct import_output_file *files = import_get_output_files(import, &n_files);
 
     print_open(cli, NULL, '{');
-    print_text(cli, "document", succeeded ? import_document(import) : NULL);
+    print_text(cli, "document", succeeded ? import_get_document(import) : NULL);
 
     print_open(cli, "notes", '[');
     FOR_FIRST(note, notes, n_notes) {
@@ -217,7 +217,7 @@ static void print_import_as_json(struct cli *cli, const struct import *import, b
     const struct import_note *failure = find_failure_note(notes, n_notes);
     if (!succeeded && failure != NULL) {
         /* Every vipctl command reports a failure with the keys "error" and "code". */
-        print_text(cli, "error", PHRASE("%s:%d: %s", failure->file, failure->line, failure->text));
+        print_text(cli, "error", FORMAT_TEMP("%s:%d: %s", failure->file, failure->line, failure->text));
         print_uint(cli, "code", VIPD_USAGE);
     }
     print_close(cli);
@@ -233,7 +233,7 @@ static int create_directory_if_missing(struct cli *cli, const char *path)
 
 /* Writes one generated file below `directory`, and creates its subdirectory if necessary. Returns 0 or an
  * exit code. */
-static int write_node_file(struct cli *cli, const struct import_product *file, const char *directory)
+static int write_node_file(struct cli *cli, const struct import_output_file *file, const char *directory)
 {
     const char *slash = strchr(file->path, '/');
     char path[IMPORT_PATH_SIZE];
@@ -258,7 +258,7 @@ static int write_node_file(struct cli *cli, const struct import_product *file, c
 static int write_node_files(struct cli *cli, const struct import *import, const char *directory)
 {
     size_t n_files;
-    const struct import_product *files = import_products(import, &n_files);
+    const struct import_output_file *files = import_get_output_files(import, &n_files);
     int err = create_directory_if_missing(cli, directory);
 
     if (err != 0) {
@@ -284,7 +284,7 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     const char *directory = arguments_option(cli, "nodes");
 
     if (has_option(cli, "no-probe")) {
-        import_no_probe(import);
+        import_disable_probes(import);
     }
     for (int i = 0; i < cli->n_args; i++) {
         int err = import_file_argument(cli, import, cli->args[i], nodes[i]);
@@ -311,7 +311,7 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     if (is_json(cli)) {
         print_import_as_json(cli, import, true);
     } else {
-        fputs(import_document(import), cli->out);
+        fputs(import_get_document(import), cli->out);
     }
     return 0;
 }

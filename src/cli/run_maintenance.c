@@ -26,13 +26,13 @@ static const char *where_to(const struct vipd_value *rows, uint64_t n, char buf[
 {
     const char *to[64];
     unsigned counts[64], kinds = 0;
-    struct buffer text = buffer_of(buf, TEXT_SIZE);
+    struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_EACH (row, rows) {
         const char *node = get_text_or(row, "to", "nobody");
         unsigned i = 0;
         if (n <= PLAN_NAMED) {
-            buffer_print(buffer_next(&text, ", "), "%s > %s", get_text(row, "vip"), node);
+            buffer_print(buffer_append_separator(&text, ", "), "%s > %s", get_text(row, "vip"), node);
             continue;
         }
         while (i < kinds && !streq(to[i], node)) {
@@ -45,7 +45,7 @@ static const char *where_to(const struct vipd_value *rows, uint64_t n, char buf[
         counts[i < 64 ? i : 63]++;
     }
     for (unsigned i = 0; i < kinds; i++) {
-        buffer_print(buffer_next(&text, ", "), "%u to %s", counts[i], to[i]);
+        buffer_print(buffer_append_separator(&text, ", "), "%u to %s", counts[i], to[i]);
     }
     return buf;
 }
@@ -343,7 +343,7 @@ static int judge_command(struct cli *cli, const struct vipd_value *row, const ch
         if (cli->options.dry_run) {
             return 0;
         }
-        if (!agreed(cli, PHRASE("Go on with the command \"%s\"?", progress_command(row, text, sizeof text)))) {
+        if (!agreed(cli, FORMAT_TEMP("Go on with the command \"%s\"?", progress_command(row, text, sizeof text)))) {
             return complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
         }
         return 0;

@@ -72,7 +72,7 @@ static void write_sample(struct metrics *metrics, const char *suffix, const stru
 
 static void sample_of(struct metrics *metrics, const struct label *labels, unsigned n, uint64_t value)
 {
-    write_sample(metrics, "", labels, n, PHRASE("%ju", value));
+    write_sample(metrics, "", labels, n, FORMAT_TEMP("%ju", value));
 }
 
 /* label: NULL for none. */
@@ -212,7 +212,7 @@ static void show_counters(struct metrics *metrics, const struct vipd_value *coun
     char help[TEXT_SIZE];
 
     FOR_EACH (each, counters) {
-        family(metrics, PHRASE("%s_total", vipd_key(each)), "counter", help_of(vipd_key(each), help));
+        family(metrics, FORMAT_TEMP("%s_total", vipd_key(each)), "counter", help_of(vipd_key(each), help));
         sample(metrics, NULL, NULL, vipd_uint(each, 0));
     }
 }

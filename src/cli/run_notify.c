@@ -190,12 +190,12 @@ int run_notify_test(struct cli *cli)
 static const char *format_notification_filters(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
     static const char *const FILTER_KEYS[] = {"vips", "groups", "nodes"};
-    struct buffer text = buffer_of(buf, TEXT_SIZE);
+    struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_ALL(key, FILTER_KEYS) {
         const struct vipd_value *names = vipd_get(row, *key);
         if (vipd_count(names) > 0) {
-            buffer_print(buffer_next(&text, "; "), "%s %.150s", *key, JOIN(names));
+            buffer_print(buffer_append_separator(&text, "; "), "%s %.150s", *key, JOIN(names));
         }
     }
     return buf[0] != '\0' ? buf : "all";

@@ -192,7 +192,7 @@ static const char *format_backend_summary(const struct vipd_value *service, char
     const struct vipd_value *unheld_vips = vipd_get(service, "unheld");
     uint32_t n_up = count_backends_in_state(backends, "up");
     uint32_t n_draining = count_backends_in_state(backends, "draining");
-    struct buffer text = buffer_of(buf, TEXT_SIZE);
+    struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     if (unheld_vips != NULL || n_up == 0) {
         *ret = COLOUR_BAD;
@@ -292,8 +292,8 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
         say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     if (vipd_get(row, "unheld") != NULL) {
-        const char *warning = PHRASE("nobody holds %s, so nobody serves it (vipctl explain vip)",
-                                     JOIN(vipd_get(row, "unheld")));
+        const char *warning = FORMAT_TEMP("nobody holds %s, so nobody serves it (vipctl explain vip)",
+                                          JOIN(vipd_get(row, "unheld")));
         say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     say(cli, "as %s has it:\n\n", get_text_or(row, "node", "this node"));

@@ -68,7 +68,7 @@ static void show_attributes(struct cli *cli, const struct vipd_value *row)
             label = "connections";
         }
         if (vipd_get(row, key) != NULL && !streq(key, "name") && !streq(key, "dev") && !streq(key, "enabled") && !streq(key, "hooks")) {
-            fields_show(cli, PHRASE("%s:%s", label, key), row, field);
+            fields_show(cli, FORMAT_TEMP("%s:%s", label, key), row, field);
         }
     }
 }

@@ -112,7 +112,7 @@ static void beat(struct running *r)
 
 static void put_line(struct running *r)
 {
-    const char *text = PHRASE("%s | %.*s\n", r->node, (int)r->line_len, r->line);
+    const char *text = FORMAT_TEMP("%s | %.*s\n", r->node, (int)r->line_len, r->line);
 
     (void)file_write(r->runner->out, text, strlen(text)); /* perhaps nobody reads it any more */
     r->line_len = 0;

@@ -17,7 +17,7 @@ void secret_hide_arguments(int argc, char **argv)
         char *redacted = malloc(size);
         char *copy = strdup(argv[i]);
 
-        if (redacted != NULL && copy != NULL && !streq(secret_hide(argv[i], redacted, size), argv[i])) {
+        if (redacted != NULL && copy != NULL && !streq(secret_redact(argv[i], redacted, size), argv[i])) {
             /* `ps` reads the original memory of the argument. The copy becomes a part of argv, and is never
              * freed. */
             memset(argv[i], 0, len);
@@ -37,7 +37,7 @@ static int decode_and_validate_secret(struct cli *cli, const struct secret *secr
 {
     char *converted = NULL;
 
-    if (utf16_is(bytes, len)) {
+    if (utf16_is_detected(bytes, len)) {
         converted = utf16_to_utf8(bytes, len, &len);
     }
     bytes[MIN(len, SECRET_SIZE - 1)] = '\0';

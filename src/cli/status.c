@@ -39,7 +39,7 @@ static void print_cluster_summary(struct cli *cli, const struct vipd_value *stat
         get_text(daemon, "version"), AGO(get_int(daemon, "started_ms")), get_text(daemon, "fence"));
     if (vipd_get(timing, "mode") != NULL && !streq(get_text(timing, "now"), get_text(timing, "fastest"))) {
         const char *line =
-            PHRASE("timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"));
+            FORMAT_TEMP("timing auto, now %s: %s", get_text(timing, "now"), get_text(timing, "why"));
         text_wrap(cli->out, CLEAN(line), LINE_COLUMNS, 2);
     }
     say(cli, "%ju VIP%s%s: %ju held, %ju moving, %ju unheld, %ju disabled", n_vips, plural(n_vips),

@@ -79,7 +79,7 @@ const char *text_clean(const char *text, char *buf, size_t size)
     for (; *text != '\0'; text += n) {
         uint32_t code;
 
-        n = utf8_take(text, &code);
+        n = utf8_decode_char(text, &code);
         bool control = utf8_is_control(code);
         if (to + (control ? 1 : n) >= size) {
             break;
@@ -109,7 +109,7 @@ size_t text_width(const char *text)
     while (*text != '\0') {
         uint32_t code;
 
-        text += utf8_take(text, &code);
+        text += utf8_decode_char(text, &code);
         width += columns_of(code);
     }
     return width;
@@ -123,7 +123,7 @@ static size_t bytes_within(const char *text, size_t room)
     for (; text[at] != '\0'; at += n) {
         uint32_t code;
 
-        n = utf8_take(text + at, &code);
+        n = utf8_decode_char(text + at, &code);
         width += columns_of(code);
         if (width > room) {
             break;
@@ -152,11 +152,11 @@ const char *text_join(const struct vipd_value *list, const char *between, char b
 {
     bool map = vipd_type(list) == VIPD_MAP;
     char number[24];
-    struct buffer text = buffer_of(buf, TEXT_SIZE);
+    struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_EACH (item, list) {
         TEXT_PRINT(number, "%ju", vipd_uint(item, 0));
-        buffer_print(buffer_next(&text, between), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
+        buffer_print(buffer_append_separator(&text, between), "%s%s%s", map ? vipd_key(item) : "", map ? "=" : "",
                      vipd_text(item, vipd_type(item) == VIPD_MAP ? get_text(item, "run") : number));
     }
     if (text.lost > 0) {

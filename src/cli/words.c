@@ -256,7 +256,7 @@ const struct command *words_find_command(const char *first, const char *second, 
     if (command != NULL) {
         return command;
     }
-    const char *both_words = PHRASE("%s %s", first, second != NULL ? second : "");
+    const char *both_words = FORMAT_TEMP("%s %s", first, second != NULL ? second : "");
     FOR_ALL(synonym, SYNONYMS) {
         bool is_one_word = strchr(synonym->typed, ' ') == NULL;
         if (streq(synonym->typed, is_one_word ? first : both_words)) {
@@ -390,7 +390,7 @@ static const struct option_spec *find_most_similar_option(const struct command *
     TEXT_PRINT(name, "%.*s", (int)strcspn(word, "="), word);
     FOR_ALL(table, option_tables) {
         for (const struct option_spec *option = *table; option != NULL && option->name != NULL; option++) {
-            enum word_similarity similarity = rate_word_similarity(name, PHRASE("--%s", option->name));
+            enum word_similarity similarity = rate_word_similarity(name, FORMAT_TEMP("--%s", option->name));
             if (similarity >= min_similarity && similarity > best_similarity) {
                 best = option;
                 best_similarity = similarity;
@@ -860,7 +860,7 @@ char *words_suggest_command_lines(int argc, char **argv)
     FOR_FIRST(command, commands, commands_n) {
         /* A command with alternative arguments has one entry in EXTRA_TEMPLATES for each alternative. */
         if (strchr(command->args, '|') == NULL) {
-            rank_template(PHRASE("%s %s", command->words, command->args), &line, &best, &runner_up);
+            rank_template(FORMAT_TEMP("%s %s", command->words, command->args), &line, &best, &runner_up);
         }
     }
     FOR_ALL(template, EXTRA_TEMPLATES) {

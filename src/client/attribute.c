@@ -8,7 +8,7 @@ static enum vipd_attribute_kind get_public_attribute_kind(enum attribute_type ty
 {
     switch (type) {
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
     case ATTRIBUTE_PINNED:
         return VIPD_ATTRIBUTE_BOOL;
     case ATTRIBUTE_WORD:
@@ -38,7 +38,7 @@ static enum vipd_attribute_kind get_public_attribute_kind(enum attribute_type ty
     case ATTRIBUTE_TIME:
         return VIPD_ATTRIBUTE_TIME;
     case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
     case ATTRIBUTE_TIMING:
     case ATTRIBUTE_SECTION:
     case ATTRIBUTE_SERVICE_VIPS:
@@ -73,7 +73,7 @@ static bool describe_attribute_row(const struct attribute rows[], int n_rows, un
         .value = attribute->value,
         .help = attribute->help,
     };
-    (void)attribute_key(attribute, ret->key);
+    (void)attribute_format_json_key(attribute, ret->key);
     return true;
 }
 

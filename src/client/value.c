@@ -220,7 +220,7 @@ const char *vipd_near(const char *word, const char *const names[], size_t n)
 
 bool vipd_duration(const char *text, uint64_t *ret_ms)
 {
-    return duration_read(text, ret_ms);
+    return duration_parse_ms(text, ret_ms);
 }
 
 const char *vipd_version(void)

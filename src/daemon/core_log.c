@@ -90,7 +90,7 @@ static void write_message(const struct modules *modules, const struct action *ac
         log_write(id, "ppm=%ju", value);
         break;
     case FIELDS_CHECK:
-        api_metrics_check(modules->context->metrics, table, (int)value)->changes++;
+        api_get_check_counters(modules->context->metrics, table, (int)value)->changes++;
         log_write(id, "check=%s why=\"%s\"", table->checks[value].spec.name,
                   LOG_QUOTED(health_results(modules->health)[value].detail));
         break;

@@ -129,7 +129,7 @@ static void on_hand_over(void *ud)
 {
     struct daemon *d = ud;
     time_ns now = daemon_now();
-    bool is_ready = !core_is_leader(d->context.core) && core_restart_is_known(d->context.core, now) && core_restart_is_covered(d->context.core, now);
+    bool is_ready = !core_is_leader(d->context.core) && core_restart_is_known(d->context.core, now) && core_restart_has_longer_lease(d->context.core, now);
 
     d->hand_over_looks++;
     if (d->hand_over_looks >= HAND_OVER_LOOKS || is_ready) {
@@ -310,7 +310,7 @@ static int open_data_directory(struct daemon *d)
     if (err != 0) {
         return err;
     }
-    links_set_credential(modules->links, credential_public(credentials_own(modules->credentials)));
+    links_set_credential(modules->links, credential_get_public_key(credentials_own(modules->credentials)));
     d->context.identity = store_identity(storage_store(modules->storage));
     return storage_start(modules->storage, &d->context.self);
 }
@@ -336,7 +336,7 @@ static int open_parts(struct daemon *d)
     if (log_error(LOG_FATAL, "starting a process and a thread", rv) != 0) {
         return rv;
     }
-    const char *lacking = openssl_lacks();
+    const char *lacking = openssl_find_missing_algorithm();
     if (lacking) {
         log_write(LOG_FATAL, "what=\"OpenSSL, as this host configures it, has no %s\" advice=\"openssl list -providers, and this host's openssl.cnf (docs/operations.md)\"",
                   lacking);

@@ -173,7 +173,7 @@ static void complete_event(struct dispatcher *dispatcher, struct event *event)
     clock_look(&dispatcher->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
     event->writing_since = storage_writing_since(modules->storage, raft_node_writing_since_ms(modules->raft));
-    event->waits = requester_is_late(dispatcher->context->requester);
+    event->waits = requester_has_late_request(dispatcher->context->requester);
     event->has_unreported_errors = own_report_has_unreported_errors(modules->own_report);
     event->unconnected = members_unconnected_voters(modules->members);
     event->wall_ms = daemon_wall_ms();
@@ -281,7 +281,7 @@ static void on_core_deadline(void *ud)
     struct dispatcher *dispatcher = ud;
     time_ns delay = MAX(daemon_now(), dispatcher->core_timer_due) - dispatcher->core_timer_due;
 
-    histogram_note(&dispatcher->context->metrics->delays, delay / 1000);
+    histogram_add_sample(&dispatcher->context->metrics->delays, delay / 1000);
     POST_EVENT(dispatcher->context, EV_TIMER);
 }
 
@@ -356,7 +356,7 @@ static void measure_loop_work(struct dispatcher *dispatcher)
     if (!context->caught_up) {
         return; /* The node holds no VIP yet. */
     }
-    histogram_note(&context->metrics->work, worked / 1000);
+    histogram_add_sample(&context->metrics->work, worked / 1000);
     context->metrics->work_longest_us = MAX(worked / 1000, context->metrics->work_longest_us);
     if (worked > interval_ms * MS / 4) {
         log_write(LOG_WORKED, "worked_ms=%llu interval_ms=%u", worked / MS, interval_ms);
@@ -426,7 +426,8 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
     free(dispatcher->core);
     dispatcher->core = daemon_alloc(core_size());
     core_init(dispatcher->core, context->self, context->incarnation, context->table, daemon_now());
-    core_lived(dispatcher->core, store_alive_ms(storage_store(dispatcher->modules->storage)));
+    core_set_last_majority_time(dispatcher->core,
+                                store_alive_ms(storage_store(dispatcher->modules->storage)));
 }
 
 struct core *dispatcher_core(const struct dispatcher *dispatcher)

@@ -135,7 +135,7 @@ int main(int argc, char **argv)
     const char *path = DEFAULT_CONFIG, *whom = NULL, *data = NULL, *yes = NULL;
     char error[CONFIG_ERROR_SIZE];
 
-    (void)file_fill_descriptors(O_RDWR);
+    (void)file_open_missing_stdio(O_RDWR);
     mallopt(M_MMAP_THRESHOLD, OWN_PAGES); /* else glibc raises it, and what a large request needed stays with the process */
     for (int option; (option = getopt_long(argc, argv, "c:hV", OPTIONS, NULL)) != -1;) {
         switch (option) {

@@ -7,7 +7,7 @@
 
 #include "document/cluster_read_private.h"
 
-#include "base/addr_trouble.h"
+#include "base/addr_error.h"
 #include "base/buffer.h"
 #include "base/near.h"
 #include "table/route.h"
@@ -64,18 +64,18 @@ int cluster_read_number(struct config_reader *reader, const struct document_node
     }
     if (n_digits == 0 || value->text[n_digits] != '\0') {
         return config_refuse(reader, value, "'%.40s' is not a number: expected %s", value->text,
-                             attribute_expected(row, expected));
+                             attribute_describe_valid_values(row, expected));
     }
     if (value->quoted) {
         return config_refuse(reader, value, "'%.40s' in quotes is not a number: expected %s, without quotes",
-                             value->text, attribute_expected(row, expected));
+                             value->text, attribute_describe_valid_values(row, expected));
     }
     if (n_digits <= NUMBER_DIGITS_MAX) {
         number = strtoul(value->text, NULL, 10);
     }
     if (!is_number_allowed(row, number)) {
         return config_refuse(reader, value, "%.40s is out of range: expected %s", value->text,
-                             attribute_expected(row, expected));
+                             attribute_describe_valid_values(row, expected));
     }
     *ret = (uint32_t)number;
     return 0;
@@ -90,7 +90,7 @@ static int parse_number(struct config_reader *reader, const struct document_node
     if (err != 0) {
         return err;
     }
-    attribute_put(row, object, number);
+    attribute_set_number(row, object, number);
     return 0;
 }
 
@@ -121,12 +121,12 @@ static int parse_duration(struct config_reader *reader, const struct document_no
 
         /* UINT32_MAX stands for every duration that is too long to be represented. */
         if (ms < UINT32_MAX) {
-            shown = attribute_time(ms, duration);
+            shown = attribute_format_duration(ms, duration);
         }
         return config_refuse(reader, value, "%.40s is out of range: expected %s", shown,
-                             attribute_expected(row, expected));
+                             attribute_describe_valid_values(row, expected));
     }
-    attribute_put(row, object, ms);
+    attribute_set_number(row, object, ms);
     return 0;
 }
 
@@ -138,10 +138,10 @@ static int parse_two_word_choice(struct config_reader *reader, const struct docu
     bool is_true = streq(value->text, row->words[1]);
 
     if (!is_true && !streq(value->text, row->words[0])) {
-        return config_refuse_word(reader, value, PHRASE("a value of %s", row->name), row->words,
+        return config_refuse_word(reader, value, FORMAT_TEMP("a value of %s", row->name), row->words,
                                   LENGTH(row->words));
     }
-    attribute_put(row, object, is_true);
+    attribute_set_number(row, object, is_true);
     return 0;
 }
 
@@ -154,7 +154,7 @@ static int parse_boolean(struct config_reader *reader, const struct document_nod
     if (err != 0) {
         return err;
     }
-    attribute_put(row, object, row->type == ATTRIBUTE_NOT ? !is_true : is_true);
+    attribute_set_number(row, object, row->type == ATTRIBUTE_NEGATED_BOOL ? !is_true : is_true);
     return 0;
 }
 
@@ -203,7 +203,7 @@ static int parse_failback(struct config_reader *reader, const struct document_no
 
     /* As in `vipctl vip set --failback default`, this selects the cluster's setting. */
     if (is_of_vip_or_group && streq(value->text, "default")) {
-        attribute_put(row, object, 0);
+        attribute_set_number(row, object, 0);
         return 0;
     }
     if (streq(value->text, "never")) {
@@ -216,7 +216,7 @@ static int parse_failback(struct config_reader *reader, const struct document_no
             return err;
         }
     }
-    attribute_put(row, object, is_of_vip_or_group ? own_failback(ms) : ms);
+    attribute_set_number(row, object, is_of_vip_or_group ? own_failback(ms) : ms);
     return 0;
 }
 
@@ -238,7 +238,7 @@ static int parse_node_set(struct config_reader *reader, const struct document_no
     uint64_t nodes = 0;
 
     if (value->kind == DOCUMENT_SCALAR && strcasecmp(value->text, "all") == 0) {
-        attribute_put(row, object, 0);
+        attribute_set_number(row, object, 0);
         return 0;
     }
     if (value->kind != DOCUMENT_SCALAR && value->n == 0 && !config_is_request(reader)) {
@@ -260,7 +260,7 @@ static int parse_node_set(struct config_reader *reader, const struct document_no
         }
         nodes |= 1ull << node;
     }
-    attribute_put(row, object, nodes);
+    attribute_set_number(row, object, nodes);
     return 0;
 }
 
@@ -355,7 +355,7 @@ static int parse_required_checks(struct config_reader *reader, const struct docu
         }
         checks |= 1ull << slot;
     }
-    attribute_put(get_current_attribute(reader), object, checks);
+    attribute_set_number(get_current_attribute(reader), object, checks);
     return 0;
 }
 
@@ -386,13 +386,13 @@ static int parse_vip_address(struct config_reader *reader, const struct document
     struct prefix prefix;
 
     if (prefix_parse(value->text, &prefix, NULL) < 0) {
-        const char *advice = prefix_trouble(value->text);
+        const char *advice = prefix_explain_error(value->text);
 
         return config_refuse(
             reader, value, "'%.60s' is not an address: expected one like 10.0.0.50/24 or 2001:db8::50/64%s%s",
             value->text, advice != NULL ? "; " : "", advice != NULL ? advice : "");
     }
-    if (!prefix_is_host(&prefix) && !zone_can_be_vip(&prefix)) {
+    if (!prefix_is_host(&prefix) && !zone_is_valid_link_local_vip(&prefix)) {
         return config_refuse(reader, value,
                              "%.60s is not an address that one host can be given: expected no network, "
                              "broadcast, multicast or loopback "
@@ -449,7 +449,7 @@ static int read_interface_name(struct config_reader *reader, const struct docume
                              "characters without '/' and blanks",
                              value->text, DEV_SIZE - 1);
     }
-    text_fill(ret, DEV_SIZE, value->text, strlen(value->text));
+    text_copy_padded(ret, DEV_SIZE, value->text, strlen(value->text));
     return 0;
 }
 
@@ -469,7 +469,7 @@ static int validate_route_or_rule(struct config_reader *reader, const struct doc
     if (err != 0) {
         return err;
     }
-    if (vip_path_is(is_rule, item->text, &error)) {
+    if (vip_route_or_rule_is_valid(is_rule, item->text, &error)) {
         return 0;
     }
     if (error.expected == NULL) {
@@ -505,7 +505,7 @@ static int validate_tracked_interface(struct config_reader *reader, const struct
     if (strchr(name, ',') != NULL) {
         return config_refuse(reader, item, "'%s' has a comma, and cannot be tracked", name);
     }
-    while (track_next(&earlier_items, name)) {
+    while (track_parse_next_interface(&earlier_items, name)) {
         if (streq(name, item->text)) {
             return config_refuse(reader, item, "'%s' is listed twice", name);
         }
@@ -559,7 +559,7 @@ static int parse_vmac(struct config_reader *reader, const struct document_node *
             "or the number of the virtual router, 1 to %d",
             value->text, VMAC_MAX);
     }
-    attribute_put(get_current_attribute(reader), object, vmac);
+    attribute_set_number(get_current_attribute(reader), object, vmac);
     return 0;
 }
 
@@ -584,7 +584,7 @@ static int parse_hook_program_name(struct config_reader *reader, const struct do
                              "hooks-dir; no path and no arguments",
                              value->text, HOOK_PROGRAM_MAX_LEN);
     }
-    text_fill(field, HOOK_PROGRAM_SIZE, value->text, strlen(value->text));
+    text_copy_padded(field, HOOK_PROGRAM_SIZE, value->text, strlen(value->text));
     return 0;
 }
 
@@ -673,7 +673,7 @@ static int parse_check_target(struct config_reader *reader, const struct documen
                              value->text, row->name, expected);
     }
     spec->kind = kind;
-    text_fill(spec->target, sizeof spec->target, text, strlen(text));
+    text_copy_padded(spec->target, sizeof spec->target, text, strlen(text));
     return 0;
 }
 
@@ -693,7 +693,7 @@ static int parse_pinned_attribute(struct config_reader *reader, const struct doc
     if (is_pinned) {
         return config_refuse(reader, value, "a VIP is moved by vipctl vip move: expected false");
     }
-    attribute_put(get_current_attribute(reader), object, (uint8_t)SLOT_NONE);
+    attribute_set_number(get_current_attribute(reader), object, (uint8_t)SLOT_NONE);
     return 0;
 }
 
@@ -796,7 +796,8 @@ static int parse_service_string(struct config_reader *reader, const struct docum
         text = "true";
     }
     const char *invalid_item = text;
-    const char *problem = service_read_item(service, (int)(row - SERVICE_ATTRIBUTES), text, &invalid_item);
+    const char *problem =
+        service_parse_attribute_locating_error(service, (int)(row - SERVICE_ATTRIBUTES), text, &invalid_item);
     if (problem == NULL) {
         return 0;
     }
@@ -839,7 +840,7 @@ static int parse_service_attribute(struct config_reader *reader, const struct do
     if (is_map && row->type != ATTRIBUTE_SERVICE_BACKENDS) {
         return cluster_read_scalar(reader, value, row->expected);
     }
-    service_empty(service, (int)(row - SERVICE_ATTRIBUTES));
+    service_clear_list(service, (int)(row - SERVICE_ATTRIBUTES));
     FOR_LISTED(item, value) {
         int err = parse_service_item(reader, item, is_map, service);
         if (err != 0) {
@@ -859,7 +860,7 @@ static int parse_receiver_item(struct config_reader *reader, const struct docume
     if (err != 0) {
         return err;
     }
-    const char *problem = receiver_read(receiver, (int)(row - RECEIVER_ATTRIBUTES), item->text);
+    const char *problem = receiver_parse_attribute(receiver, (int)(row - RECEIVER_ATTRIBUTES), item->text);
     if (problem == NULL) {
         return 0;
     }
@@ -885,7 +886,7 @@ static int parse_receiver_attribute(struct config_reader *reader, const struct d
     if (value->kind == DOCUMENT_MAP) {
         return cluster_read_scalar(reader, value, row->expected);
     }
-    receiver_empty(receiver, (int)(row - RECEIVER_ATTRIBUTES));
+    receiver_reset_attribute(receiver, (int)(row - RECEIVER_ATTRIBUTES));
     FOR_LISTED(item, value) {
         int err = parse_receiver_item(reader, item, receiver);
         if (err != 0) {
@@ -902,14 +903,15 @@ struct attribute_syntax
 {
     unsigned kinds; /* set of CONFIG_* flags: the kinds of YAML value that are accepted */
     config_parser *parse;
-    const char *expects; /* text after "expected" in messages, or NULL to use attribute_expected() */
+    const char
+        *expects; /* text after "expected" in messages, or NULL to use attribute_describe_valid_values() */
 };
 
 static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
 {
     switch (type) {
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
         return (struct attribute_syntax){CONFIG_SCALAR, parse_boolean, "true or false"};
     case ATTRIBUTE_WORD:
         return (struct attribute_syntax){CONFIG_SCALAR, parse_two_word_choice, NULL};
@@ -966,7 +968,7 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
         return (struct attribute_syntax){CONFIG_SCALAR, parse_duration, NULL};
     case ATTRIBUTE_TARGET:
         return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_check_target, NULL};
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
         return (struct attribute_syntax){CONFIG_SCALAR, parse_failback,
                                          "never, auto or a time like 'after 10m'"};
     case ATTRIBUTE_TIMING:
@@ -1025,7 +1027,7 @@ static bool attribute_has_default_value(const struct attribute *row, const void 
     if (row->size > sizeof(uint64_t)) {
         return cluster_is_default(row, object);
     }
-    return attribute_number(row, object) == row->standard;
+    return attribute_get_number(row, object) == row->standard;
 }
 
 /* Parses any attribute with the parser for its type, and rejects a value that the cluster's format cannot
@@ -1049,17 +1051,17 @@ int cluster_keys(const struct attribute rows[], int n, struct config_key ret[])
 {
     int n_keys = 0;
 
-    for (const struct attribute *row = rows; row < rows + n; row = attribute_next(row)) {
+    for (const struct attribute *row = rows; row < rows + n; row = attribute_next_sibling(row)) {
         struct attribute_syntax syntax = get_attribute_syntax(row->type);
 
         if (row->type == ATTRIBUTE_SECTION && row->or_zero) {
             syntax.kinds |= CONFIG_NONE;
         }
         ret[n_keys++] = (struct config_key){
-            .name = attribute_short(row),
+            .name = attribute_get_short_name(row),
             .kinds = syntax.kinds,
             .parse = parse_attribute,
-            .offset = attribute_base(row),
+            .offset = attribute_get_struct_offset(row),
             .expects = syntax.expects,
             .help = row->help,
             .attribute = row,

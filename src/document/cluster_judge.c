@@ -57,14 +57,14 @@ static int check_vmacs(struct cluster_reader *reader)
         if (a->settings.vmac == 0) {
             continue;
         }
-        if (vmac_number(&a->address.addr, a->settings.vmac) == 0) {
+        if (vmac_get_router_id(&a->address.addr, a->settings.vmac) == 0) {
             return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
                 "the address ends in 0, which is no number of a virtual router: expected one, 1 to %d", VMAC_MAX);
         }
         for (uint32_t k = 0; k < i; k++) {
             const struct vip_spec *b = &into->vips[k].item.spec;
 
-            if (vmac_clash(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
+            if (vmac_addresses_conflict(&a->address.addr, &a->settings, &b->address.addr, &b->settings)) {
                 return config_refuse(&reader->config, cluster_place(into->vips[i].at, "vmac"),
                     "%s is the virtual MAC address of VIP '%s', too: expected a number of its own, 1 to %d",
                     vmac_format(&a->address.addr, a->settings.vmac, text), b->name, VMAC_MAX);
@@ -266,7 +266,7 @@ static int changed_vip(struct cluster_reader *reader, struct wanted_vip *vip)
     struct vip_item *item = &vip->item;
     struct vip_spec now;
 
-    item->set = attributes_of_format(table->format);
+    item->set = attribute_get_bits_in_format(table->format);
     if (table->vips[item->slot].used) {
         cluster_spec(table, item->slot, &now);
         item->set = cluster_differ(&now, &item->spec);
@@ -306,14 +306,14 @@ static int deleted_vips(struct cluster_reader *reader)
     uint32_t all = 0;
 
     FOR_FIRST(vip, into->vips, into->n_vips) {
-        bits_put(stays, vip->item.slot, true);
+        bitset_assign(stays, vip->item.slot, true);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
         if (!vip_is_there(&table->vips[slot])) {
             continue;
         }
         all++;
-        if (!bits_have(stays, slot)) {
+        if (!bitset_test(stays, slot)) {
             into->deletes[into->changes.n_deletes++] = (struct move){.vip = (uint16_t)slot, .to = SLOT_NONE,
                 .reason = REASON_DELETED, .moved = table->vips[slot].moved};
         }
@@ -336,10 +336,10 @@ static int settle_url(struct cluster_reader *reader, int i)
     int slot = table_receiver_by_name(reader->table, receiver->name);
     char shown[RECEIVER_TARGET_SIZE];
 
-    if (!receiver_is_hidden(receiver)) {
+    if (!receiver_has_redacted_url(receiver)) {
         return 0;
     }
-    if (slot != SLOT_NONE && streq(receiver_public(&reader->table->receivers[slot], shown), receiver->target)) {
+    if (slot != SLOT_NONE && streq(receiver_redact_target(&reader->table->receivers[slot], shown), receiver->target)) {
         memcpy(receiver->target, reader->table->receivers[slot].target, sizeof receiver->target);
         return 0;
     }
@@ -484,7 +484,7 @@ void cluster_spec(const struct table *table, int slot, struct vip_spec *ret)
         memcpy(ret->group, table->groups[vip->group].name, sizeof ret->group);
     }
     hooks_set(ret->hooks, table_vip_hooks(table, slot));
-    ret->texts = table_vip_texts(table, slot);
+    ret->texts = table_get_vip_strings(table, slot);
     vip_settings_assign(to, settings, ~(uint32_t)(VIP_SET_PREFERS | VIP_SET_APART));
     FOR_FIRST(prefer, settings->prefers, settings->n_prefers) { /* what is preferred and may not hold it says nothing, and is refused in a document */
         if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
@@ -513,8 +513,8 @@ uint32_t cluster_differ(const struct vip_spec *a, const struct vip_spec *b)
 {
     struct vip_settings x = sorted(&a->settings), y = sorted(&b->settings);
 
-    return (vip_settings_differ(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
-           vip_texts_differ(&a->texts, &b->texts) |
+    return (vip_settings_find_differences(&x, &y) & ~(uint32_t)VIP_SET_PINNED) | /* that is no configuration */
+           vip_texts_find_differences(&a->texts, &b->texts) |
            (!streq(a->name, b->name) ? (uint32_t)VIP_SET_NAME : 0) |
            (!streq(a->group, b->group) ? (uint32_t)VIP_SET_GROUP : 0) |
            (!hooks_equal(a->hooks, b->hooks) ? (uint32_t)VIP_SET_HOOKS : 0) |

@@ -59,7 +59,7 @@ int cluster_read_name(struct config_reader *reader, const struct document_node *
         return config_refuse(reader, at, "'%s' is no name of %s: it means that there is none", at->text,
                              what);
     }
-    text_fill(ret, NAME_SIZE, at->text, strlen(at->text));
+    text_copy_padded(ret, NAME_SIZE, at->text, strlen(at->text));
     return 0;
 }
 

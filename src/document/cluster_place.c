@@ -126,7 +126,7 @@ static int check_node(struct cluster_reader *reader, const struct wanted_vip *vi
     if (reader->force || has_place(reader->table, node, spec)) {
         return 0;
     }
-    return refuse_place(reader, vip, at, 1ull << node, PHRASE("node '%s' has", reader->table->nodes[node].name));
+    return refuse_place(reader, vip, at, 1ull << node, FORMAT_TEMP("node '%s' has", reader->table->nodes[node].name));
 }
 
 static const struct wanted_group *group_of(const struct cluster_document *into, const struct wanted_vip *vip)

@@ -224,7 +224,7 @@ int cluster_read_receiver(struct cluster_reader *reader, const struct document_n
     if (err != 0) {
         return err;
     }
-    err = cluster_refuse_both(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_WAYS_N, "a notification goes one way");
+    err = cluster_refuse_both(&reader->config, map, RECEIVER_ATTRIBUTES, RECEIVER_METHODS_N, "a notification goes one way");
     if (err != 0) {
         return err;
     }
@@ -269,9 +269,9 @@ static int settle_zone(struct config_reader *reader, const struct document_node 
     }
     spec->address.addr = addr_with_zone(&spec->address.addr, zone_of_interface(spec->settings.dev));
     if (spec->name[0] == '\0') {
-        zone_default_name(&spec->address.addr, spec->settings.dev, spec->name);
+        zone_make_default_vip_name(&spec->address.addr, spec->settings.dev, spec->name);
     }
-    const char *error = zone_check_settings(&spec->address.addr, &spec->settings);
+    const char *error = zone_validate_vip_settings(&spec->address.addr, &spec->settings);
     if (error != NULL) {
         return config_refuse(reader, at, "%s", error);
     }
@@ -290,10 +290,10 @@ static int settle_vip(struct config_reader *reader, const struct document_node *
     if (rv != 0) {
         return rv;
     }
-    if (!vip_routes_are(spec->texts.route, family)) {
+    if (!vip_route_list_is_valid(spec->texts.route, family)) {
         return config_refuse(reader, cluster_place(map, "route"), "'%s' is no route of an IPv%u VIP", spec->texts.route, family);
     }
-    if (!vip_rules_are(spec->texts.rule, family)) {
+    if (!vip_rule_list_is_valid(spec->texts.rule, family)) {
         return config_refuse(reader, cluster_place(map, "rule"), "'%s' is no rule of an IPv%u VIP", spec->texts.rule, family);
     }
     if (addr_parse(spec->name, &addr) != 0) {
@@ -395,7 +395,7 @@ static int parse_services(struct config_reader *reader, const struct document_no
         struct wanted_service *wanted = &into->services[into->n_services];
 
         memset(wanted, 0, sizeof *wanted);
-        service_default(&wanted->service);
+        service_init_defaults(&wanted->service);
         wanted->at = item;
         int err = cluster_read_item(reader, item, "service", "{vips: [web], ports: [443], to: [10.0.0.11]},", wanted->service.name);
         if (err != 0) {
@@ -422,7 +422,7 @@ static int parse_notifications(struct config_reader *reader, const struct docume
         struct wanted_receiver *wanted = &into->receivers[into->n_receivers];
 
         memset(wanted, 0, sizeof *wanted);
-        receiver_default(&wanted->receiver);
+        receiver_init_defaults(&wanted->receiver);
         wanted->at = item;
         int err = cluster_read_item(reader, item, "notification", "{mail: ops@example.com},", wanted->receiver.name);
         if (err != 0) {

@@ -45,7 +45,7 @@ static int insert_comma_separated_vips(struct cluster_reader *reader, struct ser
     char name[NAME_SIZE];
 
     do {
-        if (receiver_next(&rest, name)) {
+        if (receiver_read_list_item(&rest, name)) {
             part.text = name + strspn(name, " ");
         } else {
             /* The name is empty or too long. The unchanged `part` then causes the error message. */
@@ -60,7 +60,7 @@ static int insert_comma_separated_vips(struct cluster_reader *reader, struct ser
 }
 
 /* Resolves the attribute `vips` of a service, which is one VIP or a list. A service without any VIP is
- * accepted here, and rejected by service_sound(). */
+ * accepted here, and rejected by service_validate(). */
 static int resolve_service_vips(struct cluster_reader *reader, const struct document_node *map,
                                 struct service *service, struct service_vip vips[SERVICE_VIPS_MAX])
 {
@@ -110,11 +110,12 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
         return err;
     }
     err = cluster_refuse_both(config, check, &SERVICE_ATTRIBUTES[SERVICE_HTTP],
-                              SERVICE_ASKED_PORT - SERVICE_HTTP, "a check does one thing");
+                              SERVICE_PROBE_PORT - SERVICE_HTTP, "a check does one thing");
     if (err != 0) {
         return err;
     }
-    service_settle(service, map_has_value_for_key(check, "every"), map_has_value_for_key(check, "timeout"));
+    service_adjust_check_defaults(service, map_has_value_for_key(check, "every"),
+                                  map_has_value_for_key(check, "timeout"));
 
     /* The VIPs of a document's service are resolved by cluster_judge_services(), when they have their slots.
      */
@@ -170,15 +171,15 @@ static int validate_document_service(struct cluster_reader *reader, int index)
     if (err != 0) {
         return err;
     }
-    if (!service_sound(&wanted->service, vips, &outcome)) {
+    if (!service_validate(&wanted->service, vips, &outcome)) {
         return reject_service(reader, wanted->at, &outcome);
     }
     FOR_FIRST(earlier, reader->into->services, index) {
         int vip = 0;
-        uint16_t port = service_clash(&wanted->service, &earlier->service, &vip);
+        uint16_t port = service_find_port_conflict(&wanted->service, &earlier->service, &vip);
 
         if (port != 0) {
-            service_say_clash(&outcome, &earlier->service, port, vips[vip].name);
+            service_report_port_conflict(&outcome, &earlier->service, port, vips[vip].name);
             return reject_service(reader, wanted->at, &outcome);
         }
     }

@@ -39,18 +39,18 @@ static void put_list(struct buffer *to, const char *list)
 {
     char item[ROUTES_SIZE];
 
-    buffer_put(to, "[");
+    buffer_append(to, "[");
     for (const char *at = list; *at != '\0';) {
         int n = (int)strcspn(at, ",");
         TEXT_PRINT(item, "%.*s", n, at);
-        buffer_put(to, at > list ? ", " : "");
+        buffer_append(to, at > list ? ", " : "");
         cluster_put_word(to, item);
         at += n;
         if (*at == ',') {
             at++;
         }
     }
-    buffer_put(to, "]");
+    buffer_append(to, "]");
 }
 
 const char *cluster_vip_name(const struct table *table, const struct cluster_document *document, int slot)
@@ -67,14 +67,14 @@ const char *cluster_check_name(const struct table *table, const struct cluster_d
 
 const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE])
 {
-    struct buffer to = buffer_of(ret, CLUSTER_SETTING_SIZE);
+    struct buffer to = buffer_from_array(ret, CLUSTER_SETTING_SIZE);
 
     if (failback_ms == 0) {
-        buffer_put(&to, "never");
+        buffer_append(&to, "never");
     } else if (failback_ms == 1) {
-        buffer_put(&to, "auto");
+        buffer_append(&to, "auto");
     } else {
-        buffer_put(&to, "after ");
+        buffer_append(&to, "after ");
         put_ms(&to, failback_ms);
     }
     return ret;
@@ -94,22 +94,22 @@ static void put_names(struct cluster_text *text, enum attribute_type type, uint6
     if (type != ATTRIBUTE_NODES) {
         cluster_sort_names(names, n);
     }
-    buffer_put(&text->to, "[");
+    buffer_append(&text->to, "[");
     for (size_t i = 0; i < n; i++) {
-        buffer_put(&text->to, i > 0 ? ", " : "");
+        buffer_append(&text->to, i > 0 ? ", " : "");
         cluster_put_word(&text->to, names[i]);
     }
-    buffer_put(&text->to, "]");
+    buffer_append(&text->to, "]");
 }
 
 static void put_prefers(struct buffer *to, const struct table *table, const struct prefer prefers[], int n)
 {
-    buffer_put(to, "{");
+    buffer_append(to, "{");
     for (int i = 0; i < n; i++) {
         cluster_put_word(to, table->nodes[prefers[i].node].name);
         buffer_print(to, ": %u%s", prefers[i].weight, i + 1 < n ? ", " : "");
     }
-    buffer_put(to, "}");
+    buffer_append(to, "}");
 }
 
 /* {after-take: {run: notify, timeout: 5s}}; a hook with the default timeout is its name alone */
@@ -126,13 +126,13 @@ static void put_hooks(struct buffer *to, const struct hook hooks[HOOK_POINTS_N])
         buffer_print(to, usual ? "%s%s: " : "%s%s: {run: ", between, hook_point_text((enum hook_point)i));
         cluster_put_word(to, hooks[i].program);
         if (!usual) {
-            buffer_put(to, ", timeout: ");
+            buffer_append(to, ", timeout: ");
             put_ms(to, hooks[i].timeout_ms);
-            buffer_put(to, "}");
+            buffer_append(to, "}");
         }
         between = ", ";
     }
-    buffer_put(to, "}");
+    buffer_append(to, "}");
 }
 
 /* A profile's name, or all that there is to say; `auto`, with its bounds where they are not the usual ones. */
@@ -141,12 +141,12 @@ static void put_timing(struct cluster_text *text, const struct settings *setting
     const struct timing_range *range = &settings->range, usual = timing_range_default();
     char name[TIMING_TEXT_SIZE];
 
-    timing_text(&settings->timing, name);
+    timing_format(&settings->timing, name);
     if (timing_is_auto(settings)) {
         buffer_print(&text->to, range->fastest_ms == usual.fastest_ms && range->slowest_ms == usual.slowest_ms ? "auto" : "{fastest: %s, slowest: %s}",
-                     timing_step_name(range->fastest_ms), timing_step_name(range->slowest_ms));
-    } else if (timing_profile(name) != NULL) {
-        buffer_put(&text->to, name);
+                     timing_get_step_name(range->fastest_ms), timing_get_step_name(range->slowest_ms));
+    } else if (timing_find_profile(name) != NULL) {
+        buffer_append(&text->to, name);
     } else {
         cluster_put_attributes(text, TIMING_ATTRIBUTES, TIMING_ATTRIBUTES_N, &settings->timing);
     }
@@ -161,7 +161,7 @@ static bool is_empty_or_default_number(const struct attribute *row, const void *
     if (row->size > sizeof(uint64_t)) {
         return *((const char *)of + row->offset) == '\0';
     }
-    return can_omit_number && attribute_number(row, of) == row->standard;
+    return can_omit_number && attribute_get_number(row, of) == row->standard;
 }
 
 /* Settings, times and counts are written always: what they are is worth seeing. What is written as a text says so itself. */
@@ -180,7 +180,7 @@ bool cluster_is_default(const struct attribute *row, const void *of)
     case ATTRIBUTE_NUMBER:
         return is_empty_or_default_number(row, of, row->standard == 0);
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
     case ATTRIBUTE_WORD:
     case ATTRIBUTE_FAILBACK:
     case ATTRIBUTE_DEV:
@@ -196,7 +196,7 @@ bool cluster_is_default(const struct attribute *row, const void *of)
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
     case ATTRIBUTE_TIMING:
         return is_empty_or_default_number(row, of, true);
     case ATTRIBUTE_TIME:
@@ -220,11 +220,11 @@ static void put_service_value(struct cluster_text *text, const struct attribute 
 {
     char value[SERVICE_VALUE_SIZE];
 
-    service_write(service, (int)(row - SERVICE_ATTRIBUTES), value);
+    service_format_attribute(service, (int)(row - SERVICE_ATTRIBUTES), value);
     if (value[0] != '\0' && row->type == ATTRIBUTE_SERVICE_PROBE) {
         cluster_put_word(&text->to, value);
     } else {
-        buffer_put(&text->to, value);
+        buffer_append(&text->to, value);
     }
 }
 
@@ -232,7 +232,7 @@ static void put_service_value(struct cluster_text *text, const struct attribute 
 static void put_receiver_value(struct cluster_text *text, const struct attribute *row, const struct receiver *receiver)
 {
     char redacted[RECEIVER_TARGET_SIZE];
-    const char *value = receiver_value(receiver, (int)(row - RECEIVER_ATTRIBUTES));
+    const char *value = receiver_get_attribute(receiver, (int)(row - RECEIVER_ATTRIBUTES));
 
     if (value[0] == '\0') {
         return;
@@ -240,7 +240,7 @@ static void put_receiver_value(struct cluster_text *text, const struct attribute
     if (row->type == ATTRIBUTE_RECEIVER_LIST) {
         put_list(&text->to, value);
     } else if (row == &RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK] && text->hides) {
-        cluster_put_word(&text->to, receiver_public(receiver, redacted));
+        cluster_put_word(&text->to, receiver_redact_target(receiver, redacted));
     } else {
         cluster_put_word(&text->to, value);
     }
@@ -250,30 +250,30 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
 {
     struct buffer *to = &text->to;
     const void *field = (const char *)of + row->offset;
-    uint64_t number = attribute_number(row, of);
+    uint64_t number = attribute_get_number(row, of);
     uint8_t n = ((const uint8_t *)of)[row->n_offset];
     char failback[CLUSTER_SETTING_SIZE];
 
     switch (row->type) {
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
-        buffer_put(to, attribute_says(row, of) ? "true" : "false");
+    case ATTRIBUTE_NEGATED_BOOL:
+        buffer_append(to, attribute_get_bool(row, of) ? "true" : "false");
         break;
     case ATTRIBUTE_WORD:
-        buffer_put(to, row->words[number]);
+        buffer_append(to, row->words[number]);
         break;
     case ATTRIBUTE_VMAC:
     case ATTRIBUTE_NUMBER:
-        buffer_print(to, row->type == ATTRIBUTE_VMAC && number == VMAC_OF_ADDRESS ? "true" : "%ju", number);
+        buffer_print(to, row->type == ATTRIBUTE_VMAC && number == VMAC_FROM_ADDRESS ? "true" : "%ju", number);
         break;
     case ATTRIBUTE_TIME:
         put_ms(to, (uint32_t)number);
         break;
     case ATTRIBUTE_FAILBACK:
-        buffer_put(to, cluster_failback((uint32_t)number - 1, failback));
+        buffer_append(to, cluster_failback((uint32_t)number - 1, failback));
         break;
-    case ATTRIBUTE_FAILBACK_OF_ALL:
-        buffer_put(to, cluster_failback((uint32_t)number, failback));
+    case ATTRIBUTE_CLUSTER_FAILBACK:
+        buffer_append(to, cluster_failback((uint32_t)number, failback));
         break;
     case ATTRIBUTE_DEV:
     case ATTRIBUTE_PROGRAM:
@@ -288,7 +288,7 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
         if (text->is_file) {
             cluster_put_word(to, PREFIX_TEXT(field));
         } else {
-            buffer_put(to, PREFIX_TEXT(field));
+            buffer_append(to, PREFIX_TEXT(field));
         }
         break;
     case ATTRIBUTE_LINKS:
@@ -318,7 +318,7 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
     case ATTRIBUTE_SECTION: /* nothing where there is nothing in it */
         cluster_put_attributes(text, row + 1, (int)row->max, of);
         if (to->used >= 2 && to->bytes[to->used - 2] == '{') {
-            buffer_cut(to, to->used - 2);
+            buffer_truncate(to, to->used - 2);
         }
         break;
     case ATTRIBUTE_PINNED:
@@ -342,37 +342,37 @@ void cluster_put_attributes(struct cluster_text *text, const struct attribute ro
 {
     struct buffer *to = &text->to;
 
-    buffer_put(to, "{");
+    buffer_append(to, "{");
     size_t begin = to->used;
-    for (const struct attribute *row = rows; row < rows + n; row = attribute_next(row)) {
-        const void *part = (const char *)of + attribute_base(row);
+    for (const struct attribute *row = rows; row < rows + n; row = attribute_next_sibling(row)) {
+        const void *part = (const char *)of + attribute_get_struct_offset(row);
         size_t before = to->used;
 
         if (row->type == ATTRIBUTE_NAME || row->since > text->table->format || cluster_is_default(row, part)) {
             continue;
         }
         if (before != begin) {
-            buffer_put(to, row == &TIMING_ATTRIBUTES[TIMING_MARGIN] && text->is_file ? ",\n    " : ", ");
+            buffer_append(to, row == &TIMING_ATTRIBUTES[TIMING_MARGIN] && text->is_file ? ",\n    " : ", ");
         }
-        buffer_put(to, attribute_short(row));
-        buffer_put(to, ": ");
+        buffer_append(to, attribute_get_short_name(row));
+        buffer_append(to, ": ");
         size_t start = to->used;
         cluster_put_value(text, row, part);
         if (to->used <= start) {
-            buffer_cut(to, before);
+            buffer_truncate(to, before);
         }
     }
-    buffer_put(to, "}");
+    buffer_append(to, "}");
 }
 
 void cluster_value(const struct table *table, const struct cluster_document *document, const struct attribute *row, const void *of, char ret[CLUSTER_VALUE_SIZE])
 {
-    struct cluster_text text = {.to = buffer_of(ret, CLUSTER_VALUE_SIZE), .table = table, .document = document, .hides = true};
+    struct cluster_text text = {.to = buffer_from_array(ret, CLUSTER_VALUE_SIZE), .table = table, .document = document, .hides = true};
 
     if (of == NULL) {
         return;
     }
-    of = (const char *)of + attribute_base(row);
+    of = (const char *)of + attribute_get_struct_offset(row);
     if (!cluster_is_default(row, of)) {
         cluster_put_value(&text, row, of);
     }

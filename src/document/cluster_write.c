@@ -10,16 +10,16 @@ _Static_assert(RECEIVERS_MAX <= NAMES_MAX, "put_all() has room for all names");
 /* A line for each setting; those of a section are a map. */
 static void put_settings(const struct table *table, struct cluster_text *text)
 {
-    buffer_put(&text->to, "settings:");
-    for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next(row)) {
+    buffer_append(&text->to, "settings:");
+    for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next_sibling(row)) {
         if (table->format >= row->since) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
         }
     }
-    buffer_put(&text->to, "\nvoters: ");
+    buffer_append(&text->to, "\nvoters: ");
     cluster_put_attributes(text, VOTING_ATTRIBUTES, VOTING_ATTRIBUTES_N, &table->voting);
-    buffer_put(&text->to, "\n");
+    buffer_append(&text->to, "\n");
 }
 
 static void put_head(struct cluster_text *text, const char *section, bool any)
@@ -29,11 +29,11 @@ static void put_head(struct cluster_text *text, const char *section, bool any)
 
 static void put_object(struct cluster_text *text, const char *name, const struct attribute rows[], int n, const void *of)
 {
-    buffer_put(&text->to, "  ");
+    buffer_append(&text->to, "  ");
     cluster_put_word(&text->to, name);
-    buffer_put(&text->to, ": ");
+    buffer_append(&text->to, ": ");
     cluster_put_attributes(text, rows, n, of);
-    buffer_put(&text->to, "\n");
+    buffer_append(&text->to, "\n");
 }
 
 static void put_capacities(const struct table *table, struct cluster_text *text)

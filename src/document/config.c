@@ -156,7 +156,7 @@ static int judge(struct document *document, bool to_run, struct config *ret, cha
         .checks_dir = "/etc/vipd/checks.d",
         .hooks_dir = "/etc/vipd/hooks.d",
         .notify.relay = "smtp://localhost:25",
-        .timing = *timing_profile("default"),
+        .timing = *timing_find_profile("default"),
         .range = timing_range_default(),
         .fence = CONFIG_FENCE_KERNEL,
         .log = LOG_NOTE,
@@ -216,7 +216,7 @@ uint64_t config_founding_digest(const struct config *config)
         hash = fnv64_update(hash, text, strlen(text) + 1);
     }
     FOR_ALL(row, TIMING_ATTRIBUTES) {
-        hash = fnv_number(hash, (uint32_t)attribute_number(row, &config->timing));
+        hash = fnv_number(hash, (uint32_t)attribute_get_number(row, &config->timing));
     }
     if (config->range.slowest_ms != 0) {
         hash = fnv_number(hash, config->range.fastest_ms);

@@ -61,7 +61,7 @@ static int check_file(const char *what, const char *path, int fd, char error[CON
 static int read_keys(const char *path, int fd, struct config_keys *ret, char error[CONFIG_ERROR_SIZE])
 {
     char text[KEY_TEXT_MAX + 1]; /* one more than is valid, to see that there is more */
-    char why[KEY_TEXT_WHY_SIZE];
+    char why[KEY_TEXT_ERROR_SIZE];
     size_t len = 0;
     ssize_t n = 1;
     int rv = 0;
@@ -169,7 +169,7 @@ int config_parse_password(struct config_reader *reader, const struct document_no
     if (n <= 0 || !is_valid_password(text, len)) {
         return config_refuse(reader, value, "password file %.200s: expected one line of 1 to %d printable ASCII characters without '\"'", path, CONFIG_PASSWORD_SIZE - 1);
     }
-    text_fill(field, CONFIG_PASSWORD_SIZE, text, len);
+    text_copy_padded(field, CONFIG_PASSWORD_SIZE, text, len);
     explicit_bzero(text, sizeof text);
     return 0;
 }

@@ -35,14 +35,14 @@ int config_refuse(struct config_reader *reader, const struct document_node *at, 
     if (used > 0) {
         used += (size_t)snprintf(reader->error + used, CONFIG_ERROR_SIZE - used, ": ");
     }
-    utf8_reveal(message, reader->error + used, CONFIG_ERROR_SIZE - used);
+    utf8_escape_misleading(message, reader->error + used, CONFIG_ERROR_SIZE - used);
     return -EINVAL;
 }
 
 /* "a, b, c", or as many as there is room for: "a, b and 5 others" */
 static void join_words(const char *const words[], int n, char ret[WORDS_SIZE])
 {
-    struct buffer to = buffer_of(ret, WORDS_SIZE);
+    struct buffer to = buffer_from_array(ret, WORDS_SIZE);
     int i = 0;
 
     for (; i < n && to.used + strlen(words[i]) + OTHERS_SIZE < WORDS_SIZE; i++) {
@@ -193,7 +193,7 @@ static const char *expected(const struct config_key *key, char ret[ATTRIBUTE_EXP
     if (key->expects != NULL) {
         return key->expects;
     }
-    return attribute_expected(key->attribute, ret);
+    return attribute_describe_valid_values(key->attribute, ret);
 }
 
 static int read_value(struct config_reader *reader, const struct document_node *value, const struct config_key *key,

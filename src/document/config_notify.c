@@ -62,7 +62,7 @@ static int parse_url(struct config_reader *reader, const struct document_node *v
     if (!url_has_scheme(value->text, scheme) && !url_has_scheme(value->text, tls_scheme)) {
         return config_refuse(reader, value, "'%.60s': expected %s", value->text, expected);
     }
-    const char *problem = url_trouble(value->text);
+    const char *problem = url_validate_authority(value->text);
     if (problem != NULL) {
         return config_refuse(reader, value, "'%.60s' %s", value->text, problem);
     }

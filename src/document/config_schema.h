@@ -46,7 +46,7 @@ struct config_key
     bool required;
     config_parser *parse;
     size_t offset;       /* of the field that parse writes */
-    const char *expects; /* completes "expected ..."; NULL: attribute_expected() does */
+    const char *expects; /* completes "expected ..."; NULL: attribute_describe_valid_values() does */
     const char *help;    /* one sentence: what it is for */
     const struct attribute *attribute; /* of the cluster's document: the row that parse reads; else NULL */
 };

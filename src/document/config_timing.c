@@ -47,7 +47,7 @@ static int check_timing(struct config_reader *reader, const struct document_node
 /* uint32_t, the interval of a step */
 static int parse_bound(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    uint32_t interval_ms = timing_step_named(value->text);
+    uint32_t interval_ms = timing_parse_step_name(value->text);
 
     if (interval_ms == 0) {
         return config_refuse(reader, value, "\"%.40s\" is no timing to choose: expected " TIMING_STEP_NAMES, value->text);
@@ -61,7 +61,7 @@ static int parse_profile(struct config_reader *reader, const struct document_nod
 {
     static const char *const words[TIMING_PROFILES_N + 1] = {"fast", "default", "wan", "auto"};
 
-    if (timing_profile(value->text) == NULL && !streq(value->text, "auto")) {
+    if (timing_find_profile(value->text) == NULL && !streq(value->text, "auto")) {
         return config_refuse_word(reader, value, "a timing profile", words, TIMING_PROFILES_N + 1);
     }
     *(const char **)field = value->text;
@@ -110,7 +110,7 @@ static int read_automatic_timing(struct config_reader *reader, const struct docu
             return err;
         }
     }
-    if (!timing_range_is_possible(&wanted->steps, why)) {
+    if (!timing_range_is_valid(&wanted->steps, why)) {
         return config_refuse(reader, value, "%s", why);
     }
     return 0;
@@ -123,7 +123,7 @@ static int read_fixed_timing(struct config_reader *reader, const struct document
     struct config_key keys[TIMING_ATTRIBUTES_N + 1];
 
     if (wanted->profile[0] != '\0') {
-        wanted->times = *timing_profile(wanted->profile);
+        wanted->times = *timing_find_profile(wanted->profile);
     }
     if (value->kind != DOCUMENT_MAP) {
         return 0;
@@ -140,7 +140,7 @@ static int read_fixed_timing(struct config_reader *reader, const struct document
 int config_parse_chosen_timing(struct config_reader *reader, const struct document_node *value, struct timing *timing, struct timing_range *range)
 {
     const struct document_node *name = value->kind == DOCUMENT_SCALAR ? value : find(value, "profile");
-    struct wanted wanted = {.times = *timing_profile("default"), .profile = "", .steps = timing_range_default()};
+    struct wanted wanted = {.times = *timing_find_profile("default"), .profile = "", .steps = timing_range_default()};
     int err;
 
     /* A request changes the current timing. In a file, a value that is left out is the default. */

@@ -145,7 +145,7 @@ int config_read_time(struct config_reader *reader, const struct document_node *v
         }
         return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
             strlen(number) > 2 || streq(key, "interval") || streq(key, "margin") ? "ms" : "s");
-    } else if (!duration_read(value->text, &ms)) {
+    } else if (!duration_parse_ms(value->text, &ms)) {
         return config_refuse(reader, value, "'%.40s' is not a duration: expected a number and a unit (ms, s, m, h, d), like 200ms or 60s", value->text);
     }
     *ret_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;

@@ -17,7 +17,7 @@ static bool is_compressed_document(const uint8_t *bytes, size_t size)
     return bytes[0] == 0;
 }
 
-int deflated_write(const char *text, size_t len, void *ret, size_t size, uint32_t *ret_len)
+int deflated_compress_text(const char *text, size_t len, void *ret, size_t size, uint32_t *ret_len)
 {
     uint8_t *out = ret;
 
@@ -38,7 +38,7 @@ int deflated_write(const char *text, size_t len, void *ret, size_t size, uint32_
     return 0;
 }
 
-size_t deflated_len(const void *bytes, size_t size)
+size_t deflated_get_text_len(const void *bytes, size_t size)
 {
     const uint8_t *stored = bytes;
 
@@ -48,10 +48,10 @@ size_t deflated_len(const void *bytes, size_t size)
     return big_endian_get(stored + 1, LENGTH_FIELD_SIZE);
 }
 
-int deflated_read(const void *bytes, size_t size, size_t max, char **ret, size_t *ret_len)
+int deflated_extract_text(const void *bytes, size_t size, size_t max, char **ret, size_t *ret_len)
 {
     const uint8_t *stored = bytes;
-    size_t len = deflated_len(bytes, size);
+    size_t len = deflated_get_text_len(bytes, size);
 
     if (len > max) {
         return -EFBIG;

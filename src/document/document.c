@@ -91,7 +91,7 @@ int document_fault(const struct document *document, const struct document_node *
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    utf8_reveal(text, error + n, DOCUMENT_ERROR_SIZE - (size_t)n); /* the name leaves half of it, at least */
+    utf8_escape_misleading(text, error + n, DOCUMENT_ERROR_SIZE - (size_t)n); /* the name leaves half of it, at least */
     return -EINVAL;
 }
 
@@ -512,7 +512,7 @@ static int decode_and_parse(struct reader *reader, const char *bytes, size_t siz
     if (size > DOCUMENT_SIZE_MAX) {
         return fault_at(reader, -EFBIG, &(yaml_mark_t){0}, "larger than %d bytes", DOCUMENT_SIZE_MAX);
     }
-    if (!utf16_is(bytes, size)) {
+    if (!utf16_is_detected(bytes, size)) {
         return read_text(reader, bytes, size);
     }
     char *text = utf16_to_utf8(bytes, size, &size);

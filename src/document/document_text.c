@@ -154,7 +154,7 @@ bool document_text_complaint(const char *text, size_t len, bool quoted, char ret
     uint32_t code = 0;
 
     for (const char *at = text; at < text + len;) {
-        const char *next = at + utf8_take(at, &code);
+        const char *next = at + utf8_decode_char(at, &code);
 
         if (utf8_is_invisible(code) && code != 0x200c && code != 0x200d) {
             snprintf(ret, DOCUMENT_ERROR_SIZE, "an invisible character (U+%04X) in '%.100s': type it anew", (unsigned)code, text);
@@ -164,7 +164,7 @@ bool document_text_complaint(const char *text, size_t len, bool quoted, char ret
             snprintf(ret, DOCUMENT_ERROR_SIZE, "text with a control character or a line break");
             return true;
         }
-        if (utf8_is_odd_blank(code) && (at == text || next == text + len)) { /* it looks like a blank and is none */
+        if (utf8_is_non_ascii_space(code) && (at == text || next == text + len)) { /* it looks like a blank and is none */
             snprintf(ret, DOCUMENT_ERROR_SIZE, "a no-break space or the like (U+%04X): type a blank in its place", (unsigned)code);
             return true;
         }

@@ -27,22 +27,22 @@ static int parse_hex_digit(char c)
 /* Appends the keys on one line, which has no surrounding white space, to `keys`. Returns 0, or -EINVAL with a
  * message in `ret_why`. */
 static int parse_key_line(const char *line, size_t len, unsigned line_number, struct config_keys *keys,
-                          char ret_why[KEY_TEXT_WHY_SIZE])
+                          char ret_why[KEY_TEXT_ERROR_SIZE])
 {
     for (size_t i = 0; i < len; i++) {
         if (parse_hex_digit(line[i]) < 0) {
-            snprintf(ret_why, KEY_TEXT_WHY_SIZE, "character %zu of line %u is no hexadecimal digit", i + 1,
+            snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "character %zu of line %u is no hexadecimal digit", i + 1,
                      line_number);
             return -EINVAL;
         }
     }
     if (len % DIGITS_PER_KEY != 0) {
-        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "line %u has %zu hexadecimal digits", line_number, len);
+        snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "line %u has %zu hexadecimal digits", line_number, len);
         return -EINVAL;
     }
     for (const char *digits = line; digits < line + len; digits += DIGITS_PER_KEY) {
         if (keys->n == CONFIG_KEYS_MAX) {
-            snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it holds more than %d keys", CONFIG_KEYS_MAX);
+            snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "it holds more than %d keys", CONFIG_KEYS_MAX);
             return -EINVAL;
         }
         for (size_t i = 0; i < CONFIG_KEY_SIZE; i++) {
@@ -62,7 +62,7 @@ static bool is_blank(char c)
 /* Parses the lines of a UTF-8 key file into `keys`, skipping the byte-order mark `bom` if the text begins
  * with it. Returns 0, or -EINVAL with a message in `ret_why`. */
 static int parse_key_lines(const char *text, size_t len, const char *bom, struct config_keys *keys,
-                           char ret_why[KEY_TEXT_WHY_SIZE])
+                           char ret_why[KEY_TEXT_ERROR_SIZE])
 {
     const char *at = text;
     const char *end = text + len;
@@ -89,19 +89,19 @@ static int parse_key_lines(const char *text, size_t len, const char *bom, struct
         at = newline != NULL ? newline + 1 : end;
     }
     if (keys->n == 0) {
-        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it is empty");
+        snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "it is empty");
         return -EINVAL;
     }
     return 0;
 }
 
-int key_text_parse(const char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_WHY_SIZE])
+int key_text_parse(const char *text, size_t len, struct config_keys *ret, char ret_why[KEY_TEXT_ERROR_SIZE])
 {
     struct config_keys keys = {0};
     int err;
 
     if (len > KEY_TEXT_MAX) {
-        snprintf(ret_why, KEY_TEXT_WHY_SIZE, "it is longer than %d bytes", KEY_TEXT_MAX);
+        snprintf(ret_why, KEY_TEXT_ERROR_SIZE, "it is longer than %d bytes", KEY_TEXT_MAX);
         return -EINVAL;
     }
     if (utf16_has_byte_order_mark(text, len)) {

@@ -5,8 +5,8 @@
 
 #include "document/config.h"
 
-#define KEY_TEXT_MAX 1024     /* maximum size of a key file in bytes; ample for two keys and comments */
-#define KEY_TEXT_WHY_SIZE 160 /* buffer size for an error message of key_text_parse() */
+#define KEY_TEXT_MAX 1024       /* maximum size of a key file in bytes; ample for two keys and comments */
+#define KEY_TEXT_ERROR_SIZE 160 /* buffer size for an error message of key_text_parse() */
 
 /* Parses the `len` bytes of a key file into *ret. The file may be UTF-8 or, with a byte-order mark, UTF-16.
  * Carriage returns, spaces around a key, empty lines and comment lines (#) are ignored. Two keys may also
@@ -15,6 +15,6 @@
  * Returns 0, or -EINVAL with a message in `ret_why` that reveals nothing of a key. The function wipes its own
  * copies of the keys; the caller wipes `text`. */
 NODISCARD int key_text_parse(const char *text, size_t len, struct config_keys *ret,
-                             char ret_why[KEY_TEXT_WHY_SIZE]);
+                             char ret_why[KEY_TEXT_ERROR_SIZE]);
 
 #endif

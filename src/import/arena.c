@@ -15,7 +15,7 @@ struct arena_block
     max_align_t bytes[];
 };
 
-void *arena_take(struct arena *arena, size_t size)
+void *arena_alloc(struct arena *arena, size_t size)
 {
     size_t aligned_size = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
 
@@ -56,7 +56,7 @@ void arena_free(struct arena *arena)
 
 char *arena_copy_string(struct arena *arena, const char *text, size_t len)
 {
-    char *copy = arena_take(arena, len + 1);
+    char *copy = arena_alloc(arena, len + 1);
 
     memcpy(copy, text, len);
     return copy;
@@ -72,7 +72,7 @@ char *arena_vprintf(struct arena *arena, const char *format, va_list args)
     if (len < 0) {
         abort();
     }
-    char *text = arena_take(arena, (size_t)len + 1);
+    char *text = arena_alloc(arena, (size_t)len + 1);
     vsnprintf(text, (size_t)len + 1, format, args);
     return text;
 }
@@ -99,7 +99,7 @@ void *arena_grow_array(struct arena *arena, void *array, size_t n, size_t size)
     if (capacity > SIZE_MAX / size) {
         abort();
     }
-    void *larger = arena_take(arena, capacity * size);
+    void *larger = arena_alloc(arena, capacity * size);
     if (n > 0) {
         memcpy(larger, array, n * size);
     }

@@ -19,7 +19,7 @@ struct arena
 };
 
 /* Allocates `size` bytes in the arena. Returns zeroed memory that is aligned for any type. */
-void *arena_take(struct arena *arena, size_t size);
+void *arena_alloc(struct arena *arena, size_t size);
 
 /* Frees everything that was allocated in the arena, which is then empty and can be used again. */
 void arena_free(struct arena *arena);

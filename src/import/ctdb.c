@@ -95,7 +95,7 @@ static void add_public_address(struct import *import, const struct ctdb_line *li
         .dev = is_single_interface_name(line->interfaces) ? line->interfaces : NULL,
         .group = DRAFT_NO_GROUP,
         .nodes = nodes,
-        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSET,
         .at = line->at,
     };
     draft_add_vip(import, &vip);

@@ -28,7 +28,7 @@ const char *draft_sanitize_name(struct import *import, const char *text)
         return text;
     }
     size_t len = strlen(text);
-    char *name = arena_take(&import->arena, len + 2);
+    char *name = arena_alloc(&import->arena, len + 2);
     size_t n = 0;
 
     for (size_t i = 0; i < len && n < NAME_MAX_LEN; i++) {
@@ -148,12 +148,12 @@ const char *draft_add_check(struct import *import, const struct draft_check *che
 
 void draft_add_output_file(struct import *import, const char *path, bool is_program, const char *text)
 {
-    struct import_product file = {.path = path, .is_program = is_program, .text = text};
+    struct import_output_file file = {.path = path, .is_program = is_program, .text = text};
 
     APPEND(import, import->products, import->n_products, file);
 }
 
-static const struct import_product *find_output_file(const struct import *import, const char *path)
+static const struct import_output_file *find_output_file(const struct import *import, const char *path)
 {
     FOR_FIRST(file, import->products, import->n_products) {
         if (streq(file->path, path)) {
@@ -189,7 +189,7 @@ const char *draft_add_program(struct import *import, const char *folder, const c
     }
     for (int number = 2;; number++) {
         const char *path = IMPORT_PRINT(import, "%s/%s", folder, file_name);
-        const struct import_product *existing = find_output_file(import, path);
+        const struct import_output_file *existing = find_output_file(import, path);
 
         if (existing == NULL) {
             draft_add_output_file(import, path, true, text);

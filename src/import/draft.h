@@ -1,8 +1,8 @@
 #ifndef VIPD_IMPORT_DRAFT_H
 #define VIPD_IMPORT_DRAFT_H
 
-/* The draft: the content of a cluster document as structs. The readers fill it, and draft_write() prints it
- * as YAML.
+/* The draft: the content of a cluster document as structs. The readers fill it, and draft_write_document()
+ * prints it as YAML.
  *
  * A node is identified by its index in draft.nodes, and a set of nodes is a 64-bit mask of these indexes. All
  * strings and arrays are in the import's arena, and the arrays grow by APPEND(). */
@@ -22,7 +22,7 @@ struct place
 #define DRAFT_NO_GROUP (-1)
 
 /* These values of failback_ms are special. A larger value is the delay before the failback. */
-#define DRAFT_FAILBACK_UNSAID (-1) /* The document has no `failback` attribute. */
+#define DRAFT_FAILBACK_UNSET (-1) /* The document has no `failback` attribute. */
 #define DRAFT_FAILBACK_NEVER 0
 #define DRAFT_FAILBACK_AT_ONCE 1
 
@@ -58,7 +58,7 @@ struct draft_check
 };
 
 /* The placement attributes that both VIPs and groups have. */
-struct draft_wish
+struct draft_placement
 {
     uint32_t prefer[NODES_MAX]; /* preference of each node, or 0 for none */
     const char **require;       /* names of the required health checks */
@@ -69,7 +69,7 @@ struct draft_wish
 struct draft_group
 {
     const char *name;
-    struct draft_wish wish;
+    struct draft_placement wish;
     struct place at;
 };
 
@@ -84,13 +84,13 @@ struct draft_vip
 {
     const char *name;
     struct prefix address;
-    const char *dev;           /* interface of the VIP, or NULL if each node chooses it by the subnet */
-    int group;                 /* index in draft.groups, or DRAFT_NO_GROUP */
-    uint64_t nodes;            /* nodes that may hold the VIP, or 0 for all nodes */
-    struct draft_wish wish;    /* placement attributes; used only if the VIP has no group */
-    const char *after_take;    /* program of the user hook `after-take`, or NULL */
-    const char *after_release; /* program of the user hook `after-release`, or NULL */
-    const char **track;        /* other interfaces that must be up on the node that holds the VIP */
+    const char *dev;             /* interface of the VIP, or NULL if each node chooses it by the subnet */
+    int group;                   /* index in draft.groups, or DRAFT_NO_GROUP */
+    uint64_t nodes;              /* nodes that may hold the VIP, or 0 for all nodes */
+    struct draft_placement wish; /* placement attributes; used only if the VIP has no group */
+    const char *after_take;      /* program of the user hook `after-take`, or NULL */
+    const char *after_release;   /* program of the user hook `after-release`, or NULL */
+    const char **track;          /* other interfaces that must be up on the node that holds the VIP */
     size_t n_track;
     struct draft_route_list routes;
     struct draft_route_list rules;
@@ -173,7 +173,7 @@ bool draft_has_node(const struct draft *draft, const char *name);
 
 /* Formats a string as a YAML scalar. Returns `text` itself, or a copy in double quotes if YAML could read
  * `text` as something other than a string. */
-const char *draft_word(struct import *import, const char *text);
+const char *draft_format_yaml_scalar(struct import *import, const char *text);
 
 /* Converts a string to a valid name of a VIP, group or check, by replacing invalid characters with '-'.
  * Returns `text` itself if it is a valid name already. */

@@ -12,10 +12,10 @@
 
 #define BACKEND_WEIGHT_MAX 1000
 
-const char *draft_word(struct import *import, const char *text)
+const char *draft_format_yaml_scalar(struct import *import, const char *text)
 {
     size_t size = YAML_QUOTED_SIZE(strlen(text));
-    struct buffer scalar = buffer_of(arena_take(&import->arena, size), size);
+    struct buffer scalar = buffer_from_array(arena_alloc(&import->arena, size), size);
 
     yaml_append_scalar(&scalar, text);
     return scalar.bytes;
@@ -36,24 +36,24 @@ static const char *format_duration(struct import *import, uint32_t ms)
 static void begin_object_line(struct import *import, struct text *line, const char *name)
 {
     *line = (struct text){.arena = &import->arena};
-    text_print(line, "  %s: {", draft_word(import, name));
+    text_append_format(line, "  %s: {", draft_format_yaml_scalar(import, name));
 }
 
 /* Appends `line` to the document, with the closing brace and a comment that names the object's origin. */
 static void finish_object_line(struct import *import, struct text *line, struct place origin)
 {
-    text_print(&import->document, "%s}", text_get(line));
+    text_append_format(&import->document, "%s}", text_get_string(line));
     if (origin.line > 0) {
-        text_print(&import->document, "  # %s:%d", origin.file, origin.line);
+        text_append_format(&import->document, "  # %s:%d", origin.file, origin.line);
     }
-    text_print(&import->document, "\n");
+    text_append_format(&import->document, "\n");
 }
 
 /* Appends "key: value" to an open YAML map, unless `value` is NULL. `value` must already be valid YAML. */
 static void add_attribute(struct text *map, const char *key, const char *value)
 {
     if (value != NULL) {
-        text_print(map, "%s%s: %s", map->bytes[map->len - 1] == '{' ? "" : ", ", key, value);
+        text_append_format(map, "%s%s: %s", map->bytes[map->len - 1] == '{' ? "" : ", ", key, value);
     }
 }
 
@@ -61,14 +61,14 @@ static void add_attribute(struct text *map, const char *key, const char *value)
 static void add_string_attribute(struct import *import, struct text *map, const char *key, const char *value)
 {
     if (value != NULL) {
-        add_attribute(map, key, draft_word(import, value));
+        add_attribute(map, key, draft_format_yaml_scalar(import, value));
     }
 }
 
 static void add_number_if_nonzero(struct text *map, const char *key, unsigned number)
 {
     if (number != 0) {
-        add_attribute(map, key, PHRASE("%u", number));
+        add_attribute(map, key, FORMAT_TEMP("%u", number));
     }
 }
 
@@ -80,20 +80,21 @@ static void add_duration_if_nonzero(struct import *import, struct text *map, con
 }
 
 /* Returns the preferred nodes and their weights as a YAML map, or NULL if no node is preferred. */
-static const char *format_preferred_nodes(struct import *import, const struct draft_wish *placement)
+static const char *format_preferred_nodes(struct import *import, const struct draft_placement *placement)
 {
     struct text map = {.arena = &import->arena};
 
     for (int i = 0; i < import->draft.n_nodes; i++) {
         if (placement->prefer[i] != 0) {
-            text_print(&map, "%s%s: %u", map.len == 0 ? "{" : ", ",
-                       draft_word(import, import->draft.nodes[i].name), placement->prefer[i]);
+            text_append_format(&map, "%s%s: %u", map.len == 0 ? "{" : ", ",
+                               draft_format_yaml_scalar(import, import->draft.nodes[i].name),
+                               placement->prefer[i]);
         }
     }
     if (map.len == 0) {
         return NULL;
     }
-    return IMPORT_PRINT(import, "%s}", text_get(&map));
+    return IMPORT_PRINT(import, "%s}", text_get_string(&map));
 }
 
 /* Returns `n` strings as a YAML list such as "[a, b]", or NULL if `n` is 0. */
@@ -105,15 +106,15 @@ static const char *format_string_list(struct import *import, const char *const *
         return NULL;
     }
     for (size_t i = 0; i < n; i++) {
-        text_print(&list, "%s%s", i == 0 ? "[" : ", ", draft_word(import, strings[i]));
+        text_append_format(&list, "%s%s", i == 0 ? "[" : ", ", draft_format_yaml_scalar(import, strings[i]));
     }
-    return IMPORT_PRINT(import, "%s]", text_get(&list));
+    return IMPORT_PRINT(import, "%s]", text_get_string(&list));
 }
 
 /* Returns the value of the attribute "failback", or NULL if the imported configuration does not set it. */
 static const char *format_failback(struct import *import, int64_t failback_ms)
 {
-    if (failback_ms == DRAFT_FAILBACK_UNSAID) {
+    if (failback_ms == DRAFT_FAILBACK_UNSET) {
         return NULL;
     }
     if (failback_ms == 0) {
@@ -126,7 +127,7 @@ static const char *format_failback(struct import *import, int64_t failback_ms)
 }
 
 static void add_placement_attributes(struct import *import, struct text *line,
-                                     const struct draft_wish *placement)
+                                     const struct draft_placement *placement)
 {
     add_attribute(line, "prefer", format_preferred_nodes(import, placement));
     add_attribute(line, "require", format_string_list(import, placement->require, placement->n_require));
@@ -140,20 +141,20 @@ static void write_settings_section(struct import *import)
     /* Only an import from kube-vip sets an AS number, and it sets no announcement options. So the key
      * "settings" is never written twice. */
     if (draft->bgp_as != 0) {
-        text_print(&import->document, "settings: {bgp: {as: %u}}\n", draft->bgp_as);
+        text_append_format(&import->document, "settings: {bgp: {as: %u}}\n", draft->bgp_as);
     }
     if (draft->announce_count == 0 && draft->announce_refresh_s == 0) {
         return;
     }
 
     struct text map = {.arena = &import->arena};
-    text_print(&map, "settings: {announce: {");
+    text_append_format(&map, "settings: {announce: {");
     add_number_if_nonzero(&map, "count", draft->announce_count);
     add_duration_if_nonzero(import, &map, "interval", draft->announce_interval_ms);
     if (draft->announce_refresh_s != 0) {
         add_attribute(&map, "refresh", IMPORT_PRINT(import, "%us", draft->announce_refresh_s));
     }
-    text_print(&import->document, "%s}}\n", text_get(&map));
+    text_append_format(&import->document, "%s}}\n", text_get_string(&map));
 }
 
 static void write_checks_section(struct import *import)
@@ -161,12 +162,12 @@ static void write_checks_section(struct import *import)
     if (import->draft.n_checks == 0) {
         return;
     }
-    text_print(&import->document, "checks:\n");
+    text_append_format(&import->document, "checks:\n");
     FOR_FIRST(check, import->draft.checks, import->draft.n_checks) {
         struct text line;
 
         begin_object_line(import, &line, check->name);
-        add_attribute(&line, check_kind_text(check->kind), draft_word(import, check->target));
+        add_attribute(&line, check_kind_text(check->kind), draft_format_yaml_scalar(import, check->target));
         add_duration_if_nonzero(import, &line, "every", check->every_ms);
         add_duration_if_nonzero(import, &line, "timeout", check->timeout_ms);
         add_number_if_nonzero(&line, "fall", check->fall);
@@ -181,7 +182,7 @@ static void write_groups_section(struct import *import)
     if (import->draft.n_groups == 0) {
         return;
     }
-    text_print(&import->document, "groups:\n");
+    text_append_format(&import->document, "groups:\n");
     FOR_FIRST(group, import->draft.groups, import->draft.n_groups) {
         struct text line;
 
@@ -211,11 +212,11 @@ static const char *format_vip_hooks(struct import *import, const struct draft_vi
     if (vip->after_take == NULL && vip->after_release == NULL) {
         return NULL;
     }
-    text_print(&map, "{");
+    text_append_format(&map, "{");
     add_attribute(&map, "after-take", vip->after_take);
     add_attribute(&map, "after-release", vip->after_release);
-    text_print(&map, "}");
-    return text_get(&map);
+    text_append_format(&map, "}");
+    return text_get_string(&map);
 }
 
 static void write_vip_line(struct import *import, const struct draft_vip *vip)
@@ -250,7 +251,7 @@ static void write_vips_section(struct import *import)
     if (import->draft.n_vips == 0) {
         return;
     }
-    text_print(&import->document, "vips:\n");
+    text_append_format(&import->document, "vips:\n");
     FOR_FIRST(vip, import->draft.vips, import->draft.n_vips) {
         write_vip_line(import, vip);
     }
@@ -286,13 +287,14 @@ static const char *format_service_backends(struct import *import, const struct d
         if (max_weight > BACKEND_WEIGHT_MAX) {
             weight = 1 + backend->weight * (BACKEND_WEIGHT_MAX - 1) / max_weight;
         }
-        text_print(&map, "%s\"%s\": {", map.len == 0 ? "{" : ", ", format_backend_address(backend, address));
+        text_append_format(&map, "%s\"%s\": {", map.len == 0 ? "{" : ", ",
+                           format_backend_address(backend, address));
         if (max_weight != min_weight) {
-            text_print(&map, "weight: %u", weight);
+            text_append_format(&map, "weight: %u", weight);
         }
-        text_print(&map, "}");
+        text_append_format(&map, "}");
     }
-    return IMPORT_PRINT(import, "%s}", text_get(&map));
+    return IMPORT_PRINT(import, "%s}", text_get_string(&map));
 }
 
 /* Returns the health check of a service as a YAML map, or NULL if none of its options is set. */
@@ -300,7 +302,7 @@ static const char *format_service_check(struct import *import, const struct draf
 {
     struct text map = {.arena = &import->arena};
 
-    text_print(&map, "{");
+    text_append_format(&map, "{");
     if (service->check != NULL) {
         if (service->check_target != NULL) {
             add_string_attribute(import, &map, service->check, service->check_target);
@@ -316,7 +318,7 @@ static const char *format_service_check(struct import *import, const struct draf
     if (map.len == strlen("{")) {
         return NULL;
     }
-    return IMPORT_PRINT(import, "%s}", text_get(&map));
+    return IMPORT_PRINT(import, "%s}", text_get_string(&map));
 }
 
 static void write_service_line(struct import *import, const struct draft_service *service)
@@ -325,11 +327,12 @@ static void write_service_line(struct import *import, const struct draft_service
     struct text line;
 
     for (size_t i = 0; i < service->n_ports; i++) {
-        text_print(&ports, "%s%u%s", i == 0 ? "" : ", ", service->ports[i], service->is_udp ? "/udp" : "");
+        text_append_format(&ports, "%s%u%s", i == 0 ? "" : ", ", service->ports[i],
+                           service->is_udp ? "/udp" : "");
     }
     begin_object_line(import, &line, service->name);
     add_attribute(&line, "vips", format_string_list(import, service->vips, service->n_vips));
-    add_attribute(&line, "ports", IMPORT_PRINT(import, "[%s]", text_get(&ports)));
+    add_attribute(&line, "ports", IMPORT_PRINT(import, "[%s]", text_get_string(&ports)));
     add_attribute(&line, "to", format_service_backends(import, service));
     add_attribute(&line, "mode", service->is_direct ? "direct" : NULL);
     add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
@@ -343,7 +346,7 @@ static void write_services_section(struct import *import)
     if (import->draft.n_services == 0) {
         return;
     }
-    text_print(&import->document, "services:\n");
+    text_append_format(&import->document, "services:\n");
     FOR_FIRST(service, import->draft.services, import->draft.n_services) {
         write_service_line(import, service);
     }
@@ -356,24 +359,25 @@ static void write_notifications_section(struct import *import)
     if (import->draft.n_mails == 0) {
         return;
     }
-    text_print(&import->document, "notifications:\n");
+    text_append_format(&import->document, "notifications:\n");
     begin_object_line(import, &line, import->draft.origin);
     add_attribute(&line, "mail", format_string_list(import, import->draft.mails, import->draft.n_mails));
     finish_object_line(import, &line, import->draft.mails_at);
 }
 
-void draft_write(struct import *import)
+void draft_write_document(struct import *import)
 {
-    text_print(&import->document,
-               "# The VIPs of %s, as `vipctl import` read its configuration. What this cannot say, that "
-               "command told line by line.\n"
-               "#\n"
-               "#     vipctl diff -f FILE     shows what would change\n"
-               "#     vipctl apply -f FILE    changes it. In a section that is there, what is not listed is "
-               "deleted: add VIPs that\n"
-               "#                             the cluster has already (`vipctl export`)\n"
-               "\n",
-               import->draft.origin);
+    text_append_format(
+        &import->document,
+        "# The VIPs of %s, as `vipctl import` read its configuration. What this cannot say, that "
+        "command told line by line.\n"
+        "#\n"
+        "#     vipctl diff -f FILE     shows what would change\n"
+        "#     vipctl apply -f FILE    changes it. In a section that is there, what is not listed is "
+        "deleted: add VIPs that\n"
+        "#                             the cluster has already (`vipctl export`)\n"
+        "\n",
+        import->draft.origin);
     write_settings_section(import);
     write_checks_section(import);
     write_groups_section(import);

@@ -38,17 +38,17 @@ static const char *format_peer_list(struct import *import)
     size_t n_unnamed = 0;
 
     FOR_FIRST(node, draft->nodes, draft->n_nodes) {
-        text_print(&text, "  %s: %s\n", draft_word(import, node->name),
-                   format_node_endpoint(import, &node->addr));
+        text_append_format(&text, "  %s: %s\n", draft_format_yaml_scalar(import, node->name),
+                           format_node_endpoint(import, &node->addr));
     }
     FOR_FIRST(peer, draft->peers, draft->n_peers) {
         if (!is_address_of_named_node(draft, peer)) {
             n_unnamed++;
-            text_print(&text, "  peer-%zu: %s   # the name that its own file gives\n", n_unnamed,
-                       format_node_endpoint(import, peer));
+            text_append_format(&text, "  peer-%zu: %s   # the name that its own file gives\n", n_unnamed,
+                               format_node_endpoint(import, peer));
         }
     }
-    return text_get(&text);
+    return text_get_string(&text);
 }
 
 /* Returns the `notify` line of a node's file, with the SMTP relay and the sender, or "" if it needs none. */
@@ -60,16 +60,16 @@ static const char *format_mail_settings(struct import *import)
     if (draft->n_mails == 0 || (draft->mail_relay == NULL && draft->mail_from == NULL)) {
         return "";
     }
-    text_print(&text, "notify: {");
+    text_append_format(&text, "notify: {");
     if (draft->mail_relay != NULL) {
-        text_print(&text, "relay: %s%s", draft_word(import, draft->mail_relay),
-                   draft->mail_from != NULL ? ", " : "");
+        text_append_format(&text, "relay: %s%s", draft_format_yaml_scalar(import, draft->mail_relay),
+                           draft->mail_from != NULL ? ", " : "");
     }
     if (draft->mail_from != NULL) {
-        text_print(&text, "from: %s", draft_word(import, draft->mail_from));
+        text_append_format(&text, "from: %s", draft_format_yaml_scalar(import, draft->mail_from));
     }
-    text_print(&text, "}\n");
-    return text_get(&text);
+    text_append_format(&text, "}\n");
+    return text_get_string(&text);
 }
 
 static const char *format_node_file(struct import *import, const struct draft_node *node)
@@ -83,8 +83,9 @@ static const char *format_node_file(struct import *import, const struct draft_no
         "data: /var/lib/vipd\n"
         "key-file: /etc/vipd/cluster.key   # vipctl keygen; the same on every node, mode 0600\n"
         "peers:                            # the same on every node\n%s%s",
-        node->name, draft_word(import, import->draft.cluster), draft_word(import, node->name),
-        format_node_endpoint(import, &node->addr), format_peer_list(import), format_mail_settings(import));
+        node->name, draft_format_yaml_scalar(import, import->draft.cluster),
+        draft_format_yaml_scalar(import, node->name), format_node_endpoint(import, &node->addr),
+        format_peer_list(import), format_mail_settings(import));
 }
 
 void draft_write_node_files(struct import *import)

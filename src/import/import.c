@@ -18,7 +18,7 @@ struct import *import_new(const struct import_access *access, const char *cluste
     return import;
 }
 
-void import_no_probe(struct import *import)
+void import_disable_probes(struct import *import)
 {
     import->draft.no_probe = true;
 }
@@ -31,7 +31,8 @@ void import_free(struct import *import)
     }
 }
 
-void import_file(struct import *import, const char *node, const char *path, const void *bytes, size_t size)
+void import_add_file(struct import *import, const char *node, const char *path, const void *bytes,
+                     size_t size)
 {
     struct import_source source = {.node = node, .path = source_sanitize_path(import, path)};
 
@@ -59,7 +60,7 @@ bool import_finish(struct import *import)
     }
     if (!import->failed) {
         draft_enforce_limits(import);
-        draft_write(import);
+        draft_write_document(import);
         if (import->draft.cluster != NULL) {
             draft_write_node_files(import);
         }
@@ -68,18 +69,18 @@ bool import_finish(struct import *import)
     return !import->failed;
 }
 
-const char *import_document(const struct import *import)
+const char *import_get_document(const struct import *import)
 {
-    return text_get(&import->document);
+    return text_get_string(&import->document);
 }
 
-const struct import_note *import_notes(const struct import *import, size_t *ret_n)
+const struct import_note *import_get_notes(const struct import *import, size_t *ret_n)
 {
     *ret_n = import->n_notes;
     return import->notes;
 }
 
-const struct import_product *import_products(const struct import *import, size_t *ret_n)
+const struct import_output_file *import_get_output_files(const struct import *import, size_t *ret_n)
 {
     *ret_n = import->n_products;
     return import->products;

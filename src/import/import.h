@@ -4,8 +4,8 @@
 /* The importer converts the configuration of another program to a cluster document
  * (docs/cluster-document.md). It needs no running cluster, and all its I/O goes through the caller.
  *
- * Call import_new(), then import_file() for each file, then import_finish(). Fetch the results with
- * import_document(), import_notes() and import_products(), and end with import_free().
+ * Call import_new(), then import_add_file() for each file, then import_finish(). Fetch the results with
+ * import_get_document(), import_get_notes() and import_get_output_files(), and end with import_free().
  *
  * The kind of a file is detected from its content: keepalived.conf(5), CTDB's nodes and public_addresses,
  * Pacemaker's CIB, or kube-vip's manifest. Each kind has a reader that fills the draft (draft.h), from which
@@ -53,7 +53,7 @@ struct import_note
 
 /* A file that is generated besides the document: a node's configuration file, the program of a health check
  * or user hook, or a systemd unit. */
-struct import_product
+struct import_output_file
 {
     const char *path; /* relative path, such as "a.yaml" or "checks.d/chk_web" */
     bool is_program;
@@ -70,34 +70,35 @@ struct import *import_new(const struct import_access *access, const char *cluste
 void import_free(struct import *import);
 
 /* Gives every VIP of the document the attribute `probe: false`. */
-void import_no_probe(struct import *import);
+void import_disable_probes(struct import *import);
 
 /* Adds an input file that the user named. `node` is the name of the node that the file belongs to, or NULL if
  * the importer is to guess it. The bytes are copied; `node` must stay valid until import_free(). */
-void import_file(struct import *import, const char *node, const char *path, const void *bytes, size_t size);
+void import_add_file(struct import *import, const char *node, const char *path, const void *bytes,
+                     size_t size);
 
 /* Converts all input files. Returns true if there is a document, or false if there is an error note. */
 bool import_finish(struct import *import);
 
 /* Returns the document as YAML. The import owns the string. */
-const char *import_document(const struct import *import);
+const char *import_get_document(const struct import *import);
 
 /* Returns the notes, sorted by file and line, and stores their number in *ret_n. The import owns them. */
-const struct import_note *import_notes(const struct import *import, size_t *ret_n);
+const struct import_note *import_get_notes(const struct import *import, size_t *ret_n);
 
 /* Returns the generated files and stores their number in *ret_n. The import owns them. */
-const struct import_product *import_products(const struct import *import, size_t *ret_n);
+const struct import_output_file *import_get_output_files(const struct import *import, size_t *ret_n);
 
 /* Returns whether `text` looks like the configuration of another program that the importer knows, as opposed
  * to a cluster document or an unknown file. */
-bool import_reads(const char *text);
+bool import_recognizes_config(const char *text);
 
 /* Reads row `i` of the table of keepalived's keywords: the space-separated keywords, and the description of
  * what replaces them in vipd. Returns false if `i` is past the last row. */
-bool import_keywords(size_t i, const char **ret_names, const char **ret_instead);
+bool import_get_keyword_row(size_t i, const char **ret_names, const char **ret_instead);
 
 /* Converts a file from UTF-16 to UTF-8. Returns a NUL-terminated string that the caller frees, or NULL if the
  * file is not UTF-16 or there is no memory. */
-char *import_utf16(const char *bytes, size_t size, size_t *ret_size);
+char *import_convert_utf16(const char *bytes, size_t size, size_t *ret_size);
 
 #endif

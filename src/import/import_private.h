@@ -56,7 +56,7 @@ struct import
     bool has_scripts_note; /* The general advice on keepalived's check scripts was added to the notes. */
     struct draft draft;
     struct text document;
-    struct import_product *products;
+    struct import_output_file *products;
     size_t n_products;
 };
 
@@ -105,7 +105,7 @@ void kube_vip_read_sources(struct import *import);
 void draft_enforce_limits(struct import *import);
 
 /* Prints the draft as YAML into import->document. */
-void draft_write(struct import *import);
+void draft_write_document(struct import *import);
 
 /* Generates the configuration file of each node as an output file. */
 void draft_write_node_files(struct import *import);

@@ -46,19 +46,21 @@ static const char *format_curl_commands(struct import *import, const struct ka_s
         const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
         const char *digest = statement_get_value(url, "digest");
 
-        text_print(&lines, "curl -fgks ");
+        text_append_format(&lines, "curl -fgks ");
         if (host[0] != '\0') {
-            text_print(&lines, "-H %s ", shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
+            text_append_format(&lines, "-H %s ",
+                               shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
         }
-        text_print(&lines, "\"%s://%s\"%s", scheme, endpoint,
-                   shell_quote_word(arena, statement_get_value(url, "path")));
+        text_append_format(&lines, "\"%s://%s\"%s", scheme, endpoint,
+                           shell_quote_word(arena, statement_get_value(url, "path")));
         if (digest[0] != '\0') {
-            text_print(&lines, " | md5sum | grep -q ^%s || exit 1\n", shell_quote_word(arena, digest));
+            text_append_format(&lines, " | md5sum | grep -q ^%s || exit 1\n",
+                               shell_quote_word(arena, digest));
         } else {
-            text_print(&lines, " >/dev/null || exit 1\n");
+            text_append_format(&lines, " >/dev/null || exit 1\n");
         }
     }
-    return text_get(&lines);
+    return text_get_string(&lines);
 }
 
 /* Sets the interval, timeout and `fall` of a backend's check from the timing of its checker. */
@@ -102,7 +104,7 @@ static const struct ka_statement *find_first_checker(struct import *import,
     const struct ka_statement *first = NULL;
 
     FOR_LINES(line, real_server) {
-        if (!text_lists("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", line->words[0])) {
+        if (!word_list_contains("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", line->words[0])) {
             continue;
         }
         if (first != NULL) {
@@ -202,7 +204,7 @@ static const char *format_per_backend_script(struct import *import, const struct
 {
     struct text code = {.arena = &import->arena};
 
-    text_print(&code, "case $VIPD_BACKEND in\n");
+    text_append_format(&code, "case $VIPD_BACKEND in\n");
     for (size_t i = 0; i < service->n_backends; i++) {
         struct endpoint endpoint = {.addr = service->backends[i].addr,
                                     .port = (uint16_t)service->backends[i].port};
@@ -210,11 +212,11 @@ static const char *format_per_backend_script(struct import *import, const struct
 
         endpoint_format(&endpoint, text);
         int len_without_port = (int)(strrchr(text, ':') - text) + 1;
-        text_print(&code, "'%.*s'*) %s;;\n", len_without_port, text,
-                   checks[i].script != NULL ? checks[i].script : "true\n");
+        text_append_format(&code, "'%.*s'*) %s;;\n", len_without_port, text,
+                           checks[i].script != NULL ? checks[i].script : "true\n");
     }
-    text_print(&code, "esac\n");
-    return text_get(&code);
+    text_append_format(&code, "esac\n");
+    return text_get_string(&code);
 }
 
 /* Generates the program for the `exec` check of a service, from the shell code `commands`. */
@@ -238,7 +240,7 @@ static void add_service_check_program(struct import *import, struct draft_servic
 void backend_checks_merge_into_service(struct import *import, const struct ka_statement *const *real_servers,
                                        struct draft_service *service)
 {
-    struct ka_backend_check *checks = arena_take(&import->arena, service->n_backends * sizeof *checks);
+    struct ka_backend_check *checks = arena_alloc(&import->arena, service->n_backends * sizeof *checks);
     const struct ka_backend_check *first = NULL;
     bool targets_differ = false;
     bool all_have_scripts = true;

@@ -50,7 +50,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
                 if (!streq(command, node_command)) {
                     commands_differ = true;
                 }
-                text_print(&cases, "%s) %s\n;;\n", nodes[config->node].name, node_command);
+                text_append_format(&cases, "%s) %s\n;;\n", nodes[config->node].name, node_command);
             } else if (!streq(keyword, "weight") && !streq(statement_get_value(tracked->definition, keyword),
                                                            statement_get_word(line, 1))) {
                 NOTE_STATEMENT(import, IMPORT_LOST, line,
@@ -60,7 +60,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
         }
     }
     if (commands_differ) {
-        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get(&cases));
+        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get_string(&cases));
     }
     return command;
 }

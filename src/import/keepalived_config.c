@@ -35,7 +35,7 @@ static const char *parse_address_options(struct import *import, const struct ka_
         if (streq(option, "use_vmac")) {
             instance->has_vmac = true;
         }
-        if (text_lists("dev brd broadcast scope label peer preferred_lft", option)) {
+        if (word_list_contains("dev brd broadcast scope label peer preferred_lft", option)) {
             i++; /* These options have an argument. */
             const char *argument = statement_get_word(line, i);
 
@@ -225,7 +225,7 @@ static void read_tracking_and_notify_scripts(struct import *import, const struct
     FOR_LINES(statement, block) {
         const char *keyword = statement->words[0];
 
-        if (text_lists("notify_master notify_backup notify_fault notify_stop notify", keyword)) {
+        if (word_list_contains("notify_master notify_backup notify_fault notify_stop notify", keyword)) {
             read_notify_script(import, root, statement, tracks);
         } else if (streq(keyword, "track_script")) {
             FOR_LINES(line, statement) {
@@ -310,7 +310,7 @@ read_sync_group_of_instance(struct import *import, const struct ka_statement *ro
         if (!sync_group_lists_instance(block, instance_name)) {
             continue;
         }
-        struct ka_sync_group *sync = arena_take(&import->arena, sizeof *sync);
+        struct ka_sync_group *sync = arena_alloc(&import->arena, sizeof *sync);
         sync->block = block;
         sync->name = statement_get_word(block, 1);
         sync->has_weights = statement_find_last(block, "sync_group_tracking_weight") != NULL;

@@ -48,10 +48,10 @@ static void add_notify_calls(struct arena *arena, struct notify_calls *calls, co
     FOR_FIRST(notify, tracks->notifies, tracks->n_notifies) {
         FOR_ALL(state, states) {
             if (streq(notify->event, "notify")) {
-                text_print(state->lines, "%s %s %s %s %u\n", notify->command, type,
-                           shell_quote_word(arena, name), state->name, priority);
+                text_append_format(state->lines, "%s %s %s %s %u\n", notify->command, type,
+                                   shell_quote_word(arena, name), state->name, priority);
             } else if (streq(notify->event, state->keyword)) {
-                text_print(state->lines, "%s\n", notify->command);
+                text_append_format(state->lines, "%s\n", notify->command);
             }
         }
     }
@@ -97,10 +97,10 @@ static const char *indent_shell_lines(struct arena *arena, const struct text *li
     if (lines->len == 0) {
         return "    :\n";
     }
-    for (const char *line = text_get(lines); *line != '\0'; line = string_skip_past(line, '\n')) {
-        text_print(&indented, "    %.*s\n", (int)strcspn(line, "\n"), line);
+    for (const char *line = text_get_string(lines); *line != '\0'; line = string_skip_past(line, '\n')) {
+        text_append_format(&indented, "    %.*s\n", (int)strcspn(line, "\n"), line);
     }
-    return text_get(&indented);
+    return text_get_string(&indented);
 }
 
 /* Returns the shell code that one node runs after it has released the VIP, or "" if it has nothing to run.
@@ -134,7 +134,7 @@ static const char *format_hook_commands(struct import *import, const struct noti
         const char *commands;
 
         if (is_take) {
-            commands = text_get(&calls[i].master);
+            commands = text_get_string(&calls[i].master);
         } else {
             commands = format_release_commands(&import->arena, &calls[i]);
         }
@@ -143,10 +143,10 @@ static const char *format_hook_commands(struct import *import, const struct noti
         } else if (!streq(commands, first_commands)) {
             nodes_differ = true;
         }
-        text_print(&cases, "%s)\n%s;;\n", import->draft.nodes[calls[i].node].name, commands);
+        text_append_format(&cases, "%s)\n%s;;\n", import->draft.nodes[calls[i].node].name, commands);
     }
     if (nodes_differ) {
-        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get(&cases));
+        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac\n", text_get_string(&cases));
     }
     return first_commands;
 }

@@ -196,14 +196,14 @@ static const struct keyword_row KEYWORD_ROWS[] = {
 const struct keyword_row *keyword_find(enum ka_block block_kind, const char *name)
 {
     FOR_ALL(row, KEYWORD_ROWS) {
-        if ((row->allowed_in & block_kind) != 0 && text_lists(row->names, name)) {
+        if ((row->allowed_in & block_kind) != 0 && word_list_contains(row->names, name)) {
             return row;
         }
     }
     return NULL;
 }
 
-bool import_keywords(size_t i, const char **ret_names, const char **ret_instead)
+bool import_get_keyword_row(size_t i, const char **ret_names, const char **ret_instead)
 {
     if (i >= LENGTH(KEYWORD_ROWS)) {
         return false;

@@ -407,7 +407,7 @@ static uint64_t determine_vip_nodes(const struct ka_merge *merge, const struct f
  */
 static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries *same_vip,
                                 const struct failover_unit *unit, int group_index,
-                                const struct draft_wish *placement)
+                                const struct draft_placement *placement)
 {
     struct import *import = merge->import;
     const struct address_entry *first = &same_vip->entries[0];
@@ -415,7 +415,7 @@ static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries
     const struct ka_instance *instance = get_entry_instance(merge, first);
     struct draft_vip vip = {.address = address->prefix, .group = group_index, .at = address->at};
 
-    if (zone_can_be_vip(&address->prefix)) {
+    if (zone_is_valid_link_local_vip(&address->prefix)) {
         vip.dev = choose_link_local_interface(merge, same_vip);
         if (vip.dev == NULL) {
             import_add_note(import, IMPORT_LOST, address->at, address->word,
@@ -503,9 +503,9 @@ static bool vip_accepts_route_or_rule(struct import *import, const struct draft_
         return false;
     }
     if (is_rule) {
-        return vip_rules_are(joined, vip->address.addr.family);
+        return vip_rule_list_is_valid(joined, vip->address.addr.family);
     }
-    return vip_routes_are(joined, vip->address.addr.family);
+    return vip_route_list_is_valid(joined, vip->address.addr.family);
 }
 
 /* Converts a line of virtual_routes or virtual_rules to vipd's syntax. Both programs use the words of ip(8),
@@ -517,13 +517,13 @@ static const char *convert_route_syntax(struct import *import, const struct ka_s
     for (int i = 0; i < line->n_words; i++) {
         const char *word = line->words[i];
 
-        if (text_lists("protocol proto", word)) {
+        if (word_list_contains("protocol proto", word)) {
             i++; /* The option's argument is skipped too. */
         } else if (!streq(word, "no_track")) {
-            text_print(&text, "%s%s", i == 0 ? "" : " ", streq(word, "gw") ? "via" : word);
+            text_append_format(&text, "%s%s", i == 0 ? "" : " ", streq(word, "gw") ? "via" : word);
         }
     }
-    return text_get(&text);
+    return text_get_string(&text);
 }
 
 /* Gives a route or rule to the first of `vips` that can have it. Only the first node's file may add one;
@@ -603,7 +603,7 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
     size_t first_vip = draft->n_vips;
     size_t n_addresses;
     const struct vip_entries *addresses = list_unit_addresses(merge, first_member, &n_addresses);
-    struct draft_wish placement;
+    struct draft_placement placement;
     int group_index = DRAFT_NO_GROUP;
 
     unit_convert_priorities(&unit, &placement);

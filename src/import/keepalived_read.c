@@ -331,7 +331,7 @@ static void parse_statement(struct ka_parser *parser, const char *text, size_t l
 {
     struct import *import = parser->import;
     struct ka_statement *block = parser->block;
-    struct ka_statement *statement = arena_take(&import->arena, sizeof *statement);
+    struct ka_statement *statement = arena_alloc(&import->arena, sizeof *statement);
 
     *statement = (struct ka_statement){.at = at, .raw = IMPORT_COPY(import, text, len), .parent = block};
     split_statement_into_words(import, statement);
@@ -339,7 +339,7 @@ static void parse_statement(struct ka_parser *parser, const char *text, size_t l
         return;
     }
     if (statement->n_words > 1 &&
-        text_lists("include includer includem includew includeb includea", statement->words[0])) {
+        word_list_contains("include includer includem includew includeb includea", statement->words[0])) {
         expand_include(parser, statement->words[1], at);
         return;
     }
@@ -428,7 +428,7 @@ static void parse_file_content(struct ka_parser *parser, const char *path, const
 
 struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source)
 {
-    struct ka_statement *root = arena_take(&import->arena, sizeof *root);
+    struct ka_statement *root = arena_alloc(&import->arena, sizeof *root);
     size_t folder_len = (size_t)(path_skip_directory(source->path) - source->path);
     struct ka_parser parser = {
         .import = import, .block = root, .top_folder = IMPORT_COPY(import, source->path, folder_len)};

@@ -36,7 +36,7 @@ static const struct draft_vip *add_vip_for_virtual_server(struct import *import,
         .name = UNIQUE_NAME(import, vips, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(addr))),
         .address = {.addr = *addr, .len = addr_bits(addr)},
         .group = DRAFT_NO_GROUP,
-        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSET,
         .at = at,
     };
 
@@ -166,7 +166,7 @@ static void split_frontends_into_services(struct import *import, const struct dr
                     UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", server->vips[i], port));
             }
             /* Each service needs its own array of backends, because draft_enforce_limits() changes it. */
-            added.backends = arena_take(&import->arena, backends_size);
+            added.backends = arena_alloc(&import->arena, backends_size);
             memcpy(added.backends, server->backends, backends_size);
             APPEND(import, draft->services, draft->n_services, added);
             service = &draft->services[draft->n_services - 1];
@@ -349,7 +349,7 @@ static void convert_local_server_to_check(struct import *import, const struct ka
 {
     struct ka_backend_check backend_check =
         backend_check_read(import, statement_find(server, "real_server", NULL), false);
-    struct draft_wish *placement = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
+    struct draft_placement *placement = vip->group >= 0 ? &import->draft.groups[vip->group].wish : &vip->wish;
     const char *check = add_loopback_check(import, server, &backend_check, vip);
 
     if (check == NULL) {

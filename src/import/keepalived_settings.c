@@ -114,7 +114,7 @@ static bool block_enables_smtp_alert(const struct ka_statement *block)
 {
     FOR_LINES(line, block) {
         if (string_has_prefix(line->words[0], "smtp_alert") &&
-            !text_lists("off no false", statement_get_word(line, 1))) {
+            !word_list_contains("off no false", statement_get_word(line, 1))) {
             return true;
         }
         if (block_enables_smtp_alert(line)) {

@@ -34,7 +34,7 @@ struct failover_unit
 
 /* Converts a failover unit's priorities, tracked weights and preemption to `prefer`, `require` and
  * `failback`. The required health checks are added to the draft. */
-void unit_convert_priorities(const struct failover_unit *unit, struct draft_wish *ret_placement);
+void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement);
 
 /* Returns the VRRP priority that an instance has while all its tracked scripts and processes succeed. */
 unsigned unit_member_get_healthy_priority(const struct unit_member *member);

@@ -257,7 +257,7 @@ static enum failure_effect predict_failure_on_master(const struct unit_prioritie
 /* Adds the check for a tracked object to `require`. With weight 0, the VIP leaves a node where the check
  * fails. */
 static void add_required_check(const struct unit_priorities *priorities, const struct tracked_object *object,
-                               int weight, struct draft_wish *placement)
+                               int weight, struct draft_placement *placement)
 {
     const char *check =
         unit_add_tracked_check(priorities->unit, object->config, &object->tracked, (unsigned)weight);
@@ -289,7 +289,7 @@ static bool is_user_written_script(const struct ka_tracked *tracked)
  */
 static void convert_tracked_object(const struct unit_priorities *priorities,
                                    const struct tracked_object *object, int master,
-                                   struct draft_wish *placement)
+                                   struct draft_placement *placement)
 {
     struct import *import = priorities->unit->import;
     const struct ka_tracked *tracked = &object->tracked;
@@ -363,7 +363,7 @@ unsigned unit_member_get_healthy_priority(const struct unit_member *member)
 
 /* ------------------------------------------------------------------ preferences and failback */
 
-static void set_node_preferences(const struct unit_priorities *priorities, struct draft_wish *placement)
+static void set_node_preferences(const struct unit_priorities *priorities, struct draft_placement *placement)
 {
     for (int node = 0; node < NODES_MAX; node++) {
         const struct node_priority *priority = &priorities->nodes[node];
@@ -376,7 +376,7 @@ static void set_node_preferences(const struct unit_priorities *priorities, struc
     }
 }
 
-static void remove_lowest_preference(struct draft_wish *placement)
+static void remove_lowest_preference(struct draft_placement *placement)
 {
     uint32_t *lowest = NULL;
 
@@ -391,7 +391,7 @@ static void remove_lowest_preference(struct draft_wish *placement)
 }
 
 /* A VIP or group can prefer at most PREFERS_MAX nodes, so this removes the lowest preferences beyond that. */
-static void limit_preferred_nodes(const struct failover_unit *unit, struct draft_wish *placement)
+static void limit_preferred_nodes(const struct failover_unit *unit, struct draft_placement *placement)
 {
     int n_preferred = 0;
 
@@ -421,11 +421,11 @@ static int64_t convert_preemption_to_failback(const struct node_priority *master
     return DRAFT_FAILBACK_AT_ONCE;
 }
 
-void unit_convert_priorities(const struct failover_unit *unit, struct draft_wish *ret_placement)
+void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement)
 {
     struct unit_priorities priorities = {.unit = unit};
 
-    *ret_placement = (struct draft_wish){.failback_ms = DRAFT_FAILBACK_UNSAID};
+    *ret_placement = (struct draft_placement){.failback_ms = DRAFT_FAILBACK_UNSET};
     FOR_MEMBERS(unit, member) {
         record_instance_priority(&priorities, member);
     }

@@ -180,13 +180,14 @@ static void read_bgp_settings(const struct manifest *manifest)
     }
     /* The peers are separated by commas, and each has the form "10.1.0.1:65001:PASSWORD:MULTIHOP". */
     for (const char *peer = peers->value; *peer != '\0'; peer = string_skip_past(peer, ',')) {
-        text_print(&addresses, "%s%.*s", addresses.len > 0 ? ", " : "", (int)strcspn(peer, ":,"), peer);
+        text_append_format(&addresses, "%s%.*s", addresses.len > 0 ? ", " : "", (int)strcspn(peer, ":,"),
+                           peer);
     }
     if (addresses.len > 0) {
         import_add_note(import, IMPORT_NOTE, peers->at, peers->name,
                         "each node announces its VIPs to its default gateway. For other routers, write into "
                         "its file: `bgp: {neighbors: [%s]}`",
-                        text_get(&addresses));
+                        text_get_string(&addresses));
     }
 }
 
@@ -291,7 +292,7 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
         .is_bgp = is_variable_true(manifest, "bgp_enable"),
         .group = DRAFT_NO_GROUP,
         .nodes = nodes,
-        .wish.failback_ms = DRAFT_FAILBACK_UNSAID,
+        .wish.failback_ms = DRAFT_FAILBACK_UNSET,
         .at = variable->at,
     };
     if (check != NULL) {

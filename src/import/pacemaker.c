@@ -227,7 +227,7 @@ static void read_address_resource(struct cib *cib, const struct xml_element *res
                         "'%s' is no length of a subnet: /%u is taken", netmask, address.prefix.len);
     }
     const char *nic = find_resource_interface(cib, resource);
-    if (zone_can_be_vip(&address.prefix) && nic != NULL) {
+    if (zone_is_valid_link_local_vip(&address.prefix) && nic != NULL) {
         address.prefix.addr = addr_with_zone(&address.prefix.addr, zone_of_interface(nic));
     } else if (!prefix_is_host(&address.prefix)) {
         import_add_note(import, IMPORT_LOST, at, address.name,
@@ -252,7 +252,7 @@ static void read_primitive_resource(struct cib *cib, const struct xml_element *r
     const char *type = get_attribute(template != NULL ? template : resource, "type");
     const char *name = get_attribute(resource, "id");
     struct place at = get_element_position(cib, resource);
-    bool is_address = text_lists("IPaddr2 IPaddr IPv6addr", type);
+    bool is_address = word_list_contains("IPaddr2 IPaddr IPv6addr", type);
 
     if (!is_address && !streq(type, "IPsrcaddr")) {
         import_add_note(cib->import, IMPORT_LOST, at, name,
@@ -506,7 +506,7 @@ static struct location_scores sum_location_scores(const struct cib *cib, size_t 
 
 /* Converts the location scores of a failover unit to preferences, shifted so that none is negative, and
  * derives `failback` from the stickiness. Returns the nodes that may hold the unit, or 0 for all nodes. */
-static uint64_t convert_location_scores(const struct cib *cib, size_t unit, struct draft_wish *placement)
+static uint64_t convert_location_scores(const struct cib *cib, size_t unit, struct draft_placement *placement)
 {
     const struct draft *draft = &cib->import->draft;
     struct location_scores scores = sum_location_scores(cib, unit);
@@ -529,7 +529,7 @@ static uint64_t convert_location_scores(const struct cib *cib, size_t unit, stru
         highest = MAX(score, highest);
     }
     if (highest == 0) {
-        placement->failback_ms = DRAFT_FAILBACK_UNSAID;
+        placement->failback_ms = DRAFT_FAILBACK_UNSET;
     } else if (highest > sum_unit_stickiness(cib, unit)) {
         placement->failback_ms = DRAFT_FAILBACK_AT_ONCE;
     } else {
@@ -542,7 +542,7 @@ static uint64_t convert_location_scores(const struct cib *cib, size_t unit, stru
 
 /* Adds a VIP group for a failover unit that has several addresses. The group is named after the unit's first
  * resource group, or else after its first address. Returns the group's index, or DRAFT_NO_GROUP. */
-static int add_group_for_unit(struct cib *cib, size_t unit, const struct draft_wish *placement)
+static int add_group_for_unit(struct cib *cib, size_t unit, const struct draft_placement *placement)
 {
     struct import *import = cib->import;
     struct draft *draft = &import->draft;
@@ -577,7 +577,7 @@ static int add_group_for_unit(struct cib *cib, size_t unit, const struct draft_w
 static void add_vips_for_unit(struct cib *cib, size_t unit)
 {
     struct import *import = cib->import;
-    struct draft_wish placement = {0};
+    struct draft_placement placement = {0};
     uint64_t nodes = convert_location_scores(cib, unit, &placement);
     int group = add_group_for_unit(cib, unit, &placement);
 

@@ -10,9 +10,9 @@
 
 /* ------------------------------------------------------------------ decoding */
 
-char *import_utf16(const char *bytes, size_t size, size_t *ret_size)
+char *import_convert_utf16(const char *bytes, size_t size, size_t *ret_size)
 {
-    if (!utf16_is(bytes, size)) {
+    if (!utf16_is_detected(bytes, size)) {
         return NULL;
     }
     return utf16_to_utf8(bytes, size, ret_size);
@@ -22,7 +22,7 @@ const char *source_sanitize_path(struct import *import, const char *path)
 {
     char *text = IMPORT_COPY(import, path, strlen(path));
 
-    utf8_clean(text, '?');
+    utf8_replace_controls(text, '?');
     return text;
 }
 
@@ -36,7 +36,7 @@ static void normalize_file_content(struct import *import, const char *path, char
 
     while (*text != '\0') {
         uint32_t code;
-        size_t width = utf8_take(text, &code);
+        size_t width = utf8_decode_char(text, &code);
 
         if (code == '\r' || code == '\n') {
             if (code == '\r' && text[1] == '\n') {
@@ -71,7 +71,7 @@ static char *copy_content_as_utf8(struct import *import, const void *bytes, size
     if (size > IMPORT_FILE_MAX) {
         return NULL;
     }
-    char *converted = import_utf16(bytes, size, &size);
+    char *converted = import_convert_utf16(bytes, size, &size);
     char *text = IMPORT_COPY(import, converted != NULL ? converted : bytes, size);
     free(converted);
 
@@ -121,7 +121,7 @@ static bool any_line_begins_with(const char *text, const char *keywords)
             continue;
         }
         memcpy(word, start, len);
-        if (text_lists(keywords, word)) {
+        if (word_list_contains(keywords, word)) {
             return true;
         }
     }
@@ -192,7 +192,7 @@ static enum source_kind detect_file_kind(const char *text)
     return detect_ctdb_file_kind(text);
 }
 
-bool import_reads(const char *text)
+bool import_recognizes_config(const char *text)
 {
     switch (detect_file_kind(text)) {
     case SOURCE_KEEPALIVED:
@@ -261,9 +261,10 @@ bool source_detect_kind(struct import *import, struct import_source *source)
  * usual part of a configuration file's path. */
 static bool is_generic_node_name(const char *name)
 {
-    return name[0] == '\0' || text_lists("LVS_DEVEL LVS_MAIN LVS_MASTER LVS_BACKUP keepalived conf cfg txt "
-                                         "etc localhost ctdb public_addresses",
-                                         name);
+    return name[0] == '\0' ||
+           word_list_contains("LVS_DEVEL LVS_MAIN LVS_MASTER LVS_BACKUP keepalived conf cfg txt "
+                              "etc localhost ctdb public_addresses",
+                              name);
 }
 
 /* Returns the name of the folder that directly contains `path`, or "" if `path` names no folder. */
@@ -287,13 +288,14 @@ const char *source_guess_node_name(struct import *import, const char *configured
 
     /* The candidates are listed one to a line. The paths /tmp/lb1.conf, keepalived.conf.lb1 and
      * lb1/keepalived.conf all lead to the name "lb1". */
-    text_print(&candidates, "%s\n", configured_name);
+    text_append_format(&candidates, "%s\n", configured_name);
     for (const char *part = path_skip_directory(path); *part != '\0'; part = string_skip_past(part, '.')) {
-        text_print(&candidates, "%.*s\n", (int)strcspn(part, "."), part);
+        text_append_format(&candidates, "%.*s\n", (int)strcspn(part, "."), part);
     }
-    text_print(&candidates, "%s\n", get_parent_folder_name(import, path));
+    text_append_format(&candidates, "%s\n", get_parent_folder_name(import, path));
 
-    for (const char *line = text_get(&candidates); *line != '\0'; line = string_skip_past(line, '\n')) {
+    for (const char *line = text_get_string(&candidates); *line != '\0';
+         line = string_skip_past(line, '\n')) {
         const char *candidate = IMPORT_COPY(import, line, strcspn(line, "\n"));
         const char *name = draft_sanitize_name(import, candidate);
 

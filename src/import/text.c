@@ -4,11 +4,11 @@
 
 #define SPARE_BYTES 128 /* extra capacity, so that a short string is not reallocated for every append */
 
-void text_add(struct text *text, const char *bytes, size_t len)
+void text_append_bytes(struct text *text, const char *bytes, size_t len)
 {
     if (text->len + len + 1 > text->capacity) {
         size_t capacity = 2 * (text->len + len + SPARE_BYTES);
-        char *larger = arena_take(text->arena, capacity);
+        char *larger = arena_alloc(text->arena, capacity);
 
         if (text->len > 0) {
             memcpy(larger, text->bytes, text->len);
@@ -21,22 +21,22 @@ void text_add(struct text *text, const char *bytes, size_t len)
     text->bytes[text->len] = '\0';
 }
 
-void text_print(struct text *text, const char *format, ...)
+void text_append_format(struct text *text, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     const char *added = arena_vprintf(text->arena, format, args);
     va_end(args);
-    text_add(text, added, strlen(added));
+    text_append_bytes(text, added, strlen(added));
 }
 
-const char *text_get(const struct text *text)
+const char *text_get_string(const struct text *text)
 {
     return text->len > 0 ? text->bytes : "";
 }
 
-bool text_lists(const char *list, const char *word)
+bool word_list_contains(const char *list, const char *word)
 {
     size_t len = strlen(word);
 
@@ -73,10 +73,10 @@ const char *shell_quote_word(struct arena *arena, const char *word)
 
     for (const char *c = word; *c != '\0'; c++) {
         if (*c == '\'') {
-            text_add(&escaped, "'\\''", 4);
+            text_append_bytes(&escaped, "'\\''", 4);
         } else {
-            text_add(&escaped, c, 1);
+            text_append_bytes(&escaped, c, 1);
         }
     }
-    return arena_printf(arena, "'%s'", text_get(&escaped));
+    return arena_printf(arena, "'%s'", text_get_string(&escaped));
 }

@@ -15,16 +15,16 @@ struct text
 };
 
 /* Appends `len` bytes to the string. */
-void text_add(struct text *text, const char *bytes, size_t len);
+void text_append_bytes(struct text *text, const char *bytes, size_t len);
 
 /* Appends output that is formatted as by printf() to the string. */
-void text_print(struct text *text, const char *format, ...) PRINTF(2, 3);
+void text_append_format(struct text *text, const char *format, ...) PRINTF(2, 3);
 
 /* Returns the string that was built so far, or "" if it is empty. The arena owns the string. */
-const char *text_get(const struct text *text);
+const char *text_get_string(const struct text *text);
 
 /* Returns whether `word` is one of the space-separated words in `list`. */
-bool text_lists(const char *list, const char *word);
+bool word_list_contains(const char *list, const char *word);
 
 /* Returns the position after the first `separator` in `string`, or the end of `string` if it has none. */
 const char *string_skip_past(const char *string, char separator);

@@ -26,7 +26,7 @@ static void handle_start_tag(void *user, const char *name, const char **attribut
 {
     struct xml_reader *reader = user;
     struct import *import = reader->import;
-    struct xml_element *element = arena_take(&import->arena, sizeof *element);
+    struct xml_element *element = arena_alloc(&import->arena, sizeof *element);
     struct xml_element *parent = reader->open;
     size_t n_strings = 0;
 
@@ -37,7 +37,7 @@ static void handle_start_tag(void *user, const char *name, const char **attribut
         char *copy = IMPORT_COPY(import, *attribute, strlen(*attribute));
 
         /* A character reference such as &#127; can produce a control character. */
-        utf8_clean(copy, '?');
+        utf8_replace_controls(copy, '?');
         APPEND(import, element->attributes, n_strings, copy);
     }
     element->n_attribute_strings = (int)n_strings;

@@ -1,8 +1,8 @@
 /* vipd-notify delivers one notification by SMTP or HTTP.
  *
- * vipd starts this program for each message. It passes the delivery request (order.h) on standard input, so
- * that the command line contains no secrets. The exit status is an enum delivery_status, and an error or a
- * warning is printed on standard output. */
+ * vipd starts this program for each message. It passes the delivery request (delivery_request.h) on standard
+ * input, so that the command line contains no secrets. The exit status is an enum delivery_status, and an
+ * error or a warning is printed on standard output. */
 
 #include "base/base.h"
 #include <netdb.h>
@@ -14,7 +14,7 @@
 
 #include "base/file.h"
 #include "base/file_text.h"
-#include "notify/order.h"
+#include "notify/delivery_request.h"
 
 #define REQUEST_BYTES_MAX (256 << 10)
 #define CREDENTIALS_BYTES_MAX (256u << 10)
@@ -39,7 +39,7 @@ enum delivery_status
 /* The state of one transfer, which libcurl's callbacks share. */
 struct transfer
 {
-    const struct order *request;
+    const struct delivery_request *request;
     char sender[SENDER_SIZE]; /* envelope sender of a mail */
     char
         from_header[SENDER_SIZE + sizeof "From: vipd <>\r\n"]; /* first line of a mail; empty for a webhook */
@@ -154,14 +154,15 @@ static size_t record_smtp_error_reply(char *bytes, size_t size, size_t n, void *
     struct transfer *transfer = user_data;
     size_t len = size * n;
 
-    if (!order_is_mail(transfer->request) || len <= 3) {
+    if (!delivery_is_mail(transfer->request) || len <= 3) {
         return len;
     }
     if (bytes[0] != '4' && bytes[0] != '5') {
         return len;
     }
     transfer->n_smtp_errors++;
-    if (bytes[0] == '4' && transfer->recipient_number > 0 && transfer->recipient_number <= ORDER_TO_MAX) {
+    if (bytes[0] == '4' && transfer->recipient_number > 0 &&
+        transfer->recipient_number <= DELIVERY_RECIPIENTS_MAX) {
         transfer->deferred_recipients |= UINT64_C(1) << (transfer->recipient_number - 1);
     }
     transfer->response[0] = '\0';
@@ -207,9 +208,9 @@ static const char *get_qualified_host_name(void)
 /* Chooses the TLS policy for SMTP. By default TLS is opportunistic and unverified, as between mail servers,
  * and is not used with a server on this host. TLS with a valid certificate is required if a password may go
  * to another host, or if the administrator has configured a CA file. */
-static void configure_smtp_tls(CURL *curl, const struct order *request)
+static void configure_smtp_tls(CURL *curl, const struct delivery_request *request)
 {
-    bool is_local = order_is_local(request);
+    bool is_local = delivery_is_to_localhost(request);
     bool must_verify = request->ca != NULL || (request->credentials != NULL && !is_local);
     long tls_mode = CURLUSESSL_TRY;
 
@@ -227,7 +228,7 @@ static void configure_smtp_tls(CURL *curl, const struct order *request)
  * transfer. */
 static struct curl_slist *configure_mail_transfer(CURL *curl, struct transfer *transfer)
 {
-    const struct order *request = transfer->request;
+    const struct delivery_request *request = transfer->request;
     const char *host_name = get_qualified_host_name();
     const char *at_sign = strchr(request->from, '@');
     bool sender_lacks_domain = at_sign != NULL && at_sign[1] == '\0';
@@ -241,7 +242,7 @@ static struct curl_slist *configure_mail_transfer(CURL *curl, struct transfer *t
     TEXT_PRINT(transfer->from_header, "From: vipd <%s>\r\n", transfer->sender);
 
     configure_smtp_tls(curl, request);
-    curl_easy_setopt(curl, CURLOPT_URL, order_greeting(request, host_name, url, sizeof url));
+    curl_easy_setopt(curl, CURLOPT_URL, delivery_add_ehlo_name_to_url(request, host_name, url, sizeof url));
     curl_easy_setopt(curl, CURLOPT_MAIL_FROM, transfer->sender);
     curl_easy_setopt(curl, CURLOPT_MAIL_RCPT, recipients);
     /* One rejected recipient must not prevent delivery to the others. */
@@ -255,7 +256,7 @@ static struct curl_slist *configure_mail_transfer(CURL *curl, struct transfer *t
 
 /* Sets libcurl's options for a webhook. Returns the list of HTTP headers, which the caller frees after the
  * transfer. */
-static struct curl_slist *configure_webhook_transfer(CURL *curl, const struct order *request)
+static struct curl_slist *configure_webhook_transfer(CURL *curl, const struct delivery_request *request)
 {
     struct curl_slist *headers = curl_slist_append(NULL, "Content-Type: application/json");
 
@@ -275,7 +276,7 @@ static struct curl_slist *configure_webhook_transfer(CURL *curl, const struct or
  */
 static void configure_common_options(CURL *curl, struct transfer *transfer, char curl_error[CURL_ERROR_SIZE])
 {
-    const struct order *request = transfer->request;
+    const struct delivery_request *request = transfer->request;
 
     curl_easy_setopt(curl, CURLOPT_URL, request->url);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https,smtp,smtps");
@@ -295,7 +296,7 @@ static void configure_common_options(CURL *curl, struct transfer *transfer, char
         /* The host's certificates stay trusted, because webhooks usually go to public servers. */
         curl_easy_setopt(curl, CURLOPT_CAPATH, "/etc/ssl/certs");
     }
-    if (request->credentials != NULL && order_hides_password(request)) {
+    if (request->credentials != NULL && delivery_may_send_password(request)) {
         char copy_path[FD_PATH_SIZE];
         const char *path =
             prepare_credentials_file(request->credentials, copy_path, &transfer->credentials_error);
@@ -323,7 +324,7 @@ static bool is_permanent_failure(long code, bool is_mail)
 static void print_delivery_failure(CURL *curl, CURLcode result, long code, const struct transfer *transfer,
                                    const char *curl_error)
 {
-    const struct order *request = transfer->request;
+    const struct delivery_request *request = transfer->request;
     bool has_response = transfer->response[0] != '\0';
 
     if (result == CURLE_OK) {
@@ -333,7 +334,7 @@ static void print_delivery_failure(CURL *curl, CURLcode result, long code, const
         printf("HTTP status %ld%s%s%s", code,
                redirect_url != NULL ? ", a redirection, which is not followed" : "", has_response ? ": " : "",
                transfer->response);
-    } else if (order_is_mail(request) && has_response) {
+    } else if (delivery_is_mail(request) && has_response) {
         printf("the mail server says %s", transfer->response);
     } else {
         printf("%s", curl_error[0] != '\0' ? curl_error : curl_easy_strerror(result));
@@ -342,7 +343,7 @@ static void print_delivery_failure(CURL *curl, CURLcode result, long code, const
         }
     }
 
-    if (code == 401 && request->credentials != NULL && !order_hides_password(request)) {
+    if (code == 401 && request->credentials != NULL && !delivery_may_send_password(request)) {
         printf("; passwords of the credentials' file are sent by https only");
     } else if (transfer->credentials_error != NULL) {
         printf("; the file that 'notify: {credentials: FILE}' names cannot be read: %s",
@@ -355,7 +356,7 @@ static void print_delivery_failure(CURL *curl, CURLcode result, long code, const
 static enum delivery_status report_transfer_result(CURL *curl, CURLcode result,
                                                    const struct transfer *transfer, const char *curl_error)
 {
-    bool is_mail = order_is_mail(transfer->request);
+    bool is_mail = delivery_is_mail(transfer->request);
     long code = 0;
 
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &code);
@@ -379,7 +380,7 @@ static enum delivery_status report_transfer_result(CURL *curl, CURLcode result,
     return DELIVERY_FAILED_TEMPORARILY;
 }
 
-static enum delivery_status deliver_notification(const struct order *request)
+static enum delivery_status deliver_notification(const struct delivery_request *request)
 {
     struct transfer transfer = {.request = request};
     struct curl_slist *recipients_or_headers;
@@ -391,15 +392,15 @@ static enum delivery_status deliver_notification(const struct order *request)
         return DELIVERY_FAILED_TEMPORARILY;
     }
     configure_common_options(curl, &transfer, curl_error);
-    if (order_is_mail(request)) {
+    if (delivery_is_mail(request)) {
         recipients_or_headers = configure_mail_transfer(curl, &transfer);
     } else {
         recipients_or_headers = configure_webhook_transfer(curl, request);
     }
 
     CURLcode result = curl_easy_perform(curl);
-    if (!order_is_mail(request)) {
-        order_cover(request, transfer.response);
+    if (!delivery_is_mail(request)) {
+        delivery_redact_url_in_response(request, transfer.response);
     }
 
     enum delivery_status status = report_transfer_result(curl, result, &transfer, curl_error);
@@ -411,7 +412,7 @@ static enum delivery_status deliver_notification(const struct order *request)
 int main(void)
 {
     char *input = malloc(REQUEST_BYTES_MAX + 1);
-    struct order request;
+    struct delivery_request request;
 
     if (input == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         free(input);
@@ -421,7 +422,7 @@ int main(void)
 
     size_t len = fread(input, 1, REQUEST_BYTES_MAX, stdin);
     input[len] = '\0';
-    if (!order_parse(input, len, &request)) {
+    if (!delivery_request_parse(input, len, &request)) {
         free(input);
         printf("vipd-notify is started by vipd, which tells it on standard input what to deliver\n");
         return DELIVERY_REJECTED;

@@ -104,7 +104,7 @@ bool admission_fence(struct core *core, time_ns now, struct actions *actions)
             core_log(actions, LOG_DISK_DEAD, i, SLOT_NONE, 0);
         }
         homes_moves(core, command->fence.n_moves);
-        core->lead.flaps[i].n = backoff_count(plan_hold_down(core->table), core->lead.flaps[i].n, (now - core->lead.flaps[i].last) / MS);
+        core->lead.flaps[i].n = backoff_count_failure(plan_hold_down(core->table), core->lead.flaps[i].n, (now - core->lead.flaps[i].last) / MS);
         core->lead.flaps[i].last = now;
         core_log(actions, LOG_FENCE, i, SLOT_NONE, command->fence.n_moves);
         leader_propose(core, actions);
@@ -116,7 +116,7 @@ bool admission_fence(struct core *core, time_ns now, struct actions *actions)
 /* L4's hold-down: none for the first few fences in a row, then longer and longer. */
 static time_ns admit_at(const struct core *core, int i)
 {
-    uint32_t hold_ms = backoff_ms(plan_hold_down(core->table), core->lead.flaps[i].n);
+    uint32_t hold_ms = backoff_delay_ms(plan_hold_down(core->table), core->lead.flaps[i].n);
     return hold_ms == 0 || !RULE(L4_HOLD) ? 0 : core->lead.flaps[i].last + hold_ms * MS;
 }
 

@@ -35,7 +35,7 @@
 #define ROUTER_MS 1100 /* routers of VRRP and CARP speak once a second: three of these are enough to hear one with the same virtual MAC address */
 
 /* Until the kernel is tried again, and until the program is run again. */
-static const struct backoff REFUSED = {.first_ms = 200, .most_ms = 10000}, ATTACH = {.first_ms = 1000, .most_ms = 30000};
+static const struct backoff REFUSED = {.first_ms = 200, .max_delay_ms = 10000}, ATTACH = {.first_ms = 1000, .max_delay_ms = 30000};
 
 static uint32_t probe_interval_ms(const struct timing *timing, const struct vip *vip)
 {
@@ -319,7 +319,7 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
         c->tries = 0;
         c->at = vip_is_attached(&core->table->vips[vip]) ? event->now + ATTACH_VERIFY : 0;
     } else if (event->kernel.failed && event->kernel.error && (refused || attaching || c->kind == CONFLICT_NONE)) {
-        c->at = event->now + backoff_ms(REFUSED, ++c->tries) * MS;
+        c->at = event->now + backoff_delay_ms(REFUSED, ++c->tries) * MS;
         c->error = event->kernel.error;
         core->agent.results = true; /* no echo of what is known: there is a next time */
         if (!refused) {
@@ -376,7 +376,7 @@ void contest_attached(struct core *core, const struct event *event)
     core->agent.dirty = true;
     core->agent.contest_at = 0;
     c->tries = attached ? 0 : c->tries + 1;
-    time_ns pause = backoff_ms(ATTACH, c->tries) * MS;
+    time_ns pause = backoff_delay_ms(ATTACH, c->tries) * MS;
     c->clear = c->clear || attached;
     if (event->hook.point == HOOK_VERIFY) {
         c->at = event->now + (attached ? ATTACH_VERIFY : pause);

@@ -91,13 +91,13 @@ enum reached
     REACHED_YES,
     REACHED_NO,
 };
-enum reached core_reached(const struct core *core, int vip, enum reach *ret_why);
+enum reached core_get_vip_reachability(const struct core *core, int vip, enum reach *ret_why);
 /* The nodes that have got no answer of a VIP twice, though others get one: so may some of its clients. 0: none, or nobody gets one. */
-uint64_t core_reached_but_by(const struct core *core, int vip);
+uint64_t core_get_failing_probers(const struct core *core, int vip);
 /* The nodes that ask the VIP, at most REACH_ASKERS: each has an interface that is up in its subnet, and none has the VIP. Every node that has
  * the same table names the same ones. */
 #define REACH_ASKERS 3
-uint64_t reach_askers(const struct table *table, int vip);
+uint64_t reach_select_probers(const struct table *table, int vip);
 /* What is known beside it when a VIP is silent to this node. */
 struct silence
 {
@@ -107,7 +107,7 @@ struct silence
     bool unfound;   /* the kernel found nobody who has the address */
     bool other_mac; /* ... or one with another node's, or a stranger's, hardware address */
 };
-enum reach reach_judge(const struct silence *silence);
+enum reach reach_classify_timeout(const struct silence *silence);
 /* What the nodes say that can ask a VIP now, as sets of them, and its owner. */
 struct reach_words
 {
@@ -118,9 +118,9 @@ struct reach_words
 };
 /* Whether the VIP is to leave its owner (rule R1 in docs/safety.md): no client of its subnet can reach it there, by the word of several nodes,
  * or of all that can ask, and by the owner's own, or its answers by its own address. `able`: nodes that might have it. */
-bool reach_leaves(const struct reach_words *words, uint64_t able);
+bool reach_vip_must_move(const struct reach_words *words, uint64_t able);
 /* By which of its interfaces, as the table has them, the node asks for the address; SLOT_NONE: it is in none of their subnets. */
-int reach_link(const struct table *table, int node, const struct addr *addr);
+int reach_find_probe_interface(const struct table *table, int node, const struct addr *addr);
 
 /* What is left of the node's lease by its last heartbeat; 0 = none or not heard. */
 uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now);
@@ -146,12 +146,12 @@ void core_cancel_restart(struct core *core);
 /* Returns whether the leader and a majority have acknowledged the announcement, or no ack is to be expected. */
 bool core_restart_is_known(const struct core *core, time_ns now);
 /* Returns whether this node has the longer lease for its restart, or none is to be expected. */
-bool core_restart_is_covered(const struct core *core, time_ns now);
+bool core_restart_has_longer_lease(const struct core *core, time_ns now);
 
 /* The longest delay of the last minute that any node tells of, and whose it is; cause DELAY_NONE: there was none. */
-void core_delay(const struct core *core, time_ns now, struct delay *ret);
+void core_get_longest_delay(const struct core *core, time_ns now, struct delay *ret);
 /* Returns the longest pause that any node remembers for `timing: auto`. Its cause is DELAY_NONE if there is none. */
-struct delay core_pause(const struct core *core, time_ns now);
+struct delay core_get_longest_pause(const struct core *core, time_ns now);
 
 /* The own clock as it counts now: the worst of the last few seconds at most. */
 struct core_clock
@@ -182,13 +182,13 @@ bool core_has_quorum(const struct core *core, time_ns now); /* this node's lease
 bool core_speaks(const struct core *core, time_ns now);
 bool core_caught_up(const struct core *core);
 /* At the start: when an earlier run last had a majority, Unix ms; 0 = never, or not known. */
-void core_lived(struct core *core, int64_t alive_ms);
+void core_set_last_majority_time(struct core *core, int64_t alive_ms);
 /* Whether this node's kernel has connections of services: also of one that was deleted a moment before its VIP. */
 void core_forwards(struct core *core, bool forwards);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
-int64_t core_missing_ms(const struct core *core, int vip);
+int64_t core_get_unheld_since_ms(const struct core *core, int vip);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */
-uint64_t core_alone_ms(const struct core *core, time_ns now);
+uint64_t core_get_ms_without_lease(const struct core *core, time_ns now);
 /* How long the stages of an event of the history took, as this node measured it; CORE_STAGE_UNKNOWN: it did not, or not yet. */
 #define CORE_STAGE_UNKNOWN UINT32_MAX
 struct core_stages
@@ -199,7 +199,7 @@ struct core_stages
 };
 void core_stages(const struct core *core, uint64_t number, struct core_stages *ret);
 /* How long the VIPs that this node took had been without a holder. */
-const struct histogram *core_outages(const struct core *core);
+const struct histogram *core_get_outage_histogram(const struct core *core);
 
 /* This node's interface that carries the VIP, by its latest EV_LINKS; NULL = none. */
 /* Whether its conflict is about its virtual MAC address, which a router of VRRP or CARP uses, and not about the address. */
@@ -227,7 +227,7 @@ const char *core_waits_for_hook(const struct core *core, int vip, time_ns now);
 /* Whether this node waits for the answer to a probe of the VIP. */
 bool core_probing(const struct core *core, int vip);
 /* While the timing changes: the members that are not known to have applied it (complete on the leader). */
-uint64_t core_timing_awaits(const struct core *core);
+uint64_t core_get_nodes_on_old_timing(const struct core *core);
 /* How long a probe takes: PROBES_N intervals of the timing, at least 60 and at most 210 ms. */
 uint32_t core_probe_ms(const struct timing *timing, const struct vip *vip);
 
@@ -256,7 +256,7 @@ uint64_t core_node_run(const struct core *core, int node); /* of vipd there, as 
 bool core_vip_settled(const struct core *core, int vip, time_ns now);
 /* Since when nodes could have held each VIP, as far as this leader knows. */
 struct plan_input;
-void core_fitness(const struct core *core, time_ns now, struct plan_input *ret);
+void core_fill_plan_fitness(const struct core *core, time_ns now, struct plan_input *ret);
 /* Which run of the node was heard last, and the end of its log on disk by then; false: none. */
 bool core_heard_log(const struct core *core, uint64_t id, uint64_t *ret_run, uint64_t *ret_term, uint64_t *ret_index);
 /* For how long the leader will not admit the node yet, because it came and went too often (L4's hold-down); 0 = it is not held down. */

@@ -406,17 +406,17 @@ struct core
 
 static inline bool bit_get(const uint64_t *bits, unsigned i)
 {
-    return bits_have(bits, (int)i);
+    return bitset_test(bits, (int)i);
 }
 static inline void bit_put(uint64_t *bits, unsigned i, bool on)
 {
-    bits_put(bits, (int)i, on);
+    bitset_assign(bits, (int)i, on);
 }
 
 /* Each VIP whose bit is set in `word`, which is evaluated for each `w`: 64 of them at a time. `break` leaves only those. */
 #define FOR_VIP_BITS(vip, core, word) \
     for (unsigned w = 0, vip; w < (core)->words; w++) \
-        for (uint64_t bits = (word); bits != 0 && ((vip) = w * 64 + (unsigned)bits_take(&bits), true);)
+        for (uint64_t bits = (word); bits != 0 && ((vip) = w * 64 + (unsigned)bits_pop_lowest(&bits), true);)
 #define FOR_MEMBERS_OF(slot, item, core) FOR_SLOTS(slot, const struct node *item, item, (core)->table->nodes, (core)->nodes_end)
 
 /* Looking at every VIP is put off so far that it takes a small part of the time, however many there are. */

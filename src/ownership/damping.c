@@ -6,7 +6,7 @@ static const struct backoff FLAPPING = {DAMPING_FREE, DAMPING_WINDOW_MS, DAMPING
 
 int64_t damping_hold_ms(const struct damping *damping)
 {
-    uint32_t ms = backoff_ms(FLAPPING, damping->n_fails);
+    uint32_t ms = backoff_delay_ms(FLAPPING, damping->n_fails);
     return damping->verdict == DAMPING_FAILS && ms ? damping->failed_ms + ms : 0;
 }
 
@@ -23,7 +23,7 @@ bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t 
         return false;
     }
     if (!passed) {
-        damping->n_fails = backoff_count(FLAPPING, damping->n_fails, (uint64_t)(now_ms - damping->failed_ms));
+        damping->n_fails = backoff_count_failure(FLAPPING, damping->n_fails, (uint64_t)(now_ms - damping->failed_ms));
         damping->failed_ms = now_ms;
         damping->verdict = DAMPING_FAILS;
         return true;

@@ -89,7 +89,7 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
             return;
         }
     }
-    if (duration / MS > timing_limit_ms(&core->table->timing) && longest->times < UINT8_MAX) {
+    if (duration / MS > timing_get_max_delay_ms(&core->table->timing) && longest->times < UINT8_MAX) {
         longest->times++;
     }
     if (duration / MS > longest->ms) {
@@ -197,7 +197,7 @@ static bool has_current_heartbeat(const struct core *core, int node, time_ns now
     return node == core->slot || (core->hearing[node].heard != 0 && !core_silent(core, node, now));
 }
 
-void core_delay(const struct core *core, time_ns now, struct delay *ret)
+void core_get_longest_delay(const struct core *core, time_ns now, struct delay *ret)
 {
     *ret = (struct delay){0};
     for (int i = 0; i < core->nodes_end; i++) {
@@ -209,7 +209,7 @@ void core_delay(const struct core *core, time_ns now, struct delay *ret)
     }
 }
 
-struct delay core_pause(const struct core *core, time_ns now)
+struct delay core_get_longest_pause(const struct core *core, time_ns now)
 {
     struct delay pause = {0};
 

@@ -44,7 +44,7 @@ static void count_failure(struct core *core, int vip, int node, time_ns now)
     if (is_taken_out_of_service(&core->table->nodes[node])) {
         return;
     }
-    fit->falls = backoff_count(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
+    fit->falls = backoff_count_failure(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
     if (fit->falls > core->table->settings.hold_after) {
         core->lead.fit.unsteady |= 1ull << node;
     }
@@ -90,7 +90,7 @@ void fitness_update_all(struct core *core, const struct plan_input *input, time_
 
 /* Fills in the members of the planner's input that tell since when each node has been usable, and able to
  * hold each VIP. */
-void core_fitness(const struct core *core, time_ns now, struct plan_input *ret)
+void core_fill_plan_fitness(const struct core *core, time_ns now, struct plan_input *ret)
 {
     memset(ret->steady_ms, 0, sizeof ret->steady_ms);
     for (int i = 0; i < core->nodes_end; i++) {

@@ -29,9 +29,9 @@ static bool name_missing_voter(const struct core *core, int node, time_ns now, c
     uint64_t others = core->table->voters & ~(1ull << node);
 
     FOR_BITS(voter, others) {
-        enum impairment impairment = standing_of_node(core, voter, now).as_voter;
+        enum impairment impairment = standing_get_impairments(core, voter, now).as_voter;
         if (impairment != IMPAIRMENT_NONE) {
-            snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.40s %s", nodes[node].name, nodes[voter].name, impairment_text(impairment));
+            snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.40s %s", nodes[node].name, nodes[voter].name, impairment_to_string(impairment));
             return true;
         }
     }
@@ -192,11 +192,11 @@ static bool has_new_fault(const struct core *core, int node, char ret_why[192])
     const struct maintenance_before *before = &core->table->maintenance.before;
     const struct node *n = &core->table->nodes[node];
 
-    if (node_faults_have_fence(&n->faults) && !before->had_fence_fault && !n->witness) {
+    if (node_faults_include_packet_fence(&n->faults) && !before->had_fence_fault && !n->witness) {
         snprintf(ret_why, 192, "%.191s", n->faults.fence);
         return true;
     }
-    if (node_faults_have_services(&n->faults) && !before->had_services_fault && !n->witness) {
+    if (node_faults_include_services(&n->faults) && !before->had_services_fault && !n->witness) {
         snprintf(ret_why, 192, "%.191s", n->faults.services);
         return true;
     }
@@ -229,9 +229,9 @@ static bool unhealthy(const struct core *core, int node, time_ns now, char ret_w
     if (has_new_fault(core, node, ret_why)) {
         return true;
     }
-    enum impairment impairment = standing_of_node(core, node, now).as_holder;
+    enum impairment impairment = standing_get_impairments(core, node, now).as_holder;
     if (impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_FENCE) {
-        snprintf(ret_why, 192, "it %s", impairment_text(impairment));
+        snprintf(ret_why, 192, "it %s", impairment_to_string(impairment));
         return true;
     }
     if (!n->witness && impairment == IMPAIRMENT_NONE && !in_set(core_usable(core, now), node)) {

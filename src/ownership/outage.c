@@ -75,14 +75,15 @@ void outage_table_changed(struct core *core, time_ns now)
 {
     const struct table *table = core->table;
     struct history_event event;
-    struct history_walk walk;
+    struct history_iterator walk;
 
-    if (!core->caught_up || core->outage.seen > history_end(table)) {
+    if (!core->caught_up || core->outage.seen > history_get_next_event_number(table)) {
         /* The events are older than this process, or a snapshot has replaced the table with an older one. */
-        core->outage.seen = history_end(table);
+        core->outage.seen = history_get_next_event_number(table);
     }
-    history_go(&walk, table, core->outage.seen);
-    while (core->outage.seen < history_end(table) && history_next(&walk, &event)) {
+    history_seek_event(&walk, table, core->outage.seen);
+    while (core->outage.seen < history_get_next_event_number(table) &&
+           history_read_next_event(&walk, &event)) {
         const struct history *entry = &table->history[event.entry % HISTORY_MAX];
         if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_ADD) {
             record_vip_move(core, &event, entry, now);
@@ -92,7 +93,7 @@ void outage_table_changed(struct core *core, time_ns now)
             core->outage.silent[event.to] = 0;
         }
     }
-    core->outage.seen = history_end(table);
+    core->outage.seen = history_get_next_event_number(table);
 }
 
 /* Starts the outage of a VIP that this node is to hold, now that its previous owner has released it. */
@@ -109,7 +110,7 @@ void outage_end_on_hold(struct core *core, int vip, time_ns now)
     time_ns since = core->outage.since[vip];
 
     if (since != 0) {
-        histogram_note(&core->outage.lasted, since < now ? (now - since) / 1000 : 0);
+        histogram_add_sample(&core->outage.lasted, since < now ? (now - since) / 1000 : 0);
     }
     core->outage.since[vip] = 0;
 }
@@ -137,19 +138,19 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now)
     }
 }
 
-const struct histogram *core_outages(const struct core *core)
+const struct histogram *core_get_outage_histogram(const struct core *core)
 {
     return &core->outage.lasted;
 }
 
-uint64_t core_alone_ms(const struct core *core, time_ns now)
+uint64_t core_get_ms_without_lease(const struct core *core, time_ns now)
 {
     return core->outage.lost != 0 && core->outage.lost < now ? (now - core->outage.lost) / MS : 0;
 }
 
 /* Sets the Unix time at which this node last had a majority before the daemon started, or 0 if that is
  * unknown. */
-void core_lived(struct core *core, int64_t alive_ms)
+void core_set_last_majority_time(struct core *core, int64_t alive_ms)
 {
     core->outage.alone_ms = alive_ms;
 }
@@ -160,7 +161,7 @@ void outage_defer_to_other_leader(struct core *core)
     core->outage.alone_ms = 0;
 }
 
-int64_t core_missing_ms(const struct core *core, int vip)
+int64_t core_get_unheld_since_ms(const struct core *core, int vip)
 {
     return core_is_leader(core) && core->outage.term == core->lead.term ? core->outage.missing[vip] : 0;
 }

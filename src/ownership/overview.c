@@ -181,7 +181,7 @@ uint64_t core_usable(const struct core *core, time_ns now)
         bool lease = i == core->slot ? core->agent.running : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
         if (lease && !core_stuck(core, i, now)) {
             usable |= 1ull << i;
-            bool is_impaired = standing_of_node(core, i, now).as_holder != IMPAIRMENT_NONE;
+            bool is_impaired = standing_get_impairments(core, i, now).as_holder != IMPAIRMENT_NONE;
             if (is_impaired || disk_late(core, i, now) || now < h->restart_until) {
                 late |= 1ull << i;
             }
@@ -198,7 +198,7 @@ void overview_plan_input(const struct core *core, time_ns now, struct plan_input
         .unsettled = core->lead.unsettled,
         .rebalance = plan_rebalances(core->table),
     };
-    core_fitness(core, now, ret);
+    core_fill_plan_fitness(core, now, ret);
     ret->homes = core_homes(core);
 }
 
@@ -208,7 +208,7 @@ static uint64_t usable_soon(const struct core *core, time_ns now)
 {
     uint64_t soon = 0;
     FOR_MEMBERS_OF(i, n, core) {
-        if (n->status == NODE_ADMITTED && !core_stuck(core, i, now) && standing_of_node(core, i, now).as_holder == IMPAIRMENT_NONE) {
+        if (n->status == NODE_ADMITTED && !core_stuck(core, i, now) && standing_get_impairments(core, i, now).as_holder == IMPAIRMENT_NONE) {
             soon |= 1ull << i;
         }
     }

@@ -64,7 +64,7 @@ time_ns core_lease(const struct core *core)
 /* Returns the length of the longest promise that any voter may still be bound by (rule V2). */
 time_ns pace_get_longest_promise(const struct core *core)
 {
-    return RULE(V2_LONGEST) ? timing_in_transit(core->table).promise_ms * MS : core_promise(core);
+    return RULE(V2_LONGEST) ? timing_get_effective(core->table).promise_ms * MS : core_promise(core);
 }
 
 /* Returns an upper bound for the length of any lease that this node may have had, also before it was
@@ -125,7 +125,7 @@ void pace_table_changed(struct core *core, time_ns now)
 
 /* Returns the set of members that are not known to have applied the open change of the timing. A member
  * that is down is included, because it may return with promises that it made just before. */
-uint64_t core_timing_awaits(const struct core *core)
+uint64_t core_get_nodes_on_old_timing(const struct core *core)
 {
     const struct timing_change *change = get_timing_change(core);
     uint64_t awaited = 0;
@@ -146,7 +146,7 @@ uint64_t core_timing_awaits(const struct core *core)
 bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions)
 {
     const struct timing_change *change = get_timing_change(core);
-    if (!change->open || (core_timing_awaits(core) && RULE(L7))) {
+    if (!change->open || (core_get_nodes_on_old_timing(core) && RULE(L7))) {
         return false;
     }
     if (core->pace.learned != change->index) {

@@ -23,10 +23,10 @@ _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe resu
 /* A VIP stays away from a node where it was unreachable for ten minutes. That hold-down doubles whenever
  * the VIP is unreachable there again, up to 21 hours. It is reset when the VIP has been reachable for as
  * long as it was kept away. */
-static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = 600000, .most_ms = 600000 << 7};
+static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = 600000, .max_delay_ms = 600000 << 7};
 
 /* Returns the index of the first interface of `node` that is up and in the address's subnet, or SLOT_NONE. */
-int reach_link(const struct table *table, int node, const struct addr *addr)
+int reach_find_probe_interface(const struct table *table, int node, const struct addr *addr)
 {
     const struct node *n = &table->nodes[node];
 
@@ -45,12 +45,12 @@ static bool can_probe_vip(const struct table *table, int node, const struct vip 
     const struct node *n = &table->nodes[node];
 
     return n->used && n->status == NODE_ADMITTED && n->reads_last >= REACH_FORMAT && node != vip->owner &&
-           reach_link(table, node, &vip->address.addr) != SLOT_NONE;
+           reach_find_probe_interface(table, node, &vip->address.addr) != SLOT_NONE;
 }
 
 /* Returns the set of nodes that probe the VIP. The search starts at another slot for each VIP, which
  * spreads the load evenly. A routed VIP is probed by its owner, which sends echoes to the routers. */
-uint64_t reach_askers(const struct table *table, int vip)
+uint64_t reach_select_probers(const struct table *table, int vip)
 {
     uint64_t askers = 0;
     int n = 0;
@@ -75,7 +75,7 @@ uint64_t reach_askers(const struct table *table, int vip)
 /* Classifies a probe that got no reply. If no host replies on the interface, the prober itself may be cut
  * off. If the owner replies at its own address, something blocks the VIP's packets alone. If the owner has
  * never replied, its firewall may drop the probes. */
-enum reach reach_judge(const struct silence *silence)
+enum reach reach_classify_timeout(const struct silence *silence)
 {
     if (!silence->others && !silence->own) {
         return REACH_UNKNOWN;
@@ -285,7 +285,7 @@ static bool collect_probe_results(const struct core *core, int vip, struct reach
     if (!has_result && !owner_kernel_drops_clients((enum reach)known->own)) {
         return false;
     }
-    uint64_t askers = reach_askers(core->table, vip);
+    uint64_t askers = reach_select_probers(core->table, vip);
     *ret = (struct reach_words){
         .askers = askers,
         .answered = known->answered & askers,
@@ -299,7 +299,7 @@ static bool collect_probe_results(const struct core *core, int vip, struct reach
 }
 
 /* Returns whether the VIP is reachable on its current owner. With REACHED_NO, *ret_why is the reason. */
-enum reached core_reached(const struct core *core, int vip, enum reach *ret_why)
+enum reached core_get_vip_reachability(const struct core *core, int vip, enum reach *ret_why)
 {
     struct reach_words words;
 
@@ -326,7 +326,7 @@ enum reached core_reached(const struct core *core, int vip, enum reach *ret_why)
 }
 
 /* Returns the probers that have twice got no reply from the VIP, although another prober gets replies. */
-uint64_t core_reached_but_by(const struct core *core, int vip)
+uint64_t core_get_failing_probers(const struct core *core, int vip)
 {
     struct reach_words words;
 
@@ -349,7 +349,7 @@ static bool enough_probers_agree(uint64_t nodes, uint64_t askers)
  * An owner that receives from other hosts in the subnet serves clients, even if the probers are cut off
  * from it, and a firewall may drop only the probes. So missing replies count only if the owner reports
  * that it is cut off, or if the owner replies to the same probers at its own address. */
-bool reach_leaves(const struct reach_words *words, uint64_t able)
+bool reach_vip_must_move(const struct reach_words *words, uint64_t able)
 {
     uint64_t silent = words->compared;
 
@@ -390,7 +390,8 @@ static void count_repeated_failure(struct core *core, int vip, time_ns now)
     if (!in_set(core->reach.offered_to[vip], core->table->vips[vip].owner) || allowed_back_at == 0) {
         return;
     }
-    *n_repeats = backoff_count(UNREACHABLE_HOLD_DOWN, *n_repeats + 1u, (now - allowed_back_at) / MS) - 1;
+    *n_repeats =
+        backoff_count_failure(UNREACHABLE_HOLD_DOWN, *n_repeats + 1u, (now - allowed_back_at) / MS) - 1;
     core->reach.offered[vip] = 0;
 }
 
@@ -415,7 +416,7 @@ static void update_hold_down(struct core *core, int vip, time_ns now, struct rea
         *since = now;
     }
     if (*since != 0 &&
-        now - *since >= backoff_ms(UNREACHABLE_HOLD_DOWN, core->reach.relapses[vip] + 1u) * MS) {
+        now - *since >= backoff_delay_ms(UNREACHABLE_HOLD_DOWN, core->reach.relapses[vip] + 1u) * MS) {
         item->unreached = 0;
         core->reach.offered[vip] = now;
         core->reach.offered_to[vip] = avoided_nodes;
@@ -432,7 +433,7 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
     enum reached reached = REACHED_UNKNOWN;
 
     if (state_held(core, vip, now)) {
-        reached = core_reached(core, vip, &why);
+        reached = core_get_vip_reachability(core, vip, &why);
     }
     *ret = (struct reached_item){
         .vip = (uint16_t)vip, .moved = v->moved, .silence = v->silence, .unreached = v->unreached};
@@ -464,7 +465,7 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
     if (!collect_probe_results(core, vip, &words)) {
         return;
     }
-    if (reach_leaves(&words, find_alternative_owners(core, v, now))) {
+    if (reach_vip_must_move(&words, find_alternative_owners(core, v, now))) {
         count_repeated_failure(core, vip, now);
         ret->unreached |= 1ull << v->owner;
     }

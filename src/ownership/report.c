@@ -38,7 +38,7 @@ bool report_known(const struct table *table, int node, const struct report *r)
     return !news && n->identity == r->identity && n->witness == r->witness && n->leaving == r->leaving &&
            (!r->leaving || n->leaving_run == r->run) && strncmp(n->version, r->version, VERSION_SIZE) == 0 &&
            n->reads_first == r->reads_first && n->reads_last == r->reads_last &&
-           links_equal(n->links, n->n_links, r->links, r->n_links, table->format >= 3) && tracked_equal(n->tracked, n->n_tracked, r->tracked, r->n_tracked) &&
+           links_equal(n->links, n->n_links, r->links, r->n_links, table->format >= 3) && tracked_links_equal(n->tracked, n->n_tracked, r->tracked, r->n_tracked) &&
            neighbors_equal(n->neighbors, n->n_neighbors, r->neighbors, r->n_neighbors);
 }
 

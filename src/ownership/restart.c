@@ -73,7 +73,7 @@ bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions
     return false;
 }
 
-bool core_restart_is_covered(const struct core *core, time_ns now)
+bool core_restart_has_longer_lease(const struct core *core, time_ns now)
 {
     if (!core_is_leased(core, now) || !needs_longer_lease(core, core->slot, now)) {
         return true;

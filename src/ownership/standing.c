@@ -96,7 +96,7 @@ static enum impairment find_voter_impairment(const struct core *core, int node, 
     return IMPAIRMENT_NONE;
 }
 
-struct standing standing_of_node(const struct core *core, int node, time_ns now)
+struct standing standing_get_impairments(const struct core *core, int node, time_ns now)
 {
     enum impairment as_voter = find_voter_impairment(core, node, now);
 
@@ -107,13 +107,13 @@ struct standing standing_of_node(const struct core *core, int node, time_ns now)
         !standing_can_communicate(core, node, core->slot)) {
         return (struct standing){.as_holder = IMPAIRMENT_NO_LEADER};
     }
-    if (node_faults_have_fence(&core->table->nodes[node].faults)) {
+    if (node_faults_include_packet_fence(&core->table->nodes[node].faults)) {
         return (struct standing){.as_holder = IMPAIRMENT_FENCE};
     }
     return (struct standing){0};
 }
 
-const char *impairment_text(enum impairment impairment)
+const char *impairment_to_string(enum impairment impairment)
 {
     switch (impairment) {
     case IMPAIRMENT_NONE:
@@ -161,7 +161,7 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
         if (in_set(lost, slot)) {
             continue;
         }
-        struct standing standing = standing_of_node(core, slot, now);
+        struct standing standing = standing_get_impairments(core, slot, now);
         if (standing.as_voter == IMPAIRMENT_NONE && in_set(core->table->voters, slot)) {
             voters |= 1ull << slot;
         }
@@ -184,7 +184,7 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
     return survivors;
 }
 
-uint64_t standing_lost_with(const struct core *core, uint64_t lost, time_ns now)
+uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now)
 {
     struct survivors survivors = standing_find_survivors(core, lost, now);
 
@@ -200,7 +200,7 @@ uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now,
 
     overview_plan_input(core, now, &input);
     input.unsettled = NULL;
-    input.excluded = standing_lost_with(core, 1ull << node, now);
+    input.excluded = standing_find_lost_nodes(core, 1ull << node, now);
     if ((input.excluded & core->owners) == 0) {
         memset(ret_vips, 0, VIPS_MAX / 8);
         return 0;

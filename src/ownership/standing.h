@@ -34,14 +34,14 @@ struct standing
 
 /* Returns what keeps a member from counting as a voter and as a holder of VIPs. The member's role in the
  * table is not considered. */
-struct standing standing_of_node(const struct core *core, int node, time_ns now);
+struct standing standing_get_impairments(const struct core *core, int node, time_ns now);
 
 /* Returns whether heartbeats and Raft's messages pass between two nodes, of which at least one is a voter. */
 bool standing_can_communicate(const struct core *core, int a, int b);
 
 /* Returns a static string that describes the impairment and follows the node's name in a message, such as
  * "cannot write to its disk". */
-const char *impairment_text(enum impairment impairment);
+const char *impairment_to_string(enum impairment impairment);
 
 /* What is left of a cluster after the loss of some nodes. */
 struct survivors
@@ -56,7 +56,7 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
 
 /* Returns the nodes that a plan for the loss of the nodes `lost` must exclude: the lost nodes, and all
  * nodes that could hold no VIP without them. */
-uint64_t standing_lost_with(const struct core *core, uint64_t lost, time_ns now);
+uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now);
 
 /* Finds the VIPs that no node would hold after the loss of `node`, assuming that a majority is left. VIPs
  * of other nodes that are unheld already are left out. `scratch` and `moves`, with VIPS_MAX entries, are

@@ -113,7 +113,7 @@ bool core_vip_shares_mac(const struct core *core, int vip)
     if (v->settings.vmac == 0 || (own ? own->kind : v->conflict.kind) == CONFLICT_NONE) {
         return false;
     }
-    vmac_make(&v->address.addr, v->settings.vmac, mac);
+    vmac_compute_address(&v->address.addr, v->settings.vmac, mac);
     return memcmp(mac, own ? own->mac : v->conflict.mac, MAC_SIZE) == 0;
 }
 
@@ -167,7 +167,7 @@ bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
     if (error == NULL) {
         error = strerrordesc_np(code);
     }
-    struct buffer why = buffer_of(ret_why, 192);
+    struct buffer why = buffer_from_array(ret_why, 192);
     buffer_print(&why, "refused by the kernel of %s: %s", names, error ? error : "an unknown error");
     return true;
 }
@@ -228,7 +228,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
             return VIP_DISABLED;
         }
         char dev[DEV_SIZE];
-        if (track_is_nowhere(core->table, v, dev)) {
+        if (track_find_interface_down_everywhere(core->table, v, dev)) {
             snprintf(ret_why, 192, "no node can hold it now: %.15s, which it tracks, is down or missing on each (vipctl explain vip %.63s)", dev, v->name);
             return VIP_UNHELD;
         }
@@ -264,7 +264,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
         snprintf(ret_why, 192, "its owner %.63s is not heard", owner->name);
         return VIP_UNHELD;
     }
-    if (!is_carried(core, v) && node_faults_have_fence(&owner->faults)) {
+    if (!is_carried(core, v) && node_faults_include_packet_fence(&owner->faults)) {
         snprintf(ret_why, 192, "its owner %.63s cannot load the kernel fence, and no other node can hold it", owner->name);
         return VIP_UNHELD;
     }

@@ -33,14 +33,14 @@ static uint32_t compute_next_calm_ms(const struct tune_input *input)
 
 bool tune_choose_timing(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned)
 {
-    int first = timing_step_of(input->range.fastest_ms);
-    int last = timing_step_of(input->range.slowest_ms);
-    int current = timing_step_of(input->timing.interval_ms);
+    int first = timing_find_step_for_interval(input->range.fastest_ms);
+    int last = timing_find_step_for_interval(input->range.slowest_ms);
+    int current = timing_find_step_for_interval(input->timing.interval_ms);
     int to = current < first ? first : MIN(current, last);
     struct tuned tuned = input->tuned;
 
-    if (input->delay.ms > timing_bears_ms(timing_step(to)) && to < last) {
-        while (to < last && input->delay.ms > timing_bears_ms(timing_step(to))) {
+    if (input->delay.ms > timing_get_safe_delay_ms(timing_get_step(to)) && to < last) {
+        while (to < last && input->delay.ms > timing_get_safe_delay_ms(timing_get_step(to))) {
             to++;
         }
         tuned.delay = input->delay;
@@ -48,16 +48,16 @@ bool tune_choose_timing(const struct tune_input *input, struct timing *ret_timin
         tuned.calm_ms = compute_next_calm_ms(input);
     } else if (to == current && to > first && input->calm_ms >= get_required_calm_ms(&tuned) &&
                input->timing_age_ms >= TUNE_STEP_MIN_MS &&
-               input->delay.ms <= timing_bears_ms(timing_step(to - 1))) {
+               input->delay.ms <= timing_get_safe_delay_ms(timing_get_step(to - 1))) {
         to--;
         if (to == first) {
             tuned.delay = (struct delay){0};
         }
     }
-    if (timing_equal(timing_step(to), &input->timing)) {
+    if (timing_equal(timing_get_step(to), &input->timing)) {
         return false;
     }
-    *ret_timing = *timing_step(to);
+    *ret_timing = *timing_get_step(to);
     *ret_tuned = tuned;
     return true;
 }
@@ -71,7 +71,7 @@ bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions
         .range = table->settings.range, .timing = table->timing, .tuned = table->tuned};
     struct timing timing;
     struct tuned tuned;
-    int step = timing_step_of(table->timing.interval_ms);
+    int step = timing_find_step_for_interval(table->timing.interval_ms);
 
     if (!timing_is_auto(&table->settings)) {
         return false;
@@ -84,13 +84,13 @@ bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions
         core->tune.step = step;
     }
     core->tune.looked = now;
-    core_delay(core, now, &input.delay);
-    struct delay pause = core_pause(core, now);
+    core_get_longest_delay(core, now, &input.delay);
+    struct delay pause = core_get_longest_pause(core, now);
     if (pause.ms > input.delay.ms) {
         input.delay = pause;
     }
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        if (has_gap || input.delay.ms > timing_bears_ms(timing_step(i))) {
+        if (has_gap || input.delay.ms > timing_get_safe_delay_ms(timing_get_step(i))) {
             core->tune.calm[i] = now;
         }
     }

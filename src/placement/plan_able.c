@@ -146,7 +146,7 @@ static uint64_t reachable(const struct vip *vip, uint64_t nodes, struct places p
 /* Removes the nodes that cannot forward the VIP's services, unless no other is left. */
 static uint64_t forwarding(const struct plan *plan, const struct vip *vip, uint64_t nodes)
 {
-    if (!bits_have(plan->has_service, (int)(vip - plan->table->vips)) || (nodes & ~plan->cannot_forward) == 0) {
+    if (!bitset_test(plan->has_service, (int)(vip - plan->table->vips)) || (nodes & ~plan->cannot_forward) == 0) {
         return nodes;
     }
     return nodes & ~plan->cannot_forward;
@@ -165,7 +165,7 @@ bool plan_cannot_serve(const struct plan *plan, int vip, int node)
 {
     const struct vip *at = &plan->table->vips[vip];
 
-    if (!plan_in(plan->cannot_forward, node) || !bits_have(plan->has_service, vip)) {
+    if (!plan_in(plan->cannot_forward, node) || !bitset_test(plan->has_service, vip)) {
         return false;
     }
     return (able(plan, at, with_link(plan, at)) & ~plan->cannot_forward) != 0;
@@ -282,7 +282,7 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     FOR_UNIT(vip, plan, unit) {
         struct fitness fitness = input->fitness != NULL ? input->fitness[vip][node] : (struct fitness){0};
         uint64_t own_ms = fitness.since_ms == 0 ? well_ms : input->now_ms - fitness.since_ms;
-        uint32_t hold_ms = backoff_ms(plan_hold_down(plan->table), fitness.falls);
+        uint32_t hold_ms = backoff_delay_ms(plan_hold_down(plan->table), fitness.falls);
 
         well_ms = MIN(own_ms, well_ms);
         wait_ms = MAX(hold_ms, wait_ms);
@@ -299,7 +299,7 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
 static void find_service_faults(struct plan *plan)
 {
     FOR_BITS(node, plan->base) {
-        if (node_faults_have_services(&plan->table->nodes[node].faults)) {
+        if (node_faults_include_services(&plan->table->nodes[node].faults)) {
             plan->cannot_forward |= 1ull << node;
         }
     }

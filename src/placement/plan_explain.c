@@ -14,7 +14,7 @@ static enum plan_step unable(const struct plan *plan, int slot, int node)
     if (vip->settings.nodes != 0 && !plan_in(vip->settings.nodes, node)) {
         return PLAN_NOT_IN_SET;
     }
-    if (node_faults_have_fence(&plan->table->nodes[node].faults)) {
+    if (node_faults_include_packet_fence(&plan->table->nodes[node].faults)) {
         return PLAN_NO_FENCE;
     }
     const struct link *link = table_link_for(plan->table, node, vip);

@@ -57,7 +57,7 @@ bool plan_fails(const struct plan *plan, int unit, int node)
         const struct vip *at = &plan->table->vips[vip];
 
         if ((plan_in(vip_fails_at(at), node) && !plan_in(plan->scratch->able[unit], node)) ||
-            track_fails(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node)) {
+            track_find_down_interface(plan->table, at, node, true, name) || plan_cannot_serve(plan, vip, node)) {
             return true;
         }
     }
@@ -85,8 +85,8 @@ enum plan_step plan_checked(const struct plan *plan, int vip, int node)
     if (plan_check_fails(plan->table, table_checks_of(plan->table, at), node)) {
         return PLAN_CHECK_FAILS;
     }
-    if (track_fails(plan->table, at, node, node == at->owner, name)) {
-        return track_fails(plan->table, at, node, true, name) ? PLAN_TRACK_DOWN : PLAN_TRACK_UNKNOWN;
+    if (track_find_down_interface(plan->table, at, node, node == at->owner, name)) {
+        return track_find_down_interface(plan->table, at, node, true, name) ? PLAN_TRACK_DOWN : PLAN_TRACK_UNKNOWN;
     }
     return table_passing(plan->table, at, 1ull << node) != 0 ? PLAN_CHOSEN : PLAN_CHECK_UNKNOWN;
 }

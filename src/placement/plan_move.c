@@ -52,7 +52,7 @@ static bool move_of(const struct plan *plan, int slot, struct move *ret)
     }
     if (!active) {
         if (vip->owner == SLOT_NONE ||
-            (plan->input->unsettled != NULL && bits_have(plan->input->unsettled, slot))) {
+            (plan->input->unsettled != NULL && bitset_test(plan->input->unsettled, slot))) {
             return false;
         }
         to = SLOT_NONE;
@@ -115,10 +115,10 @@ static bool services_would_be_lost(const struct plan_input *input, const struct 
     const struct table *table = input->table;
     int owner = table->vips[move->vip].owner;
 
-    if (!node_faults_have_services(&table->nodes[move->to].faults) || table_service_of_vip(table, move->vip) == NULL) {
+    if (!node_faults_include_services(&table->nodes[move->to].faults) || table_service_of_vip(table, move->vip) == NULL) {
         return false;
     }
-    return owner == SLOT_NONE || plan_in(input->excluded, owner) || !node_faults_have_services(&table->nodes[owner].faults);
+    return owner == SLOT_NONE || plan_in(input->excluded, owner) || !node_faults_include_services(&table->nodes[owner].faults);
 }
 
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])

@@ -11,7 +11,7 @@ static bool is_active(const struct vip *vip)
 
 static bool is_unsettled(const struct plan *plan, int slot)
 {
-    return plan->input->unsettled != NULL && bits_have(plan->input->unsettled, slot);
+    return plan->input->unsettled != NULL && bitset_test(plan->input->unsettled, slot);
 }
 
 static void begin(struct plan *plan)

@@ -13,7 +13,7 @@ static bool lacks_results_only(const struct plan *plan, int vip, int node)
 
     return link != NULL && link->up && link->alone_ms == 0 && (at->settings.dev[0] == '\0' || link_carries(link, &at->address.addr)) &&
            (at->settings.nodes == 0 || plan_in(at->settings.nodes, node)) && !plan_in(vip_fails_at(at), node) &&
-           !plan_check_fails(plan->table, table_checks_of(plan->table, at), node) && !track_fails(plan->table, at, node, true, name);
+           !plan_check_fails(plan->table, table_checks_of(plan->table, at), node) && !track_find_down_interface(plan->table, at, node, true, name);
 }
 
 static bool may_pass(const struct plan *plan, int unit, int node)

@@ -7,7 +7,7 @@
 #define SLOTS_N 16381
 
 /* Returns a hash of x, using the finaliser of SplitMix64: each input bit changes half of the output bits. */
-static inline __attribute__((always_inline)) unsigned long long slot_mix(unsigned long long x)
+static inline __attribute__((always_inline)) unsigned long long slot_mix_bits(unsigned long long x)
 {
     x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9ull;
     x = (x ^ (x >> 27)) * 0x94d049bb133111ebull;
@@ -20,9 +20,9 @@ static inline __attribute__((always_inline)) unsigned long long slot_mix(unsigne
 static inline __attribute__((always_inline)) unsigned
 slot_hash(unsigned long long first, unsigned long long second, unsigned port, unsigned long long seed)
 {
-    unsigned long long hash = slot_mix(seed + first);
-    hash = slot_mix(hash + second);
-    hash = slot_mix(hash + port);
+    unsigned long long hash = slot_mix_bits(seed + first);
+    hash = slot_mix_bits(hash + second);
+    hash = slot_mix_bits(hash + port);
     return (unsigned)((hash >> 32) * SLOTS_N >> 32);
 }
 

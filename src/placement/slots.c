@@ -158,7 +158,7 @@ static void prepare_slot_lookup(const struct slots_backend *backends, unsigned n
     }
 }
 
-void slots_fill(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N])
+void slots_assign_all(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N])
 {
     prepare_slot_lookup(backends, n);
     for (unsigned slot = 0; slot < SLOTS_N; slot++) {
@@ -166,7 +166,7 @@ void slots_fill(const struct slots_backend *backends, unsigned n, uint8_t ret[SL
     }
 }
 
-unsigned slots_find(const struct slots_backend *backends, unsigned n, unsigned slot)
+unsigned slots_find_backend(const struct slots_backend *backends, unsigned n, unsigned slot)
 {
     prepare_slot_lookup(backends, n);
     return choose_backend(backends, n, slot);
@@ -181,14 +181,14 @@ static uint64_t load_little_endian_64(const uint8_t *bytes)
     return value;
 }
 
-uint64_t slots_backend_id(const struct endpoint *at, uint64_t seed)
+uint64_t slots_compute_backend_id(const struct endpoint *at, uint64_t seed)
 {
-    uint64_t hash = slot_mix(seed + load_little_endian_64(at->addr.bytes));
-    hash = slot_mix(hash + load_little_endian_64(at->addr.bytes + 8));
-    return slot_mix(hash + at->port);
+    uint64_t hash = slot_mix_bits(seed + load_little_endian_64(at->addr.bytes));
+    hash = slot_mix_bits(hash + load_little_endian_64(at->addr.bytes + 8));
+    return slot_mix_bits(hash + at->port);
 }
 
-unsigned slot_of(const struct addr *client, uint16_t port, uint64_t seed)
+unsigned slots_hash_client(const struct addr *client, uint16_t port, uint64_t seed)
 {
     return slot_hash(load_little_endian_64(client->bytes), load_little_endian_64(client->bytes + 8), port,
                      seed);

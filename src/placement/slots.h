@@ -26,18 +26,18 @@ struct slots_backend
 
 /* Returns the hash slot of a client, which is below SLOTS_N. Pass port 0 for a service that hashes only the
  * address (`sticky: client`). */
-unsigned slot_of(const struct addr *client, uint16_t port, uint64_t seed);
+unsigned slots_hash_client(const struct addr *client, uint16_t port, uint64_t seed);
 
 /* Assigns every slot to a backend, and stores that backend's index within `backends` in ret[slot].
  *
  * `backends` lists, in any order, the 1 to SLOTS_BACKENDS_MAX backends of one address family that accept new
- * flows. Only one thread at a time may call slots_fill() or slots_find(). */
-void slots_fill(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N]);
+ * flows. Only one thread at a time may call slots_assign_all() or slots_find_backend(). */
+void slots_assign_all(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N]);
 
-/* Returns the index within `backends` of the backend that slots_fill() would assign to one slot. */
-unsigned slots_find(const struct slots_backend *backends, unsigned n, unsigned slot);
+/* Returns the index within `backends` of the backend that slots_assign_all() would assign to one slot. */
+unsigned slots_find_backend(const struct slots_backend *backends, unsigned n, unsigned slot);
 
 /* Returns an id for a backend. The id is the same on every node, and for the whole life of the service. */
-uint64_t slots_backend_id(const struct endpoint *at, uint64_t seed);
+uint64_t slots_compute_backend_id(const struct endpoint *at, uint64_t seed);
 
 #endif

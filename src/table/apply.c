@@ -118,7 +118,7 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
     struct apply apply = {.table = table, .index = index, .command = command, .outcome = &outcome};
 
     table_skip(table, index);
-    if (!table_done_before(table, command->request, &outcome)) {
+    if (!table_find_request_result(table, command->request, &outcome)) {
         apply_body(&apply);
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;

@@ -23,7 +23,7 @@ struct apply
 #define refuse(apply, ...) detail_say((apply)->outcome, __VA_ARGS__)
 
 /* apply.c */
-void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
+void apply_add_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
                    const char *subject);
 /* ... for one without nodes or a reason; for one of a node, which has changed. */
 void apply_add_simple_history_event(const struct apply *apply, enum history_kind kind, const char *subject);

@@ -85,7 +85,7 @@ void apply_conflict(const struct apply *apply)
         }
         bool taking = item->kind == CONFLICT_ATTACHING || (vip->conflict.kind == CONFLICT_ATTACHING && item->kind == CONFLICT_NONE);
         if (item->kind != CONFLICT_REFUSED_LONG && !taking) { /* the beginning of it was told; a provider that does its part is no event */
-            apply_history(apply, kind_of(vip->conflict.kind, item->kind), vip->reason, SLOT_NONE, node, vip->name);
+            apply_add_history_event(apply, kind_of(vip->conflict.kind, item->kind), vip->reason, SLOT_NONE, node, vip->name);
             memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, item->mac, MAC_SIZE);
         }
         memset(&vip->conflict, 0, sizeof vip->conflict);

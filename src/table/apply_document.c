@@ -10,9 +10,9 @@
 
 static bool put_bit(uint64_t *bits, int slot)
 {
-    bool was = bits_have(bits, slot);
+    bool was = bitset_test(bits, slot);
 
-    bits_put(bits, slot, true);
+    bitset_assign(bits, slot, true);
     return !was;
 }
 
@@ -63,7 +63,7 @@ static bool names_are_free(const struct apply *apply, const uint64_t *free_names
         if ((item->set & VIP_SET_NAME) == 0 ? item->spec.name[0] != '\0' : twice) {
             return refuse(apply, OUTCOME_INVALID, "the VIPs of a document are in the order of their names");
         }
-        if ((item->set & VIP_SET_NAME) != 0 && holder != SLOT_NONE && !bits_have(free_names, holder)) {
+        if ((item->set & VIP_SET_NAME) != 0 && holder != SLOT_NONE && !bitset_test(free_names, holder)) {
             return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by VIP %s", item->spec.name, ADDR_TEXT(&apply->table->vips[holder].address.addr));
         }
     }
@@ -123,7 +123,7 @@ static bool nobody_requires(const struct apply *apply)
         }
     }
     for (int i = 0; i < table->vips_end && user == NULL; i++) {
-        bool stays = vip_is_there(&table->vips[i]) && !bits_have(settled, i);
+        bool stays = vip_is_there(&table->vips[i]) && !bitset_test(settled, i);
 
         if (stays && (table->vips[i].settings.checks & apply->checks_going) != 0) {
             user = table->vips[i].name;
@@ -244,7 +244,7 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
     const struct apply_command *wanted = &apply->command->apply;
 
     FOR_FIRST(item, wanted->vips, wanted->n_vips) {
-        bool is_new = bits_have(added, item->slot);
+        bool is_new = bitset_test(added, item->slot);
 
         const struct vip *vip = &apply->table->vips[item->slot];
         char was[NAME_SIZE];

@@ -156,7 +156,7 @@ static bool judge(const struct apply *apply, int slot, int node)
     check->failing = fails ? check->failing | bit : check->failing & ~bit;
     /* not for the first pass: a start is no news */
     if (fails || failed) {
-        apply_history(apply, fails ? HISTORY_CHECK_FAILS : HISTORY_CHECK_PASSES, REASON_HEALTH, SLOT_NONE, node,
+        apply_add_history_event(apply, fails ? HISTORY_CHECK_FAILS : HISTORY_CHECK_PASSES, REASON_HEALTH, SLOT_NONE, node,
                       check->spec.name);
     }
     return true;

@@ -78,7 +78,7 @@ static void set_draining(const struct apply *apply, struct node *node, bool on)
     if (node->draining != on && !node->removing) {
         node->draining = on;
         apply_record_drain_time_and_user(apply, node);
-        apply_history(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, SLOT_NONE,
+        apply_add_history_event(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, SLOT_NONE,
                       (int)(node - apply->table->nodes), node->name);
         apply_mark_table_changed(apply);
     }
@@ -95,8 +95,8 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         for (int i = 0; i < CHECKS_MAX; i++) {
             m->before.passing |= (apply->table->checks[i].passing >> step->node & 1) << i;
         }
-        m->before.had_fence_fault = node_faults_have_fence(&node->faults);
-        m->before.had_services_fault = node_faults_have_services(&node->faults);
+        m->before.had_fence_fault = node_faults_include_packet_fence(&node->faults);
+        m->before.had_services_fault = node_faults_include_services(&node->faults);
         links_assign(m->before.links, &m->before.n_links, node->links, node->n_links);
     }
     set_draining(apply, node, true);

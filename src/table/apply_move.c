@@ -61,7 +61,7 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
         follow_pin(apply, vip, move);
         /* To where it is already: `prev` may still be unsettled and must not be lost. */
         if (vip->owner != move->to) {
-            apply_history(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
+            apply_add_history_event(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
             vip->home = vip_home_after(vip, move, apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
             apply_set_vip_owner(apply, vip, move->to, move->reason);
         }
@@ -87,7 +87,7 @@ void apply_rebalance(const struct apply *apply)
     }
     table->rebalance = apply->command->rebalance.done != 0 ? 0 : apply->index;
     if (table->rebalance != 0) {
-        apply_history(apply, HISTORY_REBALANCE, REASON_REBALANCE, SLOT_NONE, SLOT_NONE, "");
+        apply_add_history_event(apply, HISTORY_REBALANCE, REASON_REBALANCE, SLOT_NONE, SLOT_NONE, "");
     }
     apply_mark_table_changed(apply);
 }

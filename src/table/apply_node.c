@@ -181,7 +181,7 @@ static void report_tracked(const struct apply *apply, int slot)
     struct node *node = &apply->table->nodes[slot];
     unsigned n = MIN(command->report.n_tracked, TRACKED_MAX);
 
-    if (tracked_equal(node->tracked, node->n_tracked, command->report.tracked, n)) {
+    if (tracked_links_equal(node->tracked, node->n_tracked, command->report.tracked, n)) {
         return;
     }
     memset(node->tracked, 0, sizeof node->tracked);
@@ -262,9 +262,9 @@ static void report_links(const struct apply *apply, int slot)
     if (node->identity != 0 &&
         !(stay_up(node->links, node->n_links, command->report.links, command->report.n_links) &&
           stay_up(command->report.links, command->report.n_links, node->links, node->n_links))) {
-        apply_history(apply, HISTORY_LINKS, REASON_NEW, SLOT_NONE, slot, node->name);
+        apply_add_history_event(apply, HISTORY_LINKS, REASON_NEW, SLOT_NONE, slot, node->name);
     } else if (apply->table->format >= 4 && apply->table->settings.bgp_as != 0 && loses_routers(node, command->report.links, command->report.n_links)) {
-        apply_history(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
+        apply_add_history_event(apply, HISTORY_LINKS, REASON_HEALTH, SLOT_NONE, slot, node->name);
     }
     bool is_reason = may_hold_now(node, command->report.links, command->report.n_links);
     links_assign(node->links, &node->n_links, command->report.links, command->report.n_links);
@@ -282,13 +282,13 @@ static void report_faults(const struct apply *apply, int slot)
     if (node_faults_equal(&node->faults, reported)) {
         return;
     }
-    if (node_faults_have_fence(reported) != node_faults_have_fence(&node->faults)) {
-        enum history_kind kind = node_faults_have_fence(reported) ? HISTORY_FENCE_REFUSED : HISTORY_FENCE_LOADED;
-        apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
+    if (node_faults_include_packet_fence(reported) != node_faults_include_packet_fence(&node->faults)) {
+        enum history_kind kind = node_faults_include_packet_fence(reported) ? HISTORY_FENCE_REFUSED : HISTORY_FENCE_LOADED;
+        apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
     }
-    if (node_faults_have_services(reported) != node_faults_have_services(&node->faults)) {
-        enum history_kind kind = node_faults_have_services(reported) ? HISTORY_SERVICES_REFUSED : HISTORY_SERVICES_ACCEPTED;
-        apply_history(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
+    if (node_faults_include_services(reported) != node_faults_include_services(&node->faults)) {
+        enum history_kind kind = node_faults_include_services(reported) ? HISTORY_SERVICES_REFUSED : HISTORY_SERVICES_ACCEPTED;
+        apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
     }
     node->faults = *reported;
     apply_mark_table_changed(apply);
@@ -398,6 +398,6 @@ void apply_format(const struct apply *apply)
     if (format >= 2) {
         apply_migrate_requests_to_sessions(apply);
     }
-    apply_add_simple_history_event(apply, HISTORY_FORMAT, PHRASE("%u", format));
+    apply_add_simple_history_event(apply, HISTORY_FORMAT, FORMAT_TEMP("%u", format));
     apply_mark_table_changed(apply);
 }

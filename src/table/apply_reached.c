@@ -33,7 +33,7 @@ void apply_reachability_report(const struct apply *apply)
         if (is_unreachable != was_unreachable) {
             enum history_kind kind = is_unreachable ? HISTORY_UNREACHED : HISTORY_REACHED;
 
-            apply_history(apply, kind, vip->reason, SLOT_NONE, vip->owner, vip->name);
+            apply_add_history_event(apply, kind, vip->reason, SLOT_NONE, vip->owner, vip->name);
         }
         vip->silence = item->silence;
         if (vip->unreached != item->unreached) {
@@ -70,7 +70,7 @@ void apply_outage(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "the VIPs were deleted meanwhile");
         return;
     }
-    apply_history(apply, HISTORY_OUTAGE, REASON_CRASH, SLOT_NONE, SLOT_NONE, name);
+    apply_add_history_event(apply, HISTORY_OUTAGE, REASON_CRASH, SLOT_NONE, SLOT_NONE, name);
     struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
     entry->at_ms = command->outage.until_ms;
     took_ms = MAX(took_ms, 0);

@@ -8,7 +8,7 @@
 
 bool apply_validate_receiver(const struct apply *apply, const struct receiver *receiver)
 {
-    const char *err = receiver_wrong(receiver);
+    const char *err = receiver_validate(receiver);
 
     if (!check_name(apply, "notification", receiver->name)) {
         return false;

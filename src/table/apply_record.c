@@ -38,8 +38,8 @@ static bool try_pack_event(const struct apply *apply, enum history_kind kind, en
     return history_try_pack_event(apply->table, &event, subject);
 }
 
-void apply_history(const struct apply *apply, enum history_kind kind, enum reason reason, int from, int to,
-                   const char *subject)
+void apply_add_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
+                             int to, const char *subject)
 {
     /* For HISTORY_VIP_SET, apply_record_vip_attribute_change() has already tried to pack the event. */
     if (kind != HISTORY_VIP_SET) {
@@ -71,12 +71,12 @@ void apply_history(const struct apply *apply, enum history_kind kind, enum reaso
 
 void apply_add_simple_history_event(const struct apply *apply, enum history_kind kind, const char *subject)
 {
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, subject);
+    apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, SLOT_NONE, subject);
 }
 
 void apply_record_node_change(const struct apply *apply, enum history_kind kind, enum reason reason, int slot)
 {
-    apply_history(apply, kind, reason, SLOT_NONE, slot, apply->table->nodes[slot].name);
+    apply_add_history_event(apply, kind, reason, SLOT_NONE, slot, apply->table->nodes[slot].name);
     apply_mark_table_changed(apply);
 }
 
@@ -91,7 +91,7 @@ void apply_record_vip_attribute_change(const struct apply *apply, enum reason re
             return;
         }
     }
-    apply_history(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name);
+    apply_add_history_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name);
     uint64_t position = get_newest_history_position(apply->table);
     struct history *entry = &apply->table->history[position];
 
@@ -118,7 +118,7 @@ void apply_add_timed_history_event(const struct apply *apply, enum history_kind 
     if (since_ms > 0 && apply->command->at_ms > since_ms) {
         took_ms = apply->command->at_ms - since_ms;
     }
-    apply_history(apply, kind, REASON_NEW, SLOT_NONE, node, subject);
+    apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, node, subject);
     struct history *entry = &apply->table->history[get_newest_history_position(apply->table)];
     entry->took_ms = (uint32_t)MIN(took_ms, UINT32_MAX);
 }

@@ -28,8 +28,8 @@ static void store_result_in_session(const struct apply *apply)
         response = outcome->detail;
         size = (uint32_t)strlen(outcome->detail);
     }
-    sessions_remember(&apply->table->sessions, command->request, (int)outcome->code, outcome->index,
-                      apply->index, response, size);
+    sessions_record_result(&apply->table->sessions, command->request, (int)outcome->code, outcome->index,
+                           apply->index, response, size);
 }
 
 void apply_store_request_result(const struct apply *apply)
@@ -60,8 +60,8 @@ void apply_migrate_requests_to_sessions(const struct apply *apply)
     for (uint64_t i = oldest; i < table->n_dedup; i++) {
         const struct dedup *entry = &table->dedup[i % DEDUP_MAX];
 
-        sessions_remember(&table->sessions, entry->request, (int)entry->code, entry->index, apply->index,
-                          NULL, 0);
+        sessions_record_result(&table->sessions, entry->request, (int)entry->code, entry->index, apply->index,
+                               NULL, 0);
     }
     memset(table->dedup, 0, sizeof table->dedup);
     table->n_dedup = 0;
@@ -73,10 +73,10 @@ static bool copy_error_message(const struct table *table, const struct session *
     if (session->answer_size >= sizeof ret->detail) {
         return false;
     }
-    return sessions_answer(&table->sessions, session, ret->detail);
+    return sessions_copy_response(&table->sessions, session, ret->detail);
 }
 
-bool table_done_before(const struct table *table, uint64_t request, struct outcome *ret)
+bool table_find_request_result(const struct table *table, uint64_t request, struct outcome *ret)
 {
     const struct session *session = NULL;
 
@@ -93,14 +93,14 @@ bool table_done_before(const struct table *table, uint64_t request, struct outco
         ret->index = entry->index;
         return true;
     }
-    switch (sessions_find(&table->sessions, request, &session)) {
+    switch (sessions_find_request(&table->sessions, request, &session)) {
     case SESSION_NEW:
         return false;
     case SESSION_SUPERSEDED:
         detail_say(ret, OUTCOME_FAILED, "a later request of the same client was decided before");
         ret->index = 0;
         return true;
-    case SESSION_SAME:
+    case SESSION_DUPLICATE:
         break;
     }
     *ret = (struct outcome){.code = (enum outcome_code)session->code, .index = session->index};

@@ -77,7 +77,7 @@ void apply_voters(const struct apply *apply)
     int leader = table_node_by_id(table, apply->command->voters.leader);
 
     if (leader != SLOT_NONE && leads_anew(table, leader)) {
-        apply_history(apply, HISTORY_LEADER, REASON_NEW, SLOT_NONE, leader, table->nodes[leader].name);
+        apply_add_history_event(apply, HISTORY_LEADER, REASON_NEW, SLOT_NONE, leader, table->nodes[leader].name);
         if (news == 0) {
             apply_mark_table_changed(apply);
             return;
@@ -89,7 +89,7 @@ void apply_voters(const struct apply *apply)
     }
     FOR_BITS(slot, news) {
         bool votes = has_bit(table->voters, slot);
-        apply_history(apply, votes ? HISTORY_VOTER : HISTORY_NO_VOTER, REASON_NEW, SLOT_NONE, slot,
+        apply_add_history_event(apply, votes ? HISTORY_VOTER : HISTORY_NO_VOTER, REASON_NEW, SLOT_NONE, slot,
                       table->nodes[slot].name);
     }
     table->voters_told = table->voters;
@@ -224,7 +224,7 @@ void apply_node_set(const struct apply *apply)
         node->at = command->node_set.at;
     }
     if (renames) {
-        text_fill(node->name, sizeof node->name, command->node_set.name, strlen(command->node_set.name));
+        text_copy_padded(node->name, sizeof node->name, command->node_set.name, strlen(command->node_set.name));
     }
     if ((command->node_set.set & NODE_SET_WISH) != 0) {
         node->wish = command->node_set.wish;
@@ -303,7 +303,7 @@ void apply_forget_node(const struct apply *apply, int node)
             continue;
         }
         if (vip->owner == node) {
-            apply_history(apply, HISTORY_MOVE, REASON_DRAIN, node, SLOT_NONE, vip->name);
+            apply_add_history_event(apply, HISTORY_MOVE, REASON_DRAIN, node, SLOT_NONE, vip->name);
             apply_set_vip_owner(apply, vip, SLOT_NONE, REASON_DRAIN);
         }
         if (vip->prev == node) {
@@ -348,7 +348,7 @@ void apply_node_delete(const struct apply *apply)
         return;
     }
     apply_forget_node(apply, slot);
-    apply_history(apply, HISTORY_NODE_GONE, REASON_DRAIN, SLOT_NONE, slot, node->name);
+    apply_add_history_event(apply, HISTORY_NODE_GONE, REASON_DRAIN, SLOT_NONE, slot, node->name);
     memcpy(name, node->name, sizeof name);
     node_clear(node);
     memcpy(node->name, name, sizeof name);

@@ -39,7 +39,7 @@ bool apply_validate_service(const struct apply *apply, const struct service *ser
     if (!look_up_service_vips(apply, service, vips)) {
         return false;
     }
-    return service_sound(service, vips, apply->outcome);
+    return service_validate(service, vips, apply->outcome);
 }
 
 /* Returns false, and sets the outcome, if a backend of service `from` is a VIP and port of service `to`.
@@ -56,7 +56,7 @@ static bool validate_no_service_chain(const struct apply *apply, const struct se
             refuse(apply, OUTCOME_CONFLICT,
                    "backend %s of service %s is VIP %s, where service %s has that port: expected the servers "
                    "themselves",
-                   service_endpoint_text(&backend->at, text), from->name, vip->name, to->name);
+                   service_format_endpoint(&backend->at, text), from->name, vip->name, to->name);
             return false;
         }
     }
@@ -68,10 +68,11 @@ static bool validate_service_pair(const struct apply *apply, const struct servic
                                   const struct service *other)
 {
     int vip = 0;
-    uint16_t port = service_clash(service, other, &vip);
+    uint16_t port = service_find_port_conflict(service, other, &vip);
 
     if (port != 0) {
-        service_say_clash(apply->outcome, other, port, apply->table->vips[service->vips[vip]].name);
+        service_report_port_conflict(apply->outcome, other, port,
+                                     apply->table->vips[service->vips[vip]].name);
         return false;
     }
     if (!validate_no_service_chain(apply, service, other)) {
@@ -136,7 +137,8 @@ static void assign_backend_positions(const struct service *old, struct service *
             continue;
         }
         uint32_t *used = backend->at.addr.family == 6 ? &used_ipv6 : &used_ipv4;
-        const struct backend *before = find_backend(old, service_n_known(old), &backend->at);
+        const struct backend *before =
+            find_backend(old, service_count_backends_including_removed(old), &backend->at);
 
         if (before != NULL && !has_bit(*used, before->place)) {
             backend->place = before->place;
@@ -171,7 +173,7 @@ static void append_removed_backends(const struct service *old, struct service *s
     int n = service->n_backends;
 
     memset(&service->backends[n], 0, (size_t)(BACKENDS_MAX - n) * sizeof service->backends[0]);
-    for (int i = 0; i < service_n_known(old) && n < BACKENDS_MAX; i++) {
+    for (int i = 0; i < service_count_backends_including_removed(old) && n < BACKENDS_MAX; i++) {
         if (find_backend(service, service->n_backends, &old->backends[i].at) == NULL) {
             service->backends[n] = old->backends[i];
             service->backends[n].weight = 0;

@@ -13,17 +13,18 @@ static void start_timing_change(const struct apply *apply, const struct timing *
     struct timing_change *change = &table->timing_change;
     char text[TIMING_TEXT_SIZE];
 
-    change->lenient = timing_lenient(timing, change->open ? &change->lenient : &table->timing);
+    change->lenient = timing_merge_conservatively(timing, change->open ? &change->lenient : &table->timing);
     change->index = apply->index;
     change->open = true;
     change->is_for_restart = false;
     table->timing = *timing;
-    if (table->format >= 3 && timing_equal(timing, timing_step(timing_step_of(timing->interval_ms)))) {
-        TEXT_COPY(text, timing_step_name(timing->interval_ms));
+    if (table->format >= 3 &&
+        timing_equal(timing, timing_get_step(timing_find_step_for_interval(timing->interval_ms)))) {
+        TEXT_COPY(text, timing_get_step_name(timing->interval_ms));
     } else {
-        timing_text(timing, text);
+        timing_format(timing, text);
     }
-    apply_history(apply, HISTORY_TIMING, REASON_NEW, SLOT_NONE, node, text);
+    apply_add_history_event(apply, HISTORY_TIMING, REASON_NEW, SLOT_NONE, node, text);
 }
 
 /* Stores validated settings, and starts a timing change if they contain a new timing. Returns whether any
@@ -91,7 +92,7 @@ void apply_auto_timing_change(const struct apply *apply)
 void apply_restart_announcement(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;
-    struct timing lenient = timing_in_transit(apply->table);
+    struct timing lenient = timing_get_effective(apply->table);
 
     lenient.promise_ms = MAX(lenient.promise_ms, apply->command->restart.promise_ms);
     if (!check_timing(apply, &lenient)) {

@@ -43,7 +43,7 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
 /* Brings into the table what it keeps apart from a VIP, where `set` names it; whether that is another than before. */
 static bool set_apart(struct table *table, int slot, const struct vip_spec *spec, uint32_t set)
 {
-    bool changed = table_set_vip_texts(table, slot, &spec->texts, set);
+    bool changed = table_set_vip_strings(table, slot, &spec->texts, set);
 
     if ((set & VIP_SET_HOOKS) == 0 || hooks_equal(table_vip_hooks(table, slot), spec->hooks)) {
         return changed;
@@ -109,7 +109,7 @@ static void forget(struct table *table, int slot)
     lookup_remove_addr(table, slot);
     memset(&table->vips[slot], 0, sizeof table->vips[slot]);
     table_set_vip_hooks(table, slot, (struct hook[HOOK_POINTS_N]){0});
-    (void)table_set_vip_texts(table, slot, &(struct vip_texts){.route = ""}, UINT32_MAX);
+    (void)table_set_vip_strings(table, slot, &(struct vip_texts){.route = ""}, UINT32_MAX);
     table->n_vips--;
     while (table->vips_end > 0 && !table->vips[table->vips_end - 1].used) {
         table->vips_end--;
@@ -203,7 +203,7 @@ void apply_vip_add(const struct apply *apply)
 static bool same_attributes(const struct vip *a, const struct vip *b)
 {
     return streq(a->name, b->name) && a->address.len == b->address.len && a->group == b->group &&
-           vip_settings_differ(&a->settings, &b->settings) == 0;
+           vip_settings_find_differences(&a->settings, &b->settings) == 0;
 }
 
 /* A group has one pin: the last one that was given. All of it tries that node again. */
@@ -235,9 +235,9 @@ static void pin_group(const struct apply *apply, int slot, int node)
 static uint32_t differing(const struct table *table, int slot, const struct vip *vip, const struct vip_spec *spec, uint32_t set)
 {
     const struct vip *old = &table->vips[slot];
-    const struct vip_texts texts = table_vip_texts(table, slot);
+    const struct vip_texts texts = table_get_vip_strings(table, slot);
 
-    return set & (vip_settings_differ(&old->settings, &vip->settings) | vip_texts_differ(&texts, &spec->texts) |
+    return set & (vip_settings_find_differences(&old->settings, &vip->settings) | vip_texts_find_differences(&texts, &spec->texts) |
                   (!streq(old->name, vip->name) ? VIP_SET_NAME : 0) | (old->group != vip->group ? VIP_SET_GROUP : 0) |
                   (hooks_equal(table_vip_hooks(table, slot), spec->hooks) ? 0 : VIP_SET_HOOKS));
 }
@@ -362,7 +362,7 @@ void apply_vip_remove(const struct apply *apply, int slot)
     }
     vip->prev = RULE(DELETE) ? vip->prev : SLOT_NONE;
     vip->deleted = true;
-    apply_history(apply, HISTORY_VIP_DELETE, REASON_DELETED, from, SLOT_NONE, vip->name);
+    apply_add_history_event(apply, HISTORY_VIP_DELETE, REASON_DELETED, from, SLOT_NONE, vip->name);
 }
 
 bool apply_vip_current(const struct apply *apply, const struct move *at)

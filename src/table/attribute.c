@@ -32,7 +32,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
     {"apart-from", VIP_SET_APART, ATTRIBUTE_APART, LIST_MEMBER(vip_settings, apart, n_apart), .letter = 'a', .value = "V,W",
      .help = "never on the node of these VIPs; \"none\" ends that"},
     {"enabled", VIP_SET_ENABLED, ATTRIBUTE_BOOL, SETTING_FIELD(enabled), .standard = true, .help = "false: held by nobody"},
-    {"probe", VIP_SET_PROBE, ATTRIBUTE_NOT, SETTING_FIELD(no_probe), .value = "yes|no",
+    {"probe", VIP_SET_PROBE, ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_probe), .value = "yes|no",
      .help = "ask whether another host has it before it is taken from nobody (default: yes)"},
     {"conflict", VIP_SET_CONFLICT, ATTRIBUTE_WORD, SETTING_FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
      .help = "when another host announces it: defend (default) or yield"},
@@ -41,7 +41,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
     {"hooks", VIP_SET_HOOKS, ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
      .help = "WHEN is before-take, after-take, before-release or after-release, PROGRAM a file in the nodes' hooks-dir; \"none\" "
              "ends all four"},
-    {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NOT, SETTING_FIELD(no_reset), .value = "yes|no",
+    {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
      .help = "reset its open connections on a planned move (default: yes)"},
     {"failback", VIP_SET_FAILBACK, ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "never, auto, 10m: instead of the setting; \"default\" ends that"},
@@ -53,7 +53,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "likewise rules of policy routing, as `ip rule add` has them; \"none\" ends that"},
     {"source", VIP_SET_SOURCE, ATTRIBUTE_BOOL, SETTING_FIELD(source), .since = 2, .value = "yes|no",
      .help = "what its node sends by these routes, or else by its default route, comes from the VIP (default: no)"},
-    {"vmac", VIP_SET_VMAC, ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_OF_ADDRESS, .since = 2, .value = "yes|1..255",
+    {"vmac", VIP_SET_VMAC, ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_FROM_ADDRESS, .since = 2, .value = "yes|1..255",
      .help = "a virtual MAC address that moves with it, 00:00:5e:00:01:NN, as VRRP has it; \"yes\": NN is the last byte of its address"},
     {"bgp", VIP_SET_BGP, ATTRIBUTE_BOOL, SETTING_FIELD(bgp), .since = 3, .value = "yes|no",
      .help = "its node announces it to routers by BGP: it needs no subnet (default: no)"},
@@ -114,7 +114,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"bgp.hold", 0, ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
      .expected = "a time from 3s to 1h, or 0s: 9s", .help = "after which a router gives up the routes of a silent node"},
     {"bgp.bfd", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether it notices that earlier, by BFD"},
-    {"failback", 0, ATTRIBUTE_FAILBACK_OF_ALL, MEMBER(settings, failback_ms), .help = "whether VIPs are drawn back to preferred nodes"},
+    {"failback", 0, ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs are drawn back to preferred nodes"},
     {"hold-down", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map of after, window, first and max",
      .help = "how long a node that comes and goes is kept out"},
     {"hold-down.after", 0, ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,
@@ -152,7 +152,7 @@ const struct attribute NODE_CAPACITY = {"capacity", .type = ATTRIBUTE_NUMBER, .s
 
 /* clang-format on */
 
-const struct attribute *attribute_by_bit(uint32_t bit)
+const struct attribute *attribute_find_by_bit(uint32_t bit)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if (attribute->bit == bit) {
@@ -162,16 +162,16 @@ const struct attribute *attribute_by_bit(uint32_t bit)
     return NULL;
 }
 
-const char *attribute_short(const struct attribute *attribute)
+const char *attribute_get_short_name(const struct attribute *attribute)
 {
     const char *dot = strchr(attribute->name, '.');
 
     return dot != NULL ? dot + 1 : attribute->name;
 }
 
-const char *attribute_key(const struct attribute *attribute, char ret[ATTRIBUTE_KEY_SIZE])
+const char *attribute_format_json_key(const struct attribute *attribute, char ret[ATTRIBUTE_KEY_SIZE])
 {
-    const char *name = attribute_short(attribute);
+    const char *name = attribute_get_short_name(attribute);
     size_t n = 0;
 
     for (; name[n] != '\0' && n < ATTRIBUTE_KEY_SIZE - 1; n++) {
@@ -181,7 +181,7 @@ const char *attribute_key(const struct attribute *attribute, char ret[ATTRIBUTE_
     return ret;
 }
 
-uint32_t attributes_of_format(uint32_t format)
+uint32_t attribute_get_bits_in_format(uint32_t format)
 {
     uint32_t set = 0;
 
@@ -198,7 +198,7 @@ struct vip_settings vip_settings_default(void)
     return (struct vip_settings){.enabled = true, .pinned = SLOT_NONE};
 }
 
-const char *attribute_text(const struct attribute *attribute, const void *object)
+const char *attribute_get_string(const struct attribute *attribute, const void *object)
 {
     /* Only strings have fields that are larger than the largest integer. */
     if (attribute->size <= sizeof(uint64_t)) {
@@ -207,7 +207,7 @@ const char *attribute_text(const struct attribute *attribute, const void *object
     return (const char *)object + attribute->offset;
 }
 
-uint64_t attribute_number(const struct attribute *attribute, const void *object)
+uint64_t attribute_get_number(const struct attribute *attribute, const void *object)
 {
     const char *field = (const char *)object + attribute->offset;
 
@@ -225,7 +225,7 @@ uint64_t attribute_number(const struct attribute *attribute, const void *object)
     }
 }
 
-void attribute_put(const struct attribute *attribute, void *object, uint64_t number)
+void attribute_set_number(const struct attribute *attribute, void *object, uint64_t number)
 {
     char *field = (char *)object + attribute->offset;
 
@@ -248,7 +248,7 @@ void attribute_put(const struct attribute *attribute, void *object, uint64_t num
     }
 }
 
-const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
+const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
 {
     static const struct
     {
@@ -270,7 +270,8 @@ const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
     return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / UNITS[i].ms, UNITS[i].name);
 }
 
-const char *attribute_expected(const struct attribute *attribute, char ret[ATTRIBUTE_EXPECTED_SIZE])
+const char *attribute_describe_valid_values(const struct attribute *attribute,
+                                            char ret[ATTRIBUTE_EXPECTED_SIZE])
 {
     char min[ATTRIBUTE_TIME_SIZE];
     char max[ATTRIBUTE_TIME_SIZE];
@@ -284,9 +285,10 @@ const char *attribute_expected(const struct attribute *attribute, char ret[ATTRI
                            attribute->words[1]);
     case ATTRIBUTE_TIME:
         return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a time from %s to %s",
-                           attribute_time(attribute->min, min), attribute_time(attribute->max, max));
+                           attribute_format_duration(attribute->min, min),
+                           attribute_format_duration(attribute->max, max));
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
     case ATTRIBUTE_FAILBACK:
     case ATTRIBUTE_DEV:
     case ATTRIBUTE_VMAC:
@@ -305,7 +307,7 @@ const char *attribute_expected(const struct attribute *attribute, char ret[ATTRI
     case ATTRIBUTE_HOOKS:
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
     case ATTRIBUTE_TIMING:
     case ATTRIBUTE_SECTION:
     case ATTRIBUTE_SERVICE_VIPS:
@@ -336,7 +338,7 @@ static enum setting_layout get_setting_layout(const struct attribute *attribute)
 {
     switch (attribute->type) {
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
     case ATTRIBUTE_WORD:
     case ATTRIBUTE_FAILBACK:
     case ATTRIBUTE_DEV:
@@ -360,7 +362,7 @@ static enum setting_layout get_setting_layout(const struct attribute *attribute)
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_TIME:
     case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
     case ATTRIBUTE_TIMING:
     case ATTRIBUTE_SECTION:
     case ATTRIBUTE_SERVICE_VIPS:
@@ -453,7 +455,7 @@ static bool is_setting_equal(const struct attribute *attribute, const struct vip
     return true;
 }
 
-uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_settings *b)
+uint32_t vip_settings_find_differences(const struct vip_settings *a, const struct vip_settings *b)
 {
     uint32_t set = 0;
 
@@ -465,26 +467,27 @@ uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_sett
     return set;
 }
 
-uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b)
+uint32_t vip_texts_find_differences(const struct vip_texts *a, const struct vip_texts *b)
 {
     uint32_t set = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         size_t offset = attribute->offset;
 
-        if (attribute_is_text(attribute) && !streq((const char *)a + offset, (const char *)b + offset)) {
+        if (attribute_is_vip_string(attribute) &&
+            !streq((const char *)a + offset, (const char *)b + offset)) {
             set |= attribute->bit;
         }
     }
     return set;
 }
 
-uint32_t vip_given(const struct vip_settings *settings, const struct vip_texts *texts)
+uint32_t vip_find_non_default_attributes(const struct vip_settings *settings, const struct vip_texts *texts)
 {
     static const struct vip_texts no_texts;
     const struct vip_settings defaults = vip_settings_default();
 
-    return vip_settings_differ(settings, &defaults) | vip_texts_differ(texts, &no_texts);
+    return vip_settings_find_differences(settings, &defaults) | vip_texts_find_differences(texts, &no_texts);
 }
 
 struct settings table_settings_default(void)
@@ -492,7 +495,7 @@ struct settings table_settings_default(void)
     struct settings settings = {.rebalance = false};
 
     FOR_FIRST(attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
-        attribute_put(attribute, &settings, attribute->standard);
+        attribute_set_number(attribute, &settings, attribute->standard);
     }
     return settings;
 }
@@ -503,7 +506,7 @@ struct check_spec check_spec_default(void)
 
     memset(&spec, 0, sizeof spec);
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        attribute_put(&CHECK_ATTRIBUTES[i], &spec, CHECK_ATTRIBUTES[i].standard);
+        attribute_set_number(&CHECK_ATTRIBUTES[i], &spec, CHECK_ATTRIBUTES[i].standard);
     }
     return spec;
 }
@@ -515,7 +518,7 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
     memcpy(to->target, from->target, strlen(from->target));
     to->kind = from->kind;
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        attribute_put(&CHECK_ATTRIBUTES[i], to, attribute_number(&CHECK_ATTRIBUTES[i], from));
+        attribute_set_number(&CHECK_ATTRIBUTES[i], to, attribute_get_number(&CHECK_ATTRIBUTES[i], from));
     }
 }
 
@@ -525,7 +528,7 @@ bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
         return false;
     }
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        if (attribute_number(&CHECK_ATTRIBUTES[i], a) != attribute_number(&CHECK_ATTRIBUTES[i], b)) {
+        if (attribute_get_number(&CHECK_ATTRIBUTES[i], a) != attribute_get_number(&CHECK_ATTRIBUTES[i], b)) {
             return false;
         }
     }

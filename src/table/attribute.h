@@ -17,22 +17,22 @@
 #include "table/command.h"
 
 /* The type of an attribute's value. The order of the groups below matters, because
- * attribute_is_vip_setting() and attribute_is_text() compare these values. */
+ * attribute_is_vip_setting() and attribute_is_vip_string() compare these values. */
 enum attribute_type
 {
     /* The fields of the following types are in struct vip_settings, if the attribute belongs to a VIP. */
-    ATTRIBUTE_BOOL = 0, /* a bool */
-    ATTRIBUTE_NOT,      /* a bool that is stored negated, because the attribute is true by default */
-    ATTRIBUTE_WORD,     /* a bool that users write as one of two keywords */
-    ATTRIBUTE_FAILBACK, /* a uint32_t delay, encoded by own_failback() */
-    ATTRIBUTE_DEV,      /* an interface name in a char[DEV_SIZE] */
-    ATTRIBUTE_VMAC,     /* a uint16_t that selects a virtual MAC address (table/vmac.h) */
-    ATTRIBUTE_PINNED,   /* an int8_t with the slot of a node */
-    ATTRIBUTE_NODES,    /* a uint64_t bitmap of nodes */
-    ATTRIBUTE_CHECKS,   /* a uint64_t bitmap of health checks */
-    ATTRIBUTE_PREFERS,  /* a list of preferred nodes, in `prefers` and `n_prefers` */
-    ATTRIBUTE_APART,    /* a list of VIPs that must be on other nodes, in `apart` and `n_apart` */
-    ATTRIBUTE_PROGRAM,  /* a program name in a char[HOOK_PROGRAM_SIZE] */
+    ATTRIBUTE_BOOL = 0,     /* a bool */
+    ATTRIBUTE_NEGATED_BOOL, /* a bool that is stored negated, because the attribute is true by default */
+    ATTRIBUTE_WORD,         /* a bool that users write as one of two keywords */
+    ATTRIBUTE_FAILBACK,     /* a uint32_t delay, encoded by own_failback() */
+    ATTRIBUTE_DEV,          /* an interface name in a char[DEV_SIZE] */
+    ATTRIBUTE_VMAC,         /* a uint16_t that selects a virtual MAC address (table/vmac.h) */
+    ATTRIBUTE_PINNED,       /* an int8_t with the slot of a node */
+    ATTRIBUTE_NODES,        /* a uint64_t bitmap of nodes */
+    ATTRIBUTE_CHECKS,       /* a uint64_t bitmap of health checks */
+    ATTRIBUTE_PREFERS,      /* a list of preferred nodes, in `prefers` and `n_prefers` */
+    ATTRIBUTE_APART,        /* a list of VIPs that must be on other nodes, in `apart` and `n_apart` */
+    ATTRIBUTE_PROGRAM,      /* a program name in a char[HOOK_PROGRAM_SIZE] */
 
     /* The fields of the following types are in struct vip_texts. */
     ATTRIBUTE_LINKS,  /* a list of tracked interfaces in a char[TRACK_SIZE] */
@@ -46,11 +46,11 @@ enum attribute_type
     ATTRIBUTE_HOOKS,
 
     /* The following types are used only by objects other than VIPs. */
-    ATTRIBUTE_NUMBER,          /* an unsigned integer from `min` to `max` */
-    ATTRIBUTE_TIME,            /* a uint32_t duration in milliseconds, from `min` to `max` */
-    ATTRIBUTE_TARGET,          /* the `target` of a struct check_spec; the row's index is its `kind` */
-    ATTRIBUTE_FAILBACK_OF_ALL, /* the cluster-wide `failback_ms` of struct settings */
-    ATTRIBUTE_TIMING,          /* the fields `timing` and `range` of struct settings */
+    ATTRIBUTE_NUMBER,           /* an unsigned integer from `min` to `max` */
+    ATTRIBUTE_TIME,             /* a uint32_t duration in milliseconds, from `min` to `max` */
+    ATTRIBUTE_TARGET,           /* the `target` of a struct check_spec; the row's index is its `kind` */
+    ATTRIBUTE_CLUSTER_FAILBACK, /* the cluster-wide `failback_ms` of struct settings */
+    ATTRIBUTE_TIMING,           /* the fields `timing` and `range` of struct settings */
     /* A section is a map whose keys are the next `max` rows. Their names may begin with the section's name
      * and a dot. The map may be empty if `or_zero` is set. */
     ATTRIBUTE_SECTION,
@@ -72,7 +72,7 @@ struct attribute
     const char *name; /* the key in documents; JSON and history replace '-' by '_' */
     uint32_t bit;     /* the attribute's bit of enum vip_set, or 0 if the object is not a VIP */
     enum attribute_type type;
-    size_t offset;        /* the field's offset in its struct; see attribute_base() */
+    size_t offset;        /* the field's offset in its struct; see attribute_get_struct_offset() */
     size_t size;          /* the field's size in bytes, or 0 unless it is a single value */
     uint32_t since;       /* the format that introduced the attribute, or 0 for the first format */
     const char *words[2]; /* the keywords for false and true, for ATTRIBUTE_WORD */
@@ -143,26 +143,26 @@ static inline bool attribute_is_vip_setting(const struct attribute *attribute)
 }
 
 /* Returns whether a VIP's attribute is stored in struct vip_texts. */
-static inline bool attribute_is_text(const struct attribute *attribute)
+static inline bool attribute_is_vip_string(const struct attribute *attribute)
 {
     return attribute->type >= ATTRIBUTE_LINKS && attribute_is_vip_setting(attribute);
 }
 
 /* Returns the offset within struct vip_spec of the nested struct that contains the attribute's field.
  * Returns 0 for a direct member of struct vip_spec, and for the attributes of other objects. */
-static inline size_t attribute_base(const struct attribute *attribute)
+static inline size_t attribute_get_struct_offset(const struct attribute *attribute)
 {
     if (attribute->bit == 0 || !attribute_is_vip_setting(attribute)) {
         return 0;
     }
-    if (attribute_is_text(attribute)) {
+    if (attribute_is_vip_string(attribute)) {
         return offsetof(struct vip_spec, texts);
     }
     return offsetof(struct vip_spec, settings);
 }
 
 /* Returns the row after `attribute`. If `attribute` is a section, the rows inside it are skipped. */
-static inline const struct attribute *attribute_next(const struct attribute *attribute)
+static inline const struct attribute *attribute_next_sibling(const struct attribute *attribute)
 {
     if (attribute->type == ATTRIBUTE_SECTION) {
         return attribute + 1 + attribute->max;
@@ -171,17 +171,17 @@ static inline const struct attribute *attribute_next(const struct attribute *att
 }
 
 /* Returns the row of VIP_ATTRIBUTES for a bit of enum vip_set, or NULL if there is none. */
-const struct attribute *attribute_by_bit(uint32_t bit);
+const struct attribute *attribute_find_by_bit(uint32_t bit);
 
 /* Returns the attribute's name without its section, such as "count" for "announce.count". */
-const char *attribute_short(const struct attribute *attribute);
+const char *attribute_get_short_name(const struct attribute *attribute);
 
 /* Writes the attribute's key for JSON and history: its name without the section, with '_' for '-', and with
  * the suffix "_ms" for a duration. Returns `ret`. */
-const char *attribute_key(const struct attribute *attribute, char ret[ATTRIBUTE_KEY_SIZE]);
+const char *attribute_format_json_key(const struct attribute *attribute, char ret[ATTRIBUTE_KEY_SIZE]);
 
 /* Returns the bits (enum vip_set) of all VIP attributes that exist in a version of the cluster's format. */
-uint32_t attributes_of_format(uint32_t format);
+uint32_t attribute_get_bits_in_format(uint32_t format);
 
 /* Returns the settings of a VIP for which the user has given only an address. */
 struct vip_settings vip_settings_default(void);
@@ -190,38 +190,39 @@ struct vip_settings vip_settings_default(void);
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set);
 
 /* Returns the bits (enum vip_set) of the settings that differ. Lists in another order count as different. */
-uint32_t vip_settings_differ(const struct vip_settings *a, const struct vip_settings *b);
+uint32_t vip_settings_find_differences(const struct vip_settings *a, const struct vip_settings *b);
 
 /* Returns the bits (enum vip_set) of the string attributes that differ between `a` and `b`. */
-uint32_t vip_texts_differ(const struct vip_texts *a, const struct vip_texts *b);
+uint32_t vip_texts_find_differences(const struct vip_texts *a, const struct vip_texts *b);
 
 /* Returns the bits (enum vip_set) of the settings and strings that do not have their default value. */
-uint32_t vip_given(const struct vip_settings *settings, const struct vip_texts *texts);
+uint32_t vip_find_non_default_attributes(const struct vip_settings *settings, const struct vip_texts *texts);
 
 /* Returns the value of a string attribute, or NULL if the attribute is not a string. `object` points to the
  * struct that contains the attribute's field. */
-const char *attribute_text(const struct attribute *attribute, const void *object);
+const char *attribute_get_string(const struct attribute *attribute, const void *object);
 
 /* Returns the value of a numeric or boolean attribute in `object`, or 0 for an attribute of another type. */
-uint64_t attribute_number(const struct attribute *attribute, const void *object);
+uint64_t attribute_get_number(const struct attribute *attribute, const void *object);
 
 /* Stores a number in the attribute's field of `object`. Does nothing if the row's `size` is 0. */
-void attribute_put(const struct attribute *attribute, void *object, uint64_t number);
+void attribute_set_number(const struct attribute *attribute, void *object, uint64_t number);
 
 /* Formats a duration with a suitable unit, such as "100ms", "60s" or "1h". Returns `ret`. */
-const char *attribute_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]);
+const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]);
 
 /* Describes the valid values for the error "expected ...", such as "a time from 100ms to 1h". Returns `ret`
  * or a static string. */
-const char *attribute_expected(const struct attribute *attribute, char ret[ATTRIBUTE_EXPECTED_SIZE]);
+const char *attribute_describe_valid_values(const struct attribute *attribute,
+                                            char ret[ATTRIBUTE_EXPECTED_SIZE]);
 
-/* Returns a boolean attribute as the user wrote it, undoing the negation of ATTRIBUTE_NOT. For
+/* Returns a boolean attribute as the user wrote it, undoing the negation of ATTRIBUTE_NEGATED_BOOL. For
  * ATTRIBUTE_WORD, true means the second keyword. */
-static inline bool attribute_says(const struct attribute *attribute, const void *object)
+static inline bool attribute_get_bool(const struct attribute *attribute, const void *object)
 {
     bool stored = *(const bool *)((const char *)object + attribute->offset);
 
-    return attribute->type == ATTRIBUTE_NOT ? !stored : stored;
+    return attribute->type == ATTRIBUTE_NEGATED_BOOL ? !stored : stored;
 }
 
 #endif

@@ -23,7 +23,8 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
     return true;
 }
 
-bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip, struct addr *ret)
+bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const struct vip *vip,
+                                      struct addr *ret)
 {
     if (vip->owner == SLOT_NONE) {
         return false;
@@ -44,7 +45,7 @@ bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip
     return false;
 }
 
-uint64_t bgp_announcers(const struct table *table, const struct vip *vip)
+uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip)
 {
     if (!vip->settings.bgp || vip->owner == SLOT_NONE) {
         return 0;
@@ -56,7 +57,8 @@ uint64_t bgp_announcers(const struct table *table, const struct vip *vip)
     for (int node = 0; node < NODES_MAX; node++) {
         struct addr owner_address;
 
-        if (table_may_own(table, node, vip) && bgp_owner_beside(table, node, vip, &owner_address)) {
+        if (table_may_own(table, node, vip) &&
+            bgp_find_owner_address_in_subnet(table, node, vip, &owner_address)) {
             nodes |= 1ull << node;
         }
     }
@@ -95,7 +97,7 @@ static uint64_t get_metric_log_index(const struct table *table, const struct vip
     return last_fencing;
 }
 
-uint32_t bgp_metric(const struct table *table, const struct vip *vip)
+uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *vip)
 {
     uint64_t index = get_metric_log_index(table, vip);
     uint32_t metric = BGP_METRIC_URGENT - 1 - (uint32_t)(index % BGP_METRIC_URGENT);
@@ -106,7 +108,7 @@ uint32_t bgp_metric(const struct table *table, const struct vip *vip)
     return metric + BGP_METRIC_URGENT;
 }
 
-struct vip_route bgp_route(const struct table *table, const struct vip *vip)
+struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip)
 {
     struct vip_route route;
 
@@ -118,8 +120,8 @@ struct vip_route bgp_route(const struct table *table, const struct vip *vip)
         route.source = vip->address.addr;
     }
     route.to.len = addr_bits(&vip->address.addr);
-    route.scope = VIP_SCOPE_UNSAID;
-    route.priority = bgp_metric(table, vip);
+    route.scope = VIP_SCOPE_UNSPECIFIED;
+    route.priority = bgp_compute_route_metric(table, vip);
     route.n_hops = 1;
     route.hops[0].weight = 1;
     return route;

@@ -11,11 +11,12 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
 
 /* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`,
  * all nodes that may own the VIP and share a subnet with the owner. */
-uint64_t bgp_announcers(const struct table *table, const struct vip *vip);
+uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip);
 
 /* Finds the address that the VIP's owner has in a subnet shared with `node`. The node forwards to this
  * address the packets that only the owner can answer. Returns false if there is no such address. */
-bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip, struct addr *ret);
+bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const struct vip *vip,
+                                      struct addr *ret);
 
 /* A route metric below BGP_METRIC_URGENT makes the node announce the shortest path that it can. That is
  * needed while the previous owner is fenced and has not returned, because it may still announce its own
@@ -24,9 +25,9 @@ bool bgp_owner_beside(const struct table *table, int node, const struct vip *vip
 
 /* Returns the metric of the VIP's kernel route. Routers prefer the lowest metric, so a later owner gets a
  * lower one. */
-uint32_t bgp_metric(const struct table *table, const struct vip *vip);
+uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *vip);
 
 /* Returns the host route to the VIP, through the VIP's interface, that the node installs for BGP. */
-struct vip_route bgp_route(const struct table *table, const struct vip *vip);
+struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip);
 
 #endif

@@ -155,7 +155,7 @@ bool check_timing(const struct apply *apply, const struct timing *timing)
 {
     char why[192];
 
-    if (!timing_is_possible(timing, why)) {
+    if (!timing_is_valid(timing, why)) {
         return refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
     return true;
@@ -184,7 +184,7 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         return refuse(apply, OUTCOME_INVALID, "%s", wrong);
     }
     char why[192];
-    if (!timing_range_is_possible(&settings->range, why)) {
+    if (!timing_range_is_valid(&settings->range, why)) {
         return refuse(apply, OUTCOME_INVALID, "timing: %s", why);
     }
     if (settings->timing.interval_ms == 0) {

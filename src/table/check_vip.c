@@ -99,7 +99,7 @@ bool check_vip_name(const struct apply *apply, struct vip *vip, int slot, const 
     if (other != SLOT_NONE && other != slot) {
         return refuse(apply, OUTCOME_CONFLICT, "the name %s is in use by VIP %s", name, ADDR_TEXT(&apply->table->vips[other].address.addr));
     }
-    text_fill(vip->name, sizeof vip->name, name, strlen(name));
+    text_copy_padded(vip->name, sizeof vip->name, name, strlen(name));
     return true;
 }
 
@@ -134,7 +134,7 @@ static bool check_track(const struct apply *apply, const char *track)
     if (!track_is_valid_interface_list(track)) {
         return refuse(apply, OUTCOME_INVALID, "%s is no list of interfaces", track);
     }
-    if (track[0] != '\0' && track_names(apply->table, names) >= TRACKED_MAX) {
+    if (track[0] != '\0' && track_collect_interface_names(apply->table, names) >= TRACKED_MAX) {
         return refuse(apply, OUTCOME_LIMIT, "the VIPs of a cluster track at most 16 interfaces");
     }
     return true;
@@ -142,7 +142,7 @@ static bool check_track(const struct apply *apply, const char *track)
 
 bool check_routes(const struct apply *apply, const char *routes)
 {
-    if (!vip_routes_are(routes, 0)) {
+    if (!vip_route_list_is_valid(routes, 0)) {
         return refuse(apply, OUTCOME_INVALID, "%s is no list of routes like \"default via 10.0.0.1\"", routes);
     }
     return true;
@@ -150,7 +150,7 @@ bool check_routes(const struct apply *apply, const char *routes)
 
 bool check_rules(const struct apply *apply, const char *rules)
 {
-    if (!vip_rules_are(rules, 0)) {
+    if (!vip_rule_list_is_valid(rules, 0)) {
         return refuse(apply, OUTCOME_INVALID, "%s is no list of rules like \"from 10.0.0.50 table 100\"", rules);
     }
     return true;
@@ -193,7 +193,7 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
     case ATTRIBUTE_PINNED:
         return check_pinned(apply, settings->pinned);
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
+    case ATTRIBUTE_NEGATED_BOOL:
     case ATTRIBUTE_WORD:
         break; /* Every value is valid. */
     case ATTRIBUTE_VMAC:
@@ -205,7 +205,7 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_TIME:
     case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
     case ATTRIBUTE_TIMING:
     case ATTRIBUTE_SECTION:
     case ATTRIBUTE_SERVICE_VIPS:
@@ -243,7 +243,7 @@ bool check_vip_vmac(const struct apply *apply, const struct vip *vip, int slot, 
     }
     memcpy(after.dev, vip->settings.dev, sizeof after.dev);
     vip_settings_assign(&after, &spec->settings, set & (VIP_SET_VMAC | VIP_SET_DEV));
-    if (after.vmac != 0 && vmac_number(&vip->address.addr, after.vmac) == 0) {
+    if (after.vmac != 0 && vmac_get_router_id(&vip->address.addr, after.vmac) == 0) {
         return refuse(apply, OUTCOME_INVALID, "the address ends in 0, which is no number of a virtual router: --vmac 1 to 255 says one");
     }
     int other = vmac_find_conflicting_vip(apply->table, slot, &vip->address.addr, &after);
@@ -262,7 +262,7 @@ bool check_vip_zone(const struct apply *apply, const struct addr *addr, const st
         return true;
     }
     vip_settings_assign(&after, changes, set);
-    const char *error = zone_check_settings(addr, &after);
+    const char *error = zone_validate_vip_settings(addr, &after);
     if (error != NULL) {
         return refuse(apply, OUTCOME_INVALID, "%s", error);
     }
@@ -295,7 +295,7 @@ bool check_vip_item(const struct apply *apply, const struct vip_item *item)
     if (vip->deleted || (vip->used && !addr_equal(&vip->address.addr, &item->spec.address.addr))) {
         return refuse(apply, OUTCOME_STALE, "VIP %s was deleted or replaced meanwhile", item->spec.name);
     }
-    if (!vip->used && item->set != attributes_of_format(apply->command->format)) {
+    if (!vip->used && item->set != attribute_get_bits_in_format(apply->command->format)) {
         return refuse(apply, OUTCOME_STALE, "VIP %s was deleted meanwhile", item->spec.name);
     }
     if (!vip->used && !check_vip_address(apply, &item->spec.address)) {

@@ -138,7 +138,7 @@ enum vip_set
     VIP_SET_ATTACH = 1 << 21,
     VIP_SET_EVERY_NODE = 1 << 22,
 };
-#define VIP_SET_ALL 0x7fffu /* those of the first format; attributes_of_format() has the others */
+#define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 
 /* One VIP of a COMMAND_APPLY. */
 struct vip_item

@@ -22,7 +22,7 @@ static uint8_t read_names_byte(const struct table *table, uint64_t offset)
  * works, because packed events are written in the order of their entries. */
 static uint64_t find_oldest_complete_entry(const struct table *table)
 {
-    uint64_t low = history_first_entry(table);
+    uint64_t low = history_get_oldest_entry_number(table);
     uint64_t high = table->n_history;
     uint64_t oldest_offset = 0;
 
@@ -41,17 +41,17 @@ static uint64_t find_oldest_complete_entry(const struct table *table)
     return low;
 }
 
-uint64_t history_end(const struct table *table)
+uint64_t history_get_next_event_number(const struct table *table)
 {
     return table->n_events;
 }
 
-uint64_t history_oldest(const struct table *table)
+uint64_t history_get_oldest_event_number(const struct table *table)
 {
     uint64_t entry = find_oldest_complete_entry(table);
 
     if (entry == table->n_history) {
-        return history_end(table);
+        return history_get_next_event_number(table);
     }
     return history_entry(table, entry)->number;
 }
@@ -71,7 +71,7 @@ static uint64_t decode_packed_event(const struct table *table, uint64_t offset, 
 }
 
 /* Reads the event after the iterator, without moving. Returns the offset of the following packed event. */
-static uint64_t peek_event(const struct history_walk *walk, struct history_event *ret)
+static uint64_t peek_event(const struct history_iterator *walk, struct history_event *ret)
 {
     const struct history *entry = history_entry(walk->table, walk->entry);
 
@@ -87,7 +87,7 @@ static uint64_t peek_event(const struct history_walk *walk, struct history_event
     return entry->names_at;
 }
 
-bool history_next(struct history_walk *walk, struct history_event *ret)
+bool history_read_next_event(struct history_iterator *walk, struct history_event *ret)
 {
     if (walk->entry >= walk->table->n_history) {
         return false;
@@ -102,7 +102,7 @@ bool history_next(struct history_walk *walk, struct history_event *ret)
 }
 
 /* Moves the iterator's offset from the end of a packed event to its beginning. */
-static void rewind_packed_event(struct history_walk *walk)
+static void rewind_packed_event(struct history_iterator *walk)
 {
     uint64_t first_offset = history_entry(walk->table, walk->entry)->names_at;
 
@@ -113,7 +113,7 @@ static void rewind_packed_event(struct history_walk *walk)
     }
 }
 
-bool history_previous(struct history_walk *walk, struct history_event *ret)
+bool history_read_previous_event(struct history_iterator *walk, struct history_event *ret)
 {
     if (walk->nth == 0) {
         if (walk->entry <= find_oldest_complete_entry(walk->table)) {
@@ -132,7 +132,7 @@ bool history_previous(struct history_walk *walk, struct history_event *ret)
     return true;
 }
 
-bool history_may_name(const struct table *table, uint64_t entry, const char *name)
+bool history_entry_may_mention_name(const struct table *table, uint64_t entry, const char *name)
 {
     const struct history *stored = history_entry(table, entry);
     uint64_t begin = stored->names_at % HISTORY_NAMES_BYTES;
@@ -146,7 +146,7 @@ bool history_may_name(const struct table *table, uint64_t entry, const char *nam
     return memmem(table->history_names + begin, stored->names_len, name, strlen(name) + 1) != NULL;
 }
 
-void history_go(struct history_walk *walk, const struct table *table, uint64_t number)
+void history_seek_event(struct history_iterator *walk, const struct table *table, uint64_t number)
 {
     uint64_t low = find_oldest_complete_entry(table);
     uint64_t high = table->n_history;
@@ -162,11 +162,12 @@ void history_go(struct history_walk *walk, const struct table *table, uint64_t n
             high = middle;
         }
     }
-    *walk = (struct history_walk){.table = table, .entry = low};
-    if (low > find_oldest_complete_entry(table) && number < history_end(table)) {
+    *walk = (struct history_iterator){.table = table, .entry = low};
+    if (low > find_oldest_complete_entry(table) && number < history_get_next_event_number(table)) {
         walk->entry--;
         while (history_entry(table, walk->entry)->number + walk->nth < number) {
-            history_next(walk, &skipped); /* This cannot fail, because `number` is before the end. */
+            history_read_next_event(walk,
+                                    &skipped); /* This cannot fail, because `number` is before the end. */
         }
     }
 }
@@ -195,7 +196,7 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     size_t len = strlen(subject);
     struct history *last = &table->history[(table->n_history - 1) % HISTORY_MAX];
 
-    if (table->format < 2 || table->n_history < HISTORY_EACH) {
+    if (table->format < 2 || table->n_history < HISTORY_UNPACKED_EVENTS_MAX) {
         return false;
     }
     if (!is_packable_event_kind(event->kind) || !are_events_similar(last, event)) {
@@ -204,9 +205,9 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     if (last->names_len + len + PACKED_OVERHEAD_BYTES > HISTORY_NAMES_BYTES / 2) {
         return false;
     }
-    /* Packing begins only after the command has added HISTORY_EACH separate entries. */
+    /* Packing begins only after the command has added HISTORY_UNPACKED_EVENTS_MAX separate entries. */
     if (last->n_names == 0 &&
-        !are_events_similar(history_entry(table, table->n_history - HISTORY_EACH), event)) {
+        !are_events_similar(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX), event)) {
         return false;
     }
     append_names_byte(table, event->from + NODE_BIAS);
@@ -250,7 +251,7 @@ static bool validate_packed_events(const struct table *table, const struct histo
     return offset == end;
 }
 
-bool history_judge(struct table *table)
+bool history_validate_and_renumber(struct table *table)
 {
     uint64_t n = MIN(table->n_history, HISTORY_MAX);
     uint64_t names_end = table->n_history_names;

@@ -4,14 +4,14 @@
 /* This module reads and packs the events of the replicated history.
  *
  * The history is a ring of entries, and an entry normally holds one event. If one command affects more than
- * HISTORY_EACH VIPs, the further events are packed into the last entry and take only a few bytes each. So the
- * failure of a node with thousands of VIPs does not displace the earlier history. Packed events still have
- * their own numbers, and the iterator returns them one by one. */
+ * HISTORY_UNPACKED_EVENTS_MAX VIPs, the further events are packed into the last entry and take only a few
+ * bytes each. So the failure of a node with thousands of VIPs does not displace the earlier history. Packed
+ * events still have their own numbers, and the iterator returns them one by one. */
 
 #include "table/table.h"
 
-/* The first HISTORY_EACH VIPs that one command affects each get their own history entry. */
-#define HISTORY_EACH 16
+/* The first HISTORY_UNPACKED_EVENTS_MAX VIPs that one command affects each get their own history entry. */
+#define HISTORY_UNPACKED_EVENTS_MAX 16
 
 struct history_event
 {
@@ -23,7 +23,7 @@ struct history_event
 };
 
 /* An iterator over the history. Its position is between two events. */
-struct history_walk
+struct history_iterator
 {
     const struct table *table;
     uint64_t entry;        /* the number of the entry that holds the next event */
@@ -38,7 +38,7 @@ static inline const struct history *history_entry(const struct table *table, uin
 }
 
 /* Returns the number of the oldest entry that is still in the ring. */
-static inline uint64_t history_first_entry(const struct table *table)
+static inline uint64_t history_get_oldest_entry_number(const struct table *table)
 {
     return table->n_history > HISTORY_MAX ? table->n_history - HISTORY_MAX : 0;
 }
@@ -47,36 +47,36 @@ static inline uint64_t history_first_entry(const struct table *table)
  * pointer `entry`, and a variable with the suffix _number that holds the entry's number. */
 #define FOR_ENTRIES_BEFORE(entry, table, end, within)                                                        \
     for (uint64_t entry##_number = (end), entry##_once = 1; entry##_once; entry##_once = 0)                  \
-        for (const struct history *entry; entry##_number > history_first_entry(table) &&                     \
+        for (const struct history *entry; entry##_number > history_get_oldest_entry_number(table) &&         \
                                           (end)-entry##_number < (within) &&                                 \
                                           (entry = history_entry(table, --entry##_number), true);)
 
 /* Returns the number of the oldest event that is still stored. */
-uint64_t history_oldest(const struct table *table);
+uint64_t history_get_oldest_event_number(const struct table *table);
 
 /* Returns the number that the next new event will get. */
-uint64_t history_end(const struct table *table);
+uint64_t history_get_next_event_number(const struct table *table);
 
 /* Positions the iterator before the event `number`, or at the nearer end of the history if that event is not
  * stored. */
-void history_go(struct history_walk *walk, const struct table *table, uint64_t number);
+void history_seek_event(struct history_iterator *walk, const struct table *table, uint64_t number);
 
 /* Reads the event after the iterator and moves past it. Returns false at the end of the history. */
-bool history_next(struct history_walk *walk, struct history_event *ret);
+bool history_read_next_event(struct history_iterator *walk, struct history_event *ret);
 
 /* Reads the event before the iterator and moves back past it. Returns false at the start of the history. */
-bool history_previous(struct history_walk *walk, struct history_event *ret);
+bool history_read_previous_event(struct history_iterator *walk, struct history_event *ret);
 
 /* Returns false if the entry certainly has no event about `name`. This test is much faster than reading the
  * entry's events. */
-bool history_may_name(const struct table *table, uint64_t entry, const char *name);
+bool history_entry_may_mention_name(const struct table *table, uint64_t entry, const char *name);
 
-/* Packs an event into the newest entry, if the same command has already added at least HISTORY_EACH similar
- * events. Returns false if the event needs an entry of its own. */
+/* Packs an event into the newest entry, if the same command has already added at least
+ * HISTORY_UNPACKED_EVENTS_MAX similar events. Returns false if the event needs an entry of its own. */
 bool history_try_pack_event(struct table *table, const struct history *event, const char *subject);
 
 /* Validates the packed events of a history that was decoded from a snapshot, and sets the `number` of each
  * entry. Returns whether the history is valid. */
-bool history_judge(struct table *table);
+bool history_validate_and_renumber(struct table *table);
 
 #endif

@@ -505,7 +505,7 @@ const struct hook *table_vip_hooks(const struct table *table, int slot)
 {
     static const struct hook none[HOOK_POINTS_N];
 
-    return bits_have(table->hooked, slot) ? table->vip_hooks[slot] : none;
+    return bitset_test(table->hooked, slot) ? table->vip_hooks[slot] : none;
 }
 
 void table_set_vip_hooks(struct table *table, int slot, const struct hook hooks[HOOK_POINTS_N])
@@ -513,7 +513,7 @@ void table_set_vip_hooks(struct table *table, int slot, const struct hook hooks[
     if (hooks_any(hooks)) {
         hooks_set(table->vip_hooks[slot], hooks);
     }
-    bits_put(table->hooked, slot, hooks_any(hooks));
+    bitset_assign(table->hooked, slot, hooks_any(hooks));
 }
 
 const struct hook *table_hook(const struct table *table, const struct vip *vip, enum hook_point point)

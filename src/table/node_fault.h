@@ -19,12 +19,12 @@ struct node_faults
     char services[NODE_FAULT_TEXT_SIZE];
 };
 
-static inline bool node_faults_have_fence(const struct node_faults *faults)
+static inline bool node_faults_include_packet_fence(const struct node_faults *faults)
 {
     return faults->fence[0] != '\0';
 }
 
-static inline bool node_faults_have_services(const struct node_faults *faults)
+static inline bool node_faults_include_services(const struct node_faults *faults)
 {
     return faults->services[0] != '\0';
 }

@@ -30,7 +30,7 @@ const char *severity_text(enum severity severity)
     return severity < SEVERITIES_N ? SEVERITIES[severity] : "unknown";
 }
 
-void receiver_default(struct receiver *receiver)
+void receiver_init_defaults(struct receiver *receiver)
 {
     memset(receiver, 0, sizeof *receiver);
     receiver->severity = SEVERITY_WARNING;
@@ -56,7 +56,7 @@ static bool is_valid_mail_address(const char *text, size_t len)
     if (len == 0) {
         return false;
     }
-    if (!text_fill(address, sizeof address, text, len)) {
+    if (!text_copy_padded(address, sizeof address, text, len)) {
         return false;
     }
     if (!has_only_safe_characters(address, "<>()[]\\,;:\"'`|&$!/")) {
@@ -103,13 +103,14 @@ static const char *skip_http_scheme(const char *url)
     return NULL;
 }
 
-/* Returns NULL if `url` is valid for a webhook, or else an error in the form that receiver_read() returns. */
+/* Returns NULL if `url` is valid for a webhook, or else an error in the form that receiver_parse_attribute()
+ * returns. */
 static const char *validate_webhook_url(const char *url)
 {
     if (skip_http_scheme(url) == NULL || !has_only_safe_characters(url, "\"\\<>^`{|}")) {
         return RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK].expected;
     }
-    return url_trouble(url);
+    return url_validate_authority(url);
 }
 
 static bool is_valid_program_name(const char *name)
@@ -117,14 +118,14 @@ static bool is_valid_program_name(const char *name)
     return strlen(name) <= HOOK_PROGRAM_MAX_LEN && target_is_program(name);
 }
 
-bool receiver_next(const char **cursor, char ret[NAME_SIZE])
+bool receiver_read_list_item(const char **cursor, char ret[NAME_SIZE])
 {
     size_t len = strcspn(*cursor, ",");
 
     if (len == 0) {
         return false;
     }
-    if (!text_fill(ret, NAME_SIZE, *cursor, len)) {
+    if (!text_copy_padded(ret, NAME_SIZE, *cursor, len)) {
         return false;
     }
     const char *rest = *cursor + len;
@@ -144,14 +145,15 @@ static bool is_valid_name_filter(const char *text)
         return false;
     }
     while (*text != '\0') {
-        if (!receiver_next(&text, name)) {
+        if (!receiver_read_list_item(&text, name)) {
             return false;
         }
     }
     return true;
 }
 
-/* Returns NULL if the receiver's target suits its delivery method, or else a message for receiver_wrong(). */
+/* Returns NULL if the receiver's target suits its delivery method, or else a message for receiver_validate().
+ */
 static const char *validate_receiver_target(const struct receiver *receiver)
 {
     switch (receiver->way) {
@@ -164,7 +166,7 @@ static const char *validate_receiver_target(const struct receiver *receiver)
         if (validate_webhook_url(receiver->target) != NULL) {
             return "has a webhook that is no URL of http or https";
         }
-        if (receiver_is_hidden(receiver)) {
+        if (receiver_has_redacted_url(receiver)) {
             return "has a webhook whose secret part is hidden (" RECEIVER_REDACTED_PATH
                    "): its URL has to be given in full";
         }
@@ -178,9 +180,9 @@ static const char *validate_receiver_target(const struct receiver *receiver)
     return NULL;
 }
 
-const char *receiver_wrong(const struct receiver *receiver)
+const char *receiver_validate(const struct receiver *receiver)
 {
-    if (receiver->way >= RECEIVER_WAYS_N || receiver->severity >= SEVERITIES_N) {
+    if (receiver->way >= RECEIVER_METHODS_N || receiver->severity >= SEVERITIES_N) {
         return "has a way or a severity that there is not";
     }
     if (receiver->target[0] == '\0') {
@@ -197,7 +199,7 @@ const char *receiver_wrong(const struct receiver *receiver)
     return NULL;
 }
 
-void receiver_empty(struct receiver *receiver, int key)
+void receiver_reset_attribute(struct receiver *receiver, int key)
 {
     switch ((enum receiver_key)key) {
     case RECEIVER_KEY_MAIL:
@@ -235,11 +237,11 @@ static bool append_to_list(char *list, size_t size, const char *text)
     if (used > 0) {
         list[used] = ',';
     }
-    return text_fill(list + start, size - start, text, len);
+    return text_copy_padded(list + start, size - start, text, len);
 }
 
 /* Sets the receiver's delivery method, and clears a target that belongs to another method. */
-static void select_delivery_method(struct receiver *receiver, enum receiver_way way)
+static void select_delivery_method(struct receiver *receiver, enum receiver_method way)
 {
     if (receiver->way != way) {
         receiver->way = way;
@@ -267,7 +269,7 @@ static const char *set_webhook_url(struct receiver *receiver, const char *url)
         return err;
     }
     select_delivery_method(receiver, RECEIVER_WEBHOOK);
-    if (!text_fill(receiver->target, sizeof receiver->target, url, strlen(url))) {
+    if (!text_copy_padded(receiver->target, sizeof receiver->target, url, strlen(url))) {
         return "is too long: it has at most 511 bytes";
     }
     return NULL;
@@ -281,7 +283,7 @@ static const char *set_program_name(struct receiver *receiver, const char *name)
         return RECEIVER_ATTRIBUTES[RECEIVER_KEY_EXEC].expected;
     }
     select_delivery_method(receiver, RECEIVER_EXEC);
-    text_fill(receiver->target, sizeof receiver->target, name, strlen(name));
+    text_copy_padded(receiver->target, sizeof receiver->target, name, strlen(name));
     return NULL;
 }
 
@@ -311,7 +313,7 @@ static const char *add_names_to_filter(char filter[RECEIVER_FILTER_SIZE], int ke
     return NULL;
 }
 
-const char *receiver_read(struct receiver *receiver, int key, const char *text)
+const char *receiver_parse_attribute(struct receiver *receiver, int key, const char *text)
 {
     switch ((enum receiver_key)key) {
     case RECEIVER_KEY_MAIL:
@@ -334,7 +336,7 @@ const char *receiver_read(struct receiver *receiver, int key, const char *text)
     abort(); /* The caller has passed a number that is not a key. */
 }
 
-const char *receiver_value(const struct receiver *receiver, int key)
+const char *receiver_get_attribute(const struct receiver *receiver, int key)
 {
     switch ((enum receiver_key)key) {
     case RECEIVER_KEY_MAIL:
@@ -358,12 +360,12 @@ const char *receiver_value(const struct receiver *receiver, int key)
     return "";
 }
 
-const char *receiver_public(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE])
+const char *receiver_redact_target(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE])
 {
-    return secret_hide(receiver->target, ret, RECEIVER_TARGET_SIZE);
+    return secret_redact(receiver->target, ret, RECEIVER_TARGET_SIZE);
 }
 
-bool receiver_is_hidden(const struct receiver *receiver)
+bool receiver_has_redacted_url(const struct receiver *receiver)
 {
     if (receiver->way != RECEIVER_WEBHOOK) {
         return false;
@@ -412,14 +414,14 @@ static bool matches_wildcard_pattern(const char *pattern, const char *name)
     return *pattern == '\0';
 }
 
-bool receiver_filter_has(const char *filter, const char *name)
+bool receiver_filter_matches(const char *filter, const char *name)
 {
     char item[NAME_SIZE];
 
     if (filter[0] == '\0') {
         return true;
     }
-    while (receiver_next(&filter, item)) {
+    while (receiver_read_list_item(&filter, item)) {
         if (matches_wildcard_pattern(item, name)) {
             return true;
         }

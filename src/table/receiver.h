@@ -14,14 +14,14 @@
 #include "table/limits.h"
 
 /* The method by which notifications are delivered. It determines the meaning of the receiver's `target`. */
-enum receiver_way
+enum receiver_method
 {
     RECEIVER_MAIL = 0, /* The target is a comma-separated list of mail addresses. */
     RECEIVER_WEBHOOK,  /* The target is an http or https URL. */
     RECEIVER_EXEC,     /* The target is the name of a program in the node's hooks directory. */
 };
-#define RECEIVER_WAYS_N 3
-ASSERT_ENUM_COUNT(receiver_way, RECEIVER_WAYS_N);
+#define RECEIVER_METHODS_N 3
+ASSERT_ENUM_COUNT(receiver_method, RECEIVER_METHODS_N);
 
 enum severity
 {
@@ -47,7 +47,7 @@ ASSERT_ENUM_COUNT(delivery, DELIVERIES_N);
 struct receiver
 {
     char name[NAME_SIZE]; /* An empty name marks a free slot. */
-    enum receiver_way way;
+    enum receiver_method way;
     char target[RECEIVER_TARGET_SIZE];
     enum severity severity; /* the lowest severity that the receiver is notified of */
     /* These filters limit notifications to the named VIPs, groups and nodes. Each is a comma-separated list
@@ -81,7 +81,7 @@ struct delivery_item
 };
 
 /* These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The first ones have
- * the same values as enum receiver_way. */
+ * the same values as enum receiver_method. */
 enum receiver_key
 {
     RECEIVER_KEY_MAIL = 0,
@@ -93,50 +93,51 @@ enum receiver_key
     RECEIVER_KEY_NODES,
     RECEIVER_KEYS_N
 };
-_Static_assert(RECEIVER_KEY_SEVERITY == RECEIVER_WAYS_N, "each delivery method has a key of the same value");
+_Static_assert(RECEIVER_KEY_SEVERITY == RECEIVER_METHODS_N,
+               "each delivery method has a key of the same value");
 
 /* Returns the name of a severity: "info", "warning" or "critical". */
 const char *severity_text(enum severity severity);
 
 /* Initialises a receiver with the default value of every attribute. */
-void receiver_default(struct receiver *receiver);
+void receiver_init_defaults(struct receiver *receiver);
 
 /* Parses `text` and sets the attribute `key` (enum receiver_key). Items of a list are appended; call
- * receiver_empty() first to replace them.
+ * receiver_reset_attribute() first to replace them.
  *
  * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
  * sentence about the text, such as "is too long". */
-const char *receiver_read(struct receiver *receiver, int key, const char *text);
+const char *receiver_parse_attribute(struct receiver *receiver, int key, const char *text);
 
 /* Resets the attribute `key` (enum receiver_key) to its default value. */
-void receiver_empty(struct receiver *receiver, int key);
+void receiver_reset_attribute(struct receiver *receiver, int key);
 
 /* Returns the value of the attribute `key` as a string, with commas between the items of a list. Returns ""
  * for a default value, and for a delivery method that the receiver does not use. */
-const char *receiver_value(const struct receiver *receiver, int key);
+const char *receiver_get_attribute(const struct receiver *receiver, int key);
 
 /* Returns the receiver's target in a form that may be shown to anyone, using `ret` as the buffer. A webhook's
  * URL loses its user, password, path and query. Other targets are unchanged. */
-const char *receiver_public(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE]);
+const char *receiver_redact_target(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE]);
 
 /* This string replaces the path in a webhook URL whose secret parts were removed. */
 #define RECEIVER_REDACTED_PATH "***"
 
-/* Returns whether the receiver is a webhook whose URL has been shortened by receiver_public(). */
-bool receiver_is_hidden(const struct receiver *receiver);
+/* Returns whether the receiver is a webhook whose URL has been shortened by receiver_redact_target(). */
+bool receiver_has_redacted_url(const struct receiver *receiver);
 
 /* Returns whether two receivers have the same configuration. Names and delivery state are ignored. */
 bool receiver_equal(const struct receiver *a, const struct receiver *b);
 
 /* Validates a receiver's configuration. Returns NULL if it is valid, or else an error message that continues
  * "notification NAME ...". */
-const char *receiver_wrong(const struct receiver *receiver);
+const char *receiver_validate(const struct receiver *receiver);
 
 /* Returns whether a filter such as "web,db-*" matches the name. An empty filter matches every name. */
-bool receiver_filter_has(const char *filter, const char *name);
+bool receiver_filter_matches(const char *filter, const char *name);
 
 /* Copies the next item of a comma-separated list to `ret`, and advances *cursor. Returns false if there is no
  * item, or if the item is too long for a name. */
-bool receiver_next(const char **cursor, char ret[NAME_SIZE]);
+bool receiver_read_list_item(const char **cursor, char ret[NAME_SIZE]);
 
 #endif

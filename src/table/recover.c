@@ -13,7 +13,7 @@ static void leave_out(const struct apply *apply, int node)
 
     at->status = NODE_CLEARED; /* by that person's word */
     apply_forget_node(apply, node);
-    apply_history(apply, HISTORY_NODE_GONE, REASON_CRASH, SLOT_NONE, node, at->name);
+    apply_add_history_event(apply, HISTORY_NODE_GONE, REASON_CRASH, SLOT_NONE, node, at->name);
     memcpy(name, at->name, sizeof name);
     memset(at, 0, sizeof *at);
     memcpy(at->name, name, sizeof name);
@@ -42,7 +42,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
         abort(); /* the caller has looked */
     }
     table_skip(table, index);
-    apply_history(&apply, HISTORY_RECOVER, REASON_CRASH, SLOT_NONE, slot, table->nodes[slot].name);
+    apply_add_history_event(&apply, HISTORY_RECOVER, REASON_CRASH, SLOT_NONE, slot, table->nodes[slot].name);
     disable_orphans(&apply, slot);
     for (int i = 0; i < NODES_MAX; i++) {
         if (table->nodes[i].used && i != slot) {

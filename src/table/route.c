@@ -172,7 +172,7 @@ static bool parse_route(struct route_words *words, struct vip_route *route)
     int kind = route_word_find(words, KIND_KEYWORDS, LENGTH(KIND_KEYWORDS));
 
     memset(route, 0, sizeof *route);
-    route->scope = VIP_SCOPE_UNSAID;
+    route->scope = VIP_SCOPE_UNSPECIFIED;
     if (kind >= 0) {
         route->kind = (uint32_t)kind;
         route_words_advance(words);
@@ -224,7 +224,7 @@ static const char *skip_list_item(const struct route_words *words)
     return *words->end == ',' ? words->end + 1 : words->end;
 }
 
-bool vip_route_next(const char **cursor, struct vip_route *ret, struct route_error *error)
+bool vip_route_parse_next(const char **cursor, struct vip_route *ret, struct route_error *error)
 {
     struct route_words words;
 
@@ -238,7 +238,7 @@ bool vip_route_next(const char **cursor, struct vip_route *ret, struct route_err
     return true;
 }
 
-bool vip_rule_next(const char **cursor, struct vip_rule *ret, struct route_error *error)
+bool vip_rule_parse_next(const char **cursor, struct vip_rule *ret, struct route_error *error)
 {
     struct route_words words;
 
@@ -258,12 +258,12 @@ static bool is_list_fully_parsed(const char *list, const char *cursor)
     return *cursor == '\0' && (cursor == list || cursor[-1] != ',');
 }
 
-bool vip_routes_are(const char *routes, uint8_t family)
+bool vip_route_list_is_valid(const char *routes, uint8_t family)
 {
     const char *cursor = routes;
     struct vip_route route;
 
-    while (vip_route_next(&cursor, &route, NULL)) {
+    while (vip_route_parse_next(&cursor, &route, NULL)) {
         uint8_t route_family = route.to.addr.family;
 
         if (family != 0 && route_family != 0 && route_family != family) {
@@ -276,12 +276,12 @@ bool vip_routes_are(const char *routes, uint8_t family)
     return is_list_fully_parsed(routes, cursor);
 }
 
-bool vip_rules_are(const char *rules, uint8_t family)
+bool vip_rule_list_is_valid(const char *rules, uint8_t family)
 {
     const char *cursor = rules;
     struct vip_rule rule;
 
-    while (vip_rule_next(&cursor, &rule, NULL)) {
+    while (vip_rule_parse_next(&cursor, &rule, NULL)) {
         if (family != 0 && rule.family != 0 && rule.family != family) {
             return false;
         }
@@ -292,7 +292,7 @@ bool vip_rules_are(const char *rules, uint8_t family)
     return is_list_fully_parsed(rules, cursor);
 }
 
-bool vip_path_is(bool is_rule, const char *text, struct route_error *error)
+bool vip_route_or_rule_is_valid(bool is_rule, const char *text, struct route_error *error)
 {
     const char *cursor = text;
     struct vip_route route;
@@ -302,7 +302,7 @@ bool vip_path_is(bool is_rule, const char *text, struct route_error *error)
         return false;
     }
     if (is_rule) {
-        return vip_rule_next(&cursor, &rule, error);
+        return vip_rule_parse_next(&cursor, &rule, error);
     }
-    return vip_route_next(&cursor, &route, error);
+    return vip_route_parse_next(&cursor, &route, error);
 }

@@ -44,7 +44,7 @@ struct vip_hop
 };
 
 /* This value of `scope` means that the user gave no scope. No named scope has this number. */
-#define VIP_SCOPE_UNSAID 1
+#define VIP_SCOPE_UNSPECIFIED 1
 
 /* A parsed route. Routes are compared with memcmp(), so their padding and unused fields must be zero. */
 struct vip_route
@@ -64,7 +64,7 @@ struct vip_route
 };
 
 /* The action of a policy routing rule. */
-enum vip_rule_act
+enum vip_rule_action
 {
     VIP_RULE_LOOKUP = 0,
     VIP_RULE_BLACKHOLE,
@@ -81,9 +81,9 @@ struct vip_ports
 /* A parsed policy routing rule. Rules are compared with memcmp(), so their padding must be zero. */
 struct vip_rule
 {
-    uint32_t act; /* a value of enum vip_rule_act */
+    uint32_t act; /* a value of enum vip_rule_action */
     uint32_t table;
-    uint32_t priority; /* the rule's priority, or 0 for VIP_RULE_PRIORITY */
+    uint32_t priority; /* the rule's priority, or 0 for VIP_RULE_PRIORITY_DEFAULT */
     uint32_t target;   /* the priority of the rule to jump to, for VIP_RULE_GOTO */
     /* If `has_uids` is 1, the rule matches only packets sent by processes with a user id in this range. */
     uint32_t has_uids, uid_first, uid_last;
@@ -100,7 +100,7 @@ struct vip_rule
 };
 
 /* The default priority of a rule places it before the lookup in the main table. */
-#define VIP_RULE_PRIORITY 32000
+#define VIP_RULE_PRIORITY_DEFAULT 32000
 
 #define ROUTE_ERROR_WORD_SIZE 48
 
@@ -113,22 +113,22 @@ struct route_error
 
 /* Parses the next route of a comma-separated list, and advances *cursor past it. Returns false at the end of
  * the list or on a syntax error. A syntax error is described in *error, unless `error` is NULL. */
-bool vip_route_next(const char **cursor, struct vip_route *ret, struct route_error *error);
+bool vip_route_parse_next(const char **cursor, struct vip_route *ret, struct route_error *error);
 
 /* Parses the next rule of a comma-separated list, and advances *cursor past it. Returns false at the end of
  * the list or on a syntax error. A syntax error is described in *error, unless `error` is NULL. */
-bool vip_rule_next(const char **cursor, struct vip_rule *ret, struct route_error *error);
+bool vip_rule_parse_next(const char **cursor, struct vip_rule *ret, struct route_error *error);
 
 /* Returns whether a string is a valid list of routes that all have the IP version `family`, 4 or 6. With
  * family 0, the routes may have either version, but not both. */
-bool vip_routes_are(const char *routes, uint8_t family);
+bool vip_route_list_is_valid(const char *routes, uint8_t family);
 
 /* Returns whether a string is a valid list of rules that all have the IP version `family`, 4 or 6. With
  * family 0, the rules may have either version, but not both. */
-bool vip_rules_are(const char *rules, uint8_t family);
+bool vip_rule_list_is_valid(const char *rules, uint8_t family);
 
 /* Returns whether `text` is exactly one valid rule (if `is_rule`) or route. A syntax error is described in
  * *error, unless `error` is NULL or the text contains a comma. */
-bool vip_path_is(bool is_rule, const char *text, struct route_error *error);
+bool vip_route_or_rule_is_valid(bool is_rule, const char *text, struct route_error *error);
 
 #endif

@@ -203,12 +203,12 @@ static bool has_packet_selector(const struct vip_rule *rule)
 static const char *validate_rule_action(const struct vip_rule *rule)
 {
     static const char TABLE_OR_ACTION[] = "a table, or blackhole, unreachable or prohibit";
-    uint32_t priority = rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY;
+    uint32_t priority = rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY_DEFAULT;
 
     if (rule->l3mdev != 0 && (rule->act != VIP_RULE_LOOKUP || rule->table != 0)) {
         return "l3mdev without a table: the VRF has its own";
     }
-    switch ((enum vip_rule_act)rule->act) {
+    switch ((enum vip_rule_action)rule->act) {
     case VIP_RULE_LOOKUP:
         if (rule->table == 0 && rule->l3mdev == 0) {
             return "table NUMBER";

@@ -57,7 +57,7 @@ bool route_set_error(struct route_words *words, const char *expected)
     if (words->error != NULL) {
         size_t n = strnlen(words->word, sizeof words->error->word - 1);
 
-        text_fill(words->error->word, sizeof words->error->word, words->word, n);
+        text_copy_padded(words->error->word, sizeof words->error->word, words->word, n);
         words->error->expected = expected;
     }
     return false;
@@ -136,7 +136,7 @@ bool route_parse_next_interface(struct route_words *words, char ret[DEV_SIZE])
     if (route_words_at_end(words) || strchr(words->word, '/') != NULL) {
         return route_set_error(words, EXPECTED);
     }
-    if (!text_fill(ret, DEV_SIZE, words->word, strlen(words->word))) {
+    if (!text_copy_padded(ret, DEV_SIZE, words->word, strlen(words->word))) {
         return route_set_error(words, EXPECTED);
     }
     return true;

@@ -32,7 +32,7 @@ const struct service *table_service_of_vip(const struct table *table, int vip)
     return NULL;
 }
 
-int service_n_known(const struct service *service)
+int service_count_backends_including_removed(const struct service *service)
 {
     int n = service->n_backends;
 
@@ -42,7 +42,7 @@ int service_n_known(const struct service *service)
     return n;
 }
 
-uint32_t service_of_family(const struct service *service, unsigned family)
+uint32_t service_get_backends_of_family(const struct service *service, unsigned family)
 {
     uint32_t backends = 0;
 
@@ -69,9 +69,10 @@ static uint32_t get_undrained_backends(const struct service *service)
     return backends;
 }
 
-bool service_all_failed(const struct service *service, const struct service_health *health, unsigned family)
+bool service_all_backends_failed(const struct service *service, const struct service_health *health,
+                                 unsigned family)
 {
-    uint32_t candidates = get_undrained_backends(service) & service_of_family(service, family);
+    uint32_t candidates = get_undrained_backends(service) & service_get_backends_of_family(service, family);
 
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
@@ -89,8 +90,8 @@ static bool is_backend_healthy(const struct service *service, const struct servi
     return health->fresh && service->backends[i].added == service->created;
 }
 
-uint32_t service_used(const struct service *service, const struct service_health *health,
-                      bool *ret_all_failed)
+uint32_t service_select_backends_for_new_flows(const struct service *service,
+                                               const struct service_health *health, bool *ret_all_failed)
 {
     static const unsigned FAMILIES[] = {4, 6};
     uint32_t undrained = get_undrained_backends(service);
@@ -103,12 +104,13 @@ uint32_t service_used(const struct service *service, const struct service_health
         }
     }
     FOR_ALL(family, FAMILIES) {
-        uint32_t candidates = undrained & service_of_family(service, *family);
+        uint32_t candidates = undrained & service_get_backends_of_family(service, *family);
 
         used |= (candidates & healthy) != 0 ? candidates & healthy : candidates;
     }
     if (ret_all_failed != NULL) {
-        *ret_all_failed = service_all_failed(service, health, 4) || service_all_failed(service, health, 6);
+        *ret_all_failed = service_all_backends_failed(service, health, 4) ||
+                          service_all_backends_failed(service, health, 6);
     }
     return used;
 }
@@ -119,7 +121,7 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
         return true;
     }
     uint32_t undrained = get_undrained_backends(service);
-    uint32_t same_family = service_of_family(service, service->backends[i].at.addr.family);
+    uint32_t same_family = service_get_backends_of_family(service, service->backends[i].at.addr.family);
 
     /* A UDP client may never pause, so its flow leaves a draining backend if another backend can take it. */
     if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
@@ -129,9 +131,10 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     return !has_bit(health->failing, i) || all_fail;
 }
 
-uint32_t service_kept(const struct service *service, const struct service_health *health)
+uint32_t service_select_backends_keeping_flows(const struct service *service,
+                                               const struct service_health *health)
 {
-    int n_known = service_n_known(service);
+    int n_known = service_count_backends_including_removed(service);
     uint32_t kept = 0;
 
     for (int i = 0; i < n_known; i++) {
@@ -174,7 +177,8 @@ static bool have_same_backend_addresses(const struct service *a, const struct se
     return true;
 }
 
-const struct service *service_chooser(const struct table *table, const struct service *service)
+const struct service *service_find_shared_hash_source(const struct table *table,
+                                                      const struct service *service)
 {
     const struct service *oldest = service;
 
@@ -190,7 +194,7 @@ const struct service *service_chooser(const struct table *table, const struct se
     return oldest;
 }
 
-uint8_t service_place(const struct service *chooser, const struct backend *backend)
+uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend)
 {
     const struct backend *same = find_only_backend_with_address(chooser, &backend->at.addr);
 

@@ -103,11 +103,12 @@ struct service_health
  *
  * These are the healthy backends. If an address family has none, all of its backends that are not draining
  * are used. Unless `ret_all_failed` is NULL, it is set to whether all backends of a family fail. */
-uint32_t service_used(const struct service *service, const struct service_health *health,
-                      bool *ret_all_failed);
+uint32_t service_select_backends_for_new_flows(const struct service *service,
+                                               const struct service_health *health, bool *ret_all_failed);
 
 /* Returns the bitmap of the backends that keep their existing flows. The flows of other backends are moved
  * (UDP) or reset (TCP). A drained or removed backend keeps its TCP connections, which end eventually. */
-uint32_t service_kept(const struct service *service, const struct service_health *health);
+uint32_t service_select_backends_keeping_flows(const struct service *service,
+                                               const struct service_health *health);
 
 #endif

@@ -133,7 +133,7 @@ static bool is_duplicate_backend(const struct service *service, int index)
 
     FOR_FIRST(earlier, service->backends, index) {
         if (addr_equal(&earlier->at.addr, &backend->at.addr) &&
-            service_port_of(service, earlier) == service_port_of(service, backend)) {
+            service_get_backend_port(service, earlier) == service_get_backend_port(service, backend)) {
             return true;
         }
     }
@@ -218,7 +218,7 @@ static bool validate_service_vip(const struct service *service, const struct ser
     return true;
 }
 
-bool service_sound(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
+bool service_validate(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
 {
     if (!validate_list_lengths(service, outcome)) {
         return false;
@@ -276,7 +276,7 @@ static uint16_t find_common_port(const struct service *a, const struct service *
     return 0;
 }
 
-uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip)
+uint16_t service_find_port_conflict(const struct service *a, const struct service *b, int *ret_vip)
 {
     if (a->protocol != b->protocol) {
         return 0;
@@ -318,7 +318,8 @@ const struct backend *service_find_chained_backend(const struct service *a, cons
     return NULL;
 }
 
-void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip)
+void service_report_port_conflict(struct outcome *outcome, const struct service *other, uint16_t port,
+                                  const char *vip)
 {
     const char *protocol = other->protocol == SERVICE_UDP ? "udp" : "tcp";
 

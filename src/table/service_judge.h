@@ -15,11 +15,11 @@ struct service_vip
 
 /* Validates a service. `vips` describes the VIPs of service->vips, in the same order. Returns false, and
  * sets the error in `outcome`, if the service is invalid. */
-bool service_sound(const struct service *service, const struct service_vip *vips, struct outcome *outcome);
+bool service_validate(const struct service *service, const struct service_vip *vips, struct outcome *outcome);
 
 /* Returns a port that both services use with the same VIP and protocol, or 0 if there is none. On a
  * conflict, sets *ret_vip to the index of that VIP in a->vips. */
-uint16_t service_clash(const struct service *a, const struct service *b, int *ret_vip);
+uint16_t service_find_port_conflict(const struct service *a, const struct service *b, int *ret_vip);
 
 /* Returns a backend of service `a` that is really a port of service `b` on the address `vip`, or NULL if
  * there is none. Such a backend would chain the services, and packets would loop if `b` led back to `a`. */
@@ -27,6 +27,7 @@ const struct backend *service_find_chained_backend(const struct service *a, cons
                                                    const struct addr *vip);
 
 /* Sets `outcome` to a conflict, with a message such as "port 443/tcp of VIP web is used by service shop". */
-void service_say_clash(struct outcome *outcome, const struct service *other, uint16_t port, const char *vip);
+void service_report_port_conflict(struct outcome *outcome, const struct service *other, uint16_t port,
+                                  const char *vip);
 
 #endif

@@ -11,14 +11,15 @@
  * Removed backends follow the n_backends configured ones, as far as the array has space. They are draining
  * and have weight 0. Their flows continue on any node until they end, but they get no new flows, and users
  * do not see them. */
-int service_n_known(const struct service *service);
+int service_count_backends_including_removed(const struct service *service);
 
 /* Returns the bitmap of the backends that have the IP version `family`. Bit i stands for backends[i]. */
-uint32_t service_of_family(const struct service *service, unsigned family);
+uint32_t service_get_backends_of_family(const struct service *service, unsigned family);
 
 /* Returns whether the address family has backends that are not draining, and all of those fail their
  * checks. */
-bool service_all_failed(const struct service *service, const struct service_health *health, unsigned family);
+bool service_all_backends_failed(const struct service *service, const struct service_health *health,
+                                 unsigned family);
 
 struct table;
 
@@ -26,9 +27,11 @@ struct table;
  *
  * Sticky services with the same backend addresses send a client to the same server, whatever their ports.
  * They all hash like the oldest of them. For any other service, the result is `service` itself. */
-const struct service *service_chooser(const struct table *table, const struct service *service);
+const struct service *service_find_shared_hash_source(const struct table *table,
+                                                      const struct service *service);
 
-/* Returns the position for hashing of a backend, given the result of service_chooser() for its service. */
-uint8_t service_place(const struct service *chooser, const struct backend *backend);
+/* Returns the position for hashing of a backend, given the result of service_find_shared_hash_source() for
+ * its service. */
+uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend);
 
 #endif

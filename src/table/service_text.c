@@ -1,6 +1,6 @@
 /* This file has the table of a service's attributes, and parses their values. Each static function named
- * add_*(), set_*() or store_*() returns NULL on success, or an error in the form that service_read()
- * returns. */
+ * add_*(), set_*() or store_*() returns NULL on success, or an error in the form that
+ * service_parse_attribute() returns. */
 
 #include "table/service_text.h"
 
@@ -39,7 +39,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_HTTP] = {"http", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "a path, like /healthz"},
     [SERVICE_CONNECT] = {"tcp", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "true"},
     [SERVICE_EXEC] = {"exec", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "the name of a program in the nodes' checks-dir"},
-    [SERVICE_ASKED_PORT] = {"port", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.port), .max = 65535,
+    [SERVICE_PROBE_PORT] = {"port", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.port), .max = 65535,
                             .expected = "a port from 1 to 65535, or 0 for the backend's own"},
     [SERVICE_EVERY] = {"every", 0, ATTRIBUTE_SERVICE_TIME, FIELD(check.every_ms), .min = 100, .max = TARGET_EVERY_MAX_MS, .standard = 1000,
                        .expected = "a time from 100ms to 1h"},
@@ -62,11 +62,11 @@ int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b
     return (int)a->port - (int)b->port;
 }
 
-void service_default(struct service *service)
+void service_init_defaults(struct service *service)
 {
     memset(service, 0, sizeof *service);
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        attribute_put(attribute, service, attribute->standard);
+        attribute_set_number(attribute, service, attribute->standard);
     }
 }
 
@@ -103,7 +103,7 @@ static bool parse_duration_ms(const char *text, uint64_t *ret_ms)
         *ret_ms = seconds * 1000;
         return true;
     }
-    return duration_read(text, ret_ms);
+    return duration_parse_ms(text, ret_ms);
 }
 
 static const char *add_port(struct service *service, uint16_t port)
@@ -190,7 +190,7 @@ static const char *add_port_range(struct service *service, const char *text)
     return NULL;
 }
 
-bool service_endpoint(const char *text, struct endpoint *ret)
+bool service_parse_endpoint(const char *text, struct endpoint *ret)
 {
     char host[ADDR_TEXT_MAX + 2];
     size_t len = strlen(text);
@@ -204,7 +204,7 @@ bool service_endpoint(const char *text, struct endpoint *ret)
         text++;
         len -= 2;
     }
-    if (!text_fill(host, sizeof host, text, len)) {
+    if (!text_copy_padded(host, sizeof host, text, len)) {
         return false;
     }
     if (addr_parse(host, &endpoint.addr) != 0) {
@@ -214,7 +214,7 @@ bool service_endpoint(const char *text, struct endpoint *ret)
     return true;
 }
 
-const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX])
+const char *service_format_endpoint(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX])
 {
     if (at->port == 0) {
         return addr_format(&at->addr, ret);
@@ -239,10 +239,10 @@ static const char *add_backend(struct service *service, const char *text)
     uint64_t weight = BACKEND_WEIGHT_DEFAULT;
     unsigned index = 0;
 
-    if (!text_fill(host, sizeof host, text, len)) {
+    if (!text_copy_padded(host, sizeof host, text, len)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT";
     }
-    if (!service_endpoint(host, &at)) {
+    if (!service_parse_endpoint(host, &at)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT, like 10.0.0.11:8443 or [2001:db8::11]:8443; "
                "names are not looked up";
     }
@@ -302,7 +302,7 @@ static const char *add_allowed_network(struct service *service, const char *text
     return NULL;
 }
 
-void service_empty(struct service *service, int attribute)
+void service_clear_list(struct service *service, int attribute)
 {
     switch ((enum service_attribute_index)attribute) {
     case SERVICE_PORTS:
@@ -325,7 +325,7 @@ void service_empty(struct service *service, int attribute)
     case SERVICE_HTTP:
     case SERVICE_CONNECT:
     case SERVICE_EXEC:
-    case SERVICE_ASKED_PORT:
+    case SERVICE_PROBE_PORT:
     case SERVICE_EVERY:
     case SERVICE_TIMEOUT:
     case SERVICE_FALL:
@@ -357,7 +357,7 @@ static const char *add_list_items(struct service *service, int attribute,
         size_t len = strcspn(text, ",");
 
         *ret_invalid_item = text;
-        if (!text_fill(item, sizeof item - UDP_SUFFIX_LEN, text, len)) {
+        if (!text_copy_padded(item, sizeof item - UDP_SUFFIX_LEN, text, len)) {
             return SERVICE_ATTRIBUTES[attribute].expected;
         }
         if (all_are_udp && strchr(item, '/') == NULL) {
@@ -421,7 +421,7 @@ static const char *set_backend_check(struct service_check *check, enum service_c
         break;
     }
     check->kind = kind;
-    text_fill(check->target, sizeof check->target, target, strlen(target));
+    text_copy_padded(check->target, sizeof check->target, target, strlen(target));
     return NULL;
 }
 
@@ -432,7 +432,7 @@ static const char *store_number_in_range(struct service *service, const struct a
     if (number < row->min || number > row->max) {
         return row->expected;
     }
-    attribute_put(row, service, number);
+    attribute_set_number(row, service, number);
     return NULL;
 }
 
@@ -469,15 +469,15 @@ static const char *set_number_attribute(struct service *service, const struct at
     return store_number_in_range(service, row, number);
 }
 
-const char *service_read(struct service *service, int attribute, const char *text)
+const char *service_parse_attribute(struct service *service, int attribute, const char *text)
 {
     const char *invalid_item = NULL;
 
-    return service_read_item(service, attribute, text, &invalid_item);
+    return service_parse_attribute_locating_error(service, attribute, text, &invalid_item);
 }
 
-const char *service_read_item(struct service *service, int attribute, const char *text,
-                              const char **ret_invalid_item)
+const char *service_parse_attribute_locating_error(struct service *service, int attribute, const char *text,
+                                                   const char **ret_invalid_item)
 {
     const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
 
@@ -502,7 +502,7 @@ const char *service_read_item(struct service *service, int attribute, const char
     case SERVICE_EVERY:
     case SERVICE_TIMEOUT:
         return set_duration_attribute(service, row, text);
-    case SERVICE_ASKED_PORT:
+    case SERVICE_PROBE_PORT:
     case SERVICE_FALL:
     case SERVICE_RISE:
     case SERVICE_VIPS: /* This row and the next have no field, so a number that is accepted has no effect. */
@@ -514,7 +514,7 @@ const char *service_read_item(struct service *service, int attribute, const char
     abort(); /* The caller has passed a number that is not an attribute. */
 }
 
-void service_settle(struct service *service, bool every_given, bool timeout_given)
+void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given)
 {
     struct service_check *check = &service->check;
 
@@ -534,13 +534,13 @@ void service_settle(struct service *service, bool every_given, bool timeout_give
     }
 }
 
-uint16_t service_port_of(const struct service *service, const struct backend *backend)
+uint16_t service_get_backend_port(const struct service *service, const struct backend *backend)
 {
     return backend->at.port != 0 ? backend->at.port : service->ports[0];
 }
 
-bool service_hides_port(const struct service *service, const struct backend *backend,
-                        struct endpoint *ret_meant)
+bool service_backend_lacks_ipv6_brackets(const struct service *service, const struct backend *backend,
+                                         struct endpoint *ret_meant)
 {
     char text[ADDR_TEXT_MAX];
     uint64_t last_group = 0;
@@ -573,7 +573,7 @@ bool service_hides_port(const struct service *service, const struct backend *bac
     return addr_parse(text, &ret_meant->addr) == 0;
 }
 
-int service_backend(const struct service *service, const struct endpoint *at)
+int service_find_backend(const struct service *service, const struct endpoint *at)
 {
     int found = SLOT_NONE;
 
@@ -581,7 +581,7 @@ int service_backend(const struct service *service, const struct endpoint *at)
         const struct backend *backend = &service->backends[i];
 
         if (addr_equal(&backend->at.addr, &at->addr) &&
-            (at->port == 0 || service_port_of(service, backend) == at->port)) {
+            (at->port == 0 || service_get_backend_port(service, backend) == at->port)) {
             if (found != SLOT_NONE) {
                 return SERVICE_BACKEND_AMBIGUOUS;
             }

@@ -25,7 +25,7 @@ enum service_attribute_index
     SERVICE_HTTP,
     SERVICE_CONNECT,
     SERVICE_EXEC,
-    SERVICE_ASKED_PORT,
+    SERVICE_PROBE_PORT,
     SERVICE_EVERY,
     SERVICE_TIMEOUT,
     SERVICE_FALL,
@@ -35,34 +35,34 @@ enum service_attribute_index
 extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
 
 /* Initialises a service with the default value of every attribute. */
-void service_default(struct service *service);
+void service_init_defaults(struct service *service);
 
 /* Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
- * existing ones; call service_empty() first to replace them.
+ * existing ones; call service_clear_list() first to replace them.
  *
  * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
  * sentence about the text, such as "is no port ...". */
-const char *service_read(struct service *service, int attribute, const char *text);
+const char *service_parse_attribute(struct service *service, int attribute, const char *text);
 
-/* Works like service_read(), and also points *ret_invalid_item to the part of `text` that an error refers to.
- * That part ends at the next comma or at the end of the string. */
-const char *service_read_item(struct service *service, int attribute, const char *text,
-                              const char **ret_invalid_item);
+/* Works like service_parse_attribute(), and also points *ret_invalid_item to the part of `text` that an error
+ * refers to. That part ends at the next comma or at the end of the string. */
+const char *service_parse_attribute_locating_error(struct service *service, int attribute, const char *text,
+                                                   const char **ret_invalid_item);
 
 /* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
-void service_empty(struct service *service, int attribute);
+void service_clear_list(struct service *service, int attribute);
 
 /* Adjusts the health check's interval and timeout, unless the user gave them, after all attributes have been
  * parsed. The interval is raised to the minimum for programs, and the timeout is limited to the interval. */
-void service_settle(struct service *service, bool every_given, bool timeout_given);
+void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given);
 
 /* Parses a backend's address with an optional port, such as "10.0.0.11", "10.0.0.11:8443", "2001:db8::1" or
  * "[2001:db8::1]:80". Returns false if the string is invalid. */
-bool service_endpoint(const char *text, struct endpoint *ret);
+bool service_parse_endpoint(const char *text, struct endpoint *ret);
 
 /* Formats a backend's address, and its port unless that is 0. Returns `ret`. */
-const char *service_endpoint_text(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX]);
-#define SERVICE_ENDPOINT_TEXT(at) service_endpoint_text(at, (char[ENDPOINT_TEXT_MAX]){0})
+const char *service_format_endpoint(const struct endpoint *at, char ret[ENDPOINT_TEXT_MAX]);
+#define SERVICE_ENDPOINT_TEXT(at) service_format_endpoint(at, (char[ENDPOINT_TEXT_MAX]){0})
 
 /* Compares two endpoints in the sort order of backends. Returns a result like that of strcmp(). */
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b);
@@ -71,22 +71,22 @@ int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b
 
 /* Finds a backend by its address, and by its port unless at->port is 0. Returns the backend's index,
  * SLOT_NONE if none matches, or SERVICE_BACKEND_AMBIGUOUS if several do. */
-int service_backend(const struct service *service, const struct endpoint *at);
+int service_find_backend(const struct service *service, const struct endpoint *at);
 
 /* Returns the backend's own port or, if it has none, the first port of the service. */
-uint16_t service_port_of(const struct service *service, const struct backend *backend);
+uint16_t service_get_backend_port(const struct service *service, const struct backend *backend);
 
 /* Returns whether the user probably forgot the brackets around a backend's IPv6 address. For example,
  * fd77::201:80 is just an address, while [fd77::201]:80 has port 80. If so, *ret_meant is the endpoint that
  * was probably intended. */
-bool service_hides_port(const struct service *service, const struct backend *backend,
-                        struct endpoint *ret_meant);
+bool service_backend_lacks_ipv6_brackets(const struct service *service, const struct backend *backend,
+                                         struct endpoint *ret_meant);
 
 #define SERVICE_VALUE_SIZE 4096
 
 /* Formats an attribute as a YAML value, such as `nat`, `2s`, `[25, 587]` or `{10.0.0.11: {weight: 50}}`.
  * Writes an empty string if the attribute has its default value. */
-void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE]);
+void service_format_attribute(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE]);
 
 /* Returns whether one attribute has the same value in both services. */
 bool service_attribute_is_equal(const struct service *a, const struct service *b, int attribute);

@@ -9,33 +9,33 @@ static void write_yaml_address(struct buffer *to, const char *text)
     if (strpbrk(text, ":[]") != NULL) {
         buffer_print(to, "\"%s\"", text);
     } else {
-        buffer_put(to, text);
+        buffer_append(to, text);
     }
 }
 
 static void write_ports(const struct service *service, struct buffer *to)
 {
-    buffer_put(to, "[");
+    buffer_append(to, "[");
     for (int i = 0; i < service->n_ports; i++) {
         buffer_print(to, "%s%u%s", i > 0 ? ", " : "", service->ports[i],
                      service->protocol == SERVICE_UDP ? "/udp" : "");
     }
-    buffer_put(to, "]");
+    buffer_append(to, "]");
 }
 
 static void write_backends(const struct service *service, struct buffer *to)
 {
-    buffer_put(to, "{");
+    buffer_append(to, "{");
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        buffer_put(to, backend > service->backends ? ", " : "");
+        buffer_append(to, backend > service->backends ? ", " : "");
         write_yaml_address(to, SERVICE_ENDPOINT_TEXT(&backend->at));
         if (backend->weight == BACKEND_WEIGHT_DEFAULT) {
-            buffer_put(to, ": {}");
+            buffer_append(to, ": {}");
         } else {
             buffer_print(to, ": {weight: %u}", backend->weight);
         }
     }
-    buffer_put(to, "}");
+    buffer_append(to, "}");
 }
 
 static void write_allowed_networks(const struct service *service, struct buffer *to)
@@ -43,12 +43,12 @@ static void write_allowed_networks(const struct service *service, struct buffer 
     if (service->n_allow == 0) {
         return;
     }
-    buffer_put(to, "[");
+    buffer_append(to, "[");
     for (int i = 0; i < service->n_allow; i++) {
-        buffer_put(to, i > 0 ? ", " : "");
+        buffer_append(to, i > 0 ? ", " : "");
         write_yaml_address(to, PREFIX_TEXT(&service->allow[i]));
     }
-    buffer_put(to, "]");
+    buffer_append(to, "]");
 }
 
 /* Writes the value of `attribute` if that is the attribute which selects the health check's kind. */
@@ -59,17 +59,17 @@ static void write_check_target(const struct service_check *check, int attribute,
         break; /* This is the default kind, which no attribute selects. */
     case SERVICE_CHECK_TCP:
         if (attribute == SERVICE_CONNECT) {
-            buffer_put(to, "true");
+            buffer_append(to, "true");
         }
         break;
     case SERVICE_CHECK_HTTP:
         if (attribute == SERVICE_HTTP) {
-            buffer_put(to, check->target);
+            buffer_append(to, check->target);
         }
         break;
     case SERVICE_CHECK_EXEC:
         if (attribute == SERVICE_EXEC) {
-            buffer_put(to, check->target);
+            buffer_append(to, check->target);
         }
         break;
     }
@@ -84,11 +84,11 @@ static void write_duration(struct buffer *to, uint32_t ms)
     }
 }
 
-void service_write(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE])
+void service_format_attribute(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE])
 {
     const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
-    struct buffer to = buffer_of(ret, SERVICE_VALUE_SIZE);
-    uint32_t number = (uint32_t)attribute_number(row, service);
+    struct buffer to = buffer_from_array(ret, SERVICE_VALUE_SIZE);
+    uint32_t number = (uint32_t)attribute_get_number(row, service);
     bool is_default = number == row->standard;
 
     switch ((enum service_attribute_index)attribute) {
@@ -110,7 +110,7 @@ void service_write(const struct service *service, int attribute, char ret[SERVIC
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
         if (!is_default) {
-            buffer_put(&to, row->words[number]);
+            buffer_append(&to, row->words[number]);
         }
         break;
     case SERVICE_EVERY:
@@ -119,7 +119,7 @@ void service_write(const struct service *service, int attribute, char ret[SERVIC
             write_duration(&to, number);
         }
         break;
-    case SERVICE_ASKED_PORT:
+    case SERVICE_PROBE_PORT:
     case SERVICE_FALL:
     case SERVICE_RISE:
         if (!is_default) {
@@ -182,7 +182,7 @@ bool service_attribute_is_equal(const struct service *a, const struct service *b
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
     case SERVICE_CHECK:
-    case SERVICE_ASKED_PORT:
+    case SERVICE_PROBE_PORT:
     case SERVICE_EVERY:
     case SERVICE_TIMEOUT:
     case SERVICE_FALL:
@@ -190,7 +190,7 @@ bool service_attribute_is_equal(const struct service *a, const struct service *b
     case SERVICE_ATTRIBUTES_N:
         break;
     }
-    return attribute_number(row, a) == attribute_number(row, b);
+    return attribute_get_number(row, a) == attribute_get_number(row, b);
 }
 
 bool service_equal(const struct service *a, const struct service *b)

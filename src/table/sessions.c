@@ -98,8 +98,8 @@ static uint16_t allocate_session_slot(struct sessions *sessions)
     return slot;
 }
 
-enum session_state sessions_find(const struct sessions *sessions, uint64_t request,
-                                 const struct session **ret_session)
+enum session_state sessions_find_request(const struct sessions *sessions, uint64_t request,
+                                         const struct session **ret_session)
 {
     uint16_t slot = sessions->by_id[find_index_position(sessions, request)];
 
@@ -112,7 +112,7 @@ enum session_state sessions_find(const struct sessions *sessions, uint64_t reque
     uint16_t distance = (uint16_t)(request - session->request);
     if (distance == 0) {
         *ret_session = session;
-        return SESSION_SAME;
+        return SESSION_DUPLICATE;
     }
     if (distance > UINT16_MAX / 2) {
         *ret_session = session;
@@ -130,7 +130,7 @@ static void copy_from_response_ring(const struct sessions *sessions, uint64_t of
     }
 }
 
-bool sessions_answer(const struct sessions *sessions, const struct session *session, void *ret)
+bool sessions_copy_response(const struct sessions *sessions, const struct session *session, void *ret)
 {
     if (session->answer_size == 0 || sessions->answered - session->answer_at > SESSIONS_ANSWERS_BYTES) {
         return false;
@@ -139,8 +139,8 @@ bool sessions_answer(const struct sessions *sessions, const struct session *sess
     return true;
 }
 
-void sessions_remember(struct sessions *sessions, uint64_t request, int code, uint64_t index, uint64_t at,
-                       const void *answer, uint32_t answer_size)
+void sessions_record_result(struct sessions *sessions, uint64_t request, int code, uint64_t index,
+                            uint64_t at, const void *answer, uint32_t answer_size)
 {
     uint16_t slot = sessions->by_id[find_index_position(sessions, request)];
     const uint8_t *bytes = answer;
@@ -167,7 +167,7 @@ void sessions_remember(struct sessions *sessions, uint64_t request, int code, ui
     }
 }
 
-bool sessions_restore(struct sessions *sessions, const struct session *session)
+bool sessions_restore_from_snapshot(struct sessions *sessions, const struct session *session)
 {
     uint32_t at = find_index_position(sessions, session->request);
 

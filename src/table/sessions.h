@@ -42,26 +42,26 @@ struct sessions
 enum session_state
 {
     SESSION_NEW = 0,    /* The request has not been seen before, as far as is known. */
-    SESSION_SAME,       /* This very request was decided before. */
+    SESSION_DUPLICATE,  /* This very request was decided before. */
     SESSION_SUPERSEDED, /* The client has sent a later request and no longer waits for this one. */
 };
 
 /* Looks up a request, and returns whether it or a later one of its client was decided before. Sets
  * *ret_session to the client's session, or to NULL if the result is SESSION_NEW. */
-enum session_state sessions_find(const struct sessions *sessions, uint64_t request,
-                                 const struct session **ret_session);
+enum session_state sessions_find_request(const struct sessions *sessions, uint64_t request,
+                                         const struct session **ret_session);
 
 /* Copies a session's stored response, of session->answer_size bytes, to `ret`. Returns false if the session
  * has no response, or if newer responses have overwritten it. */
-bool sessions_answer(const struct sessions *sessions, const struct session *session, void *ret);
+bool sessions_copy_response(const struct sessions *sessions, const struct session *session, void *ret);
 
 /* Records a request and its response as the last one of its client. This may evict the oldest session. The
  * parameters have the meanings of the fields of struct session. */
-void sessions_remember(struct sessions *sessions, uint64_t request, int code, uint64_t index, uint64_t at,
-                       const void *answer, uint32_t answer_size);
+void sessions_record_result(struct sessions *sessions, uint64_t request, int code, uint64_t index,
+                            uint64_t at, const void *answer, uint32_t answer_size);
 
 /* Adds a session from a snapshot as the newest one. Returns false if its client already has a session, or if
  * the list is full. */
-bool sessions_restore(struct sessions *sessions, const struct session *session);
+bool sessions_restore_from_snapshot(struct sessions *sessions, const struct session *session);
 
 #endif

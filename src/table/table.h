@@ -172,7 +172,7 @@ static inline uint32_t own_failback(uint32_t failback_ms)
     return failback_ms + 1;
 }
 
-/* Results of applying a command; also what a client is told (api/request/api.c maps them to exit codes). */
+/* Results of applying a command; also what a client is told (api/request/outcome.c maps them to exit codes). */
 enum outcome_code
 {
     OUTCOME_DONE = 0,
@@ -302,7 +302,7 @@ bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b
 void table_apply(struct table *table, uint64_t index, const struct command *command, struct outcome *ret);
 
 /* Whether the request was decided before; then *ret is what was answered, index included. */
-bool table_done_before(const struct table *table, uint64_t request, struct outcome *ret);
+bool table_find_request_result(const struct table *table, uint64_t request, struct outcome *ret);
 
 /* An entry without a command (a barrier, a Raft configuration): advances `applied`. */
 void table_skip(struct table *table, uint64_t index);

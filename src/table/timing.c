@@ -26,12 +26,12 @@ static const struct timing *const PROFILE_TIMINGS[TIMING_PROFILES_N] = {
     &STEPS[STEP_FAST], &STEPS[STEP_DEFAULT], &STEPS[STEP_WAN]};
 const char *const TIMING_PROFILES[TIMING_PROFILES_N] = {"fast", "default", "wan"};
 
-const struct timing *timing_step(int step)
+const struct timing *timing_get_step(int step)
 {
     return &STEPS[step];
 }
 
-int timing_step_of(uint32_t interval_ms)
+int timing_find_step_for_interval(uint32_t interval_ms)
 {
     int step = 0;
     while (step < TIMING_STEPS_N - 1 && STEPS[step].interval_ms < interval_ms) {
@@ -40,19 +40,19 @@ int timing_step_of(uint32_t interval_ms)
     return step;
 }
 
-uint32_t timing_step_named(const char *name)
+uint32_t timing_parse_step_name(const char *name)
 {
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        if (streq(name, STEP_NAMES[i]) || streq(name, PHRASE("%ums", STEPS[i].interval_ms))) {
+        if (streq(name, STEP_NAMES[i]) || streq(name, FORMAT_TEMP("%ums", STEPS[i].interval_ms))) {
             return STEPS[i].interval_ms;
         }
     }
     return 0;
 }
 
-const char *timing_step_name(uint32_t interval_ms)
+const char *timing_get_step_name(uint32_t interval_ms)
 {
-    return STEP_NAMES[timing_step_of(interval_ms)];
+    return STEP_NAMES[timing_find_step_for_interval(interval_ms)];
 }
 
 bool timing_is_auto(const struct settings *settings)
@@ -67,10 +67,10 @@ struct timing_range timing_range_default(void)
 
 static bool is_predefined_interval(uint32_t interval_ms)
 {
-    return STEPS[timing_step_of(interval_ms)].interval_ms == interval_ms;
+    return STEPS[timing_find_step_for_interval(interval_ms)].interval_ms == interval_ms;
 }
 
-bool timing_range_is_possible(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE])
+bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE])
 {
     ret_why[0] = '\0';
     if (range->fastest_ms == 0 && range->slowest_ms == 0) {
@@ -83,24 +83,24 @@ bool timing_range_is_possible(const struct timing_range *range, char ret_why[TIM
     if (range->fastest_ms > range->slowest_ms) {
         snprintf(ret_why, TIMING_ERROR_SIZE,
                  "fastest is %s, slowest is %s: expected the fastest to be no slower than the slowest",
-                 timing_step_name(range->fastest_ms), timing_step_name(range->slowest_ms));
+                 timing_get_step_name(range->fastest_ms), timing_get_step_name(range->slowest_ms));
         return false;
     }
     return true;
 }
 
-uint32_t timing_limit_ms(const struct timing *timing)
+uint32_t timing_get_max_delay_ms(const struct timing *timing)
 {
     /* A node is suspected after suspect_ms of silence, of which one heartbeat interval passes in any case. */
     return timing->suspect_ms - timing->interval_ms;
 }
 
-uint32_t timing_bears_ms(const struct timing *timing)
+uint32_t timing_get_safe_delay_ms(const struct timing *timing)
 {
-    return timing_limit_ms(timing) / 2;
+    return timing_get_max_delay_ms(timing) / 2;
 }
 
-const struct timing *timing_profile(const char *name)
+const struct timing *timing_find_profile(const char *name)
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
         if (streq(TIMING_PROFILES[i], name)) {
@@ -110,7 +110,7 @@ const struct timing *timing_profile(const char *name)
     return NULL;
 }
 
-void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE])
+void timing_format(const struct timing *timing, char ret[TIMING_TEXT_SIZE])
 {
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
         if (timing_equal(timing, PROFILE_TIMINGS[i])) {
@@ -122,7 +122,7 @@ void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE])
              timing->suspect_ms, timing->promise_ms);
 }
 
-bool timing_is_possible(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE])
+bool timing_is_valid(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE])
 {
     uint32_t longest_ms = MAX(timing->suspect_ms, timing->promise_ms);
 
@@ -159,7 +159,7 @@ bool timing_equal(const struct timing *a, const struct timing *b)
            a->promise_ms == b->promise_ms && a->margin_ms == b->margin_ms && a->election_ms == b->election_ms;
 }
 
-struct timing timing_lenient(const struct timing *a, const struct timing *b)
+struct timing timing_merge_conservatively(const struct timing *a, const struct timing *b)
 {
     return (struct timing){
         .interval_ms = MIN(a->interval_ms, b->interval_ms),
@@ -170,7 +170,7 @@ struct timing timing_lenient(const struct timing *a, const struct timing *b)
     };
 }
 
-struct timing timing_in_transit(const struct table *table)
+struct timing timing_get_effective(const struct table *table)
 {
     return table->timing_change.open ? table->timing_change.lenient : table->timing;
 }
@@ -185,7 +185,7 @@ bool settings_equal(const struct settings *a, const struct settings *b)
         return false;
     }
     FOR_FIRST(attribute, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
-        if (attribute_number(attribute, a) != attribute_number(attribute, b)) {
+        if (attribute_get_number(attribute, a) != attribute_get_number(attribute, b)) {
             return false;
         }
     }

@@ -19,7 +19,7 @@
 extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];
 
 /* Returns the timing of the profile with this name, or NULL if there is no such profile. */
-const struct timing *timing_profile(const char *name);
+const struct timing *timing_find_profile(const char *name);
 
 /* With `timing: auto`, the leader chooses among TIMING_STEPS_N predefined timings, called steps. They are
  * numbered from the fastest to the slowest, and include the profiles. */
@@ -27,18 +27,19 @@ const struct timing *timing_profile(const char *name);
 #define TIMING_STEP_NAMES "5ms, 10ms, fast, 50ms, default, 200ms or wan"
 
 /* Returns the predefined timing with the number `step`, which must be below TIMING_STEPS_N. */
-const struct timing *timing_step(int step);
+const struct timing *timing_get_step(int step);
 
 /* Returns the number of the fastest predefined timing whose heartbeat interval is at least `interval_ms`, or
  * that of the slowest if there is none. */
-int timing_step_of(uint32_t interval_ms);
+int timing_find_step_for_interval(uint32_t interval_ms);
 
 /* Returns the heartbeat interval of the predefined timing with a name like "fast" or "50ms", or 0 if the name
  * is unknown. */
-uint32_t timing_step_named(const char *name);
+uint32_t timing_parse_step_name(const char *name);
 
-/* Returns the name of the predefined timing that timing_step_of() finds for a heartbeat interval. */
-const char *timing_step_name(uint32_t interval_ms);
+/* Returns the name of the predefined timing that timing_find_step_for_interval() finds for a heartbeat
+ * interval. */
+const char *timing_get_step_name(uint32_t interval_ms);
 
 /* Returns whether the leader chooses the timing (`timing: auto`). */
 bool timing_is_auto(const struct settings *settings);
@@ -48,29 +49,30 @@ struct timing_range timing_range_default(void);
 
 /* Validates the bounds of `timing: auto`. Either both are 0, or they are the intervals of two predefined
  * timings, the faster one first. Returns false, with a message in `ret_why`, if they are invalid. */
-bool timing_range_is_possible(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE]);
+bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE]);
 
 /* Returns how long a node or its heartbeats can be delayed before the node is considered dead. */
-uint32_t timing_limit_ms(const struct timing *timing);
+uint32_t timing_get_max_delay_ms(const struct timing *timing);
 
-/* Returns the delay that a timing tolerates with a safety factor of two: half of timing_limit_ms(). */
-uint32_t timing_bears_ms(const struct timing *timing);
+/* Returns the delay that a timing tolerates with a safety factor of two: half of timing_get_max_delay_ms().
+ */
+uint32_t timing_get_safe_delay_ms(const struct timing *timing);
 
 /* Formats a timing as the name of its profile, or else like "interval 50ms, suspect 200ms, promise 300ms". */
-void timing_text(const struct timing *timing, char ret[TIMING_TEXT_SIZE]);
+void timing_format(const struct timing *timing, char ret[TIMING_TEXT_SIZE]);
 
 /* Validates a timing. Returns false if it is invalid; `ret_why` then names the cause and the remedy. */
-bool timing_is_possible(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE]);
+bool timing_is_valid(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE]);
 
 /* Returns whether two timings have the same value in every field. */
 bool timing_equal(const struct timing *a, const struct timing *b);
 
 /* Combines two timings into the shorter heartbeat interval and the longer of each other duration. A node that
  * uses the result does not time out too early for nodes that use either of the two. */
-struct timing timing_lenient(const struct timing *a, const struct timing *b);
+struct timing timing_merge_conservatively(const struct timing *a, const struct timing *b);
 
 /* Returns the timing that nodes must use now. This is the table's timing or, during a timing change, the
- * timing_lenient() combination of all timings that may still be in use. */
-struct timing timing_in_transit(const struct table *table);
+ * timing_merge_conservatively() combination of all timings that may still be in use. */
+struct timing timing_get_effective(const struct table *table);
 
 #endif

@@ -4,14 +4,14 @@
 
 #include "table/vip_texts.h"
 
-bool track_next(const char **cursor, char ret[DEV_SIZE])
+bool track_parse_next_interface(const char **cursor, char ret[DEV_SIZE])
 {
     size_t len = strcspn(*cursor, ",");
 
     if (len == 0) {
         return false;
     }
-    if (!text_fill(ret, DEV_SIZE, *cursor, len)) {
+    if (!text_copy_padded(ret, DEV_SIZE, *cursor, len)) {
         return false;
     }
     *cursor += len;
@@ -27,7 +27,7 @@ static bool is_interface_listed_before(const char *list, const char *end, const 
     char other[DEV_SIZE];
 
     while (list < end) {
-        if (!track_next(&list, other)) {
+        if (!track_parse_next_interface(&list, other)) {
             return false;
         }
         if (streq(other, name)) {
@@ -48,7 +48,7 @@ bool track_is_valid_interface_list(const char *track)
             return false;
         }
     }
-    while (track_next(&cursor, name)) {
+    while (track_parse_next_interface(&cursor, name)) {
         if (is_interface_listed_before(track, item_start, name)) {
             return false;
         }
@@ -77,15 +77,15 @@ static unsigned insert_sorted_name(char names[TRACKED_MAX][DEV_SIZE], unsigned n
     return n + 1;
 }
 
-unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
+unsigned track_collect_interface_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
 {
     unsigned n = 0;
 
     FOR_VIPS(slot, vip, table) {
-        const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
+        const char *cursor = table_get_vip_string(table, vip, VIP_SET_TRACK);
         char name[DEV_SIZE];
 
-        while (track_next(&cursor, name)) {
+        while (track_parse_next_interface(&cursor, name)) {
             n = insert_sorted_name(ret, n, name);
             if (n > TRACKED_MAX) {
                 return n;
@@ -95,7 +95,8 @@ unsigned track_names(const struct table *table, char ret[TRACKED_MAX][DEV_SIZE])
     return n;
 }
 
-bool tracked_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b, unsigned n_b)
+bool tracked_links_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b,
+                         unsigned n_b)
 {
     if (n_a != n_b) {
         return false;
@@ -118,12 +119,12 @@ static const struct tracked_link *find_tracked_link(const struct node *node, con
     return NULL;
 }
 
-bool track_fails(const struct table *table, const struct vip *vip, int node, bool ignore_unreported,
-                 char ret[DEV_SIZE])
+bool track_find_down_interface(const struct table *table, const struct vip *vip, int node,
+                               bool ignore_unreported, char ret[DEV_SIZE])
 {
-    const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
+    const char *cursor = table_get_vip_string(table, vip, VIP_SET_TRACK);
 
-    while (track_next(&cursor, ret)) {
+    while (track_parse_next_interface(&cursor, ret)) {
         const struct tracked_link *tracked = find_tracked_link(&table->nodes[node], ret);
 
         if (tracked == NULL && ignore_unreported) {
@@ -155,11 +156,12 @@ static bool is_interface_down_on_all_nodes(const struct table *table, const stru
     return has_candidate;
 }
 
-bool track_is_nowhere(const struct table *table, const struct vip *vip, char ret[DEV_SIZE])
+bool track_find_interface_down_everywhere(const struct table *table, const struct vip *vip,
+                                          char ret[DEV_SIZE])
 {
-    const char *cursor = table_vip_text(table, vip, VIP_SET_TRACK);
+    const char *cursor = table_get_vip_string(table, vip, VIP_SET_TRACK);
 
-    while (track_next(&cursor, ret)) {
+    while (track_parse_next_interface(&cursor, ret)) {
         if (is_interface_down_on_all_nodes(table, vip, ret)) {
             return true;
         }
@@ -172,11 +174,11 @@ uint64_t track_filter_nodes_with_interfaces_up(const struct table *table, const 
 {
     char name[DEV_SIZE];
 
-    if (table_vip_text(table, vip, VIP_SET_TRACK)[0] == '\0') {
+    if (table_get_vip_string(table, vip, VIP_SET_TRACK)[0] == '\0') {
         return nodes;
     }
     FOR_BITS(node, nodes) {
-        if (track_fails(table, vip, node, node == vip->owner, name)) {
+        if (track_find_down_interface(table, vip, node, node == vip->owner, name)) {
             nodes &= ~(1ull << node);
         }
     }

@@ -57,7 +57,7 @@ static bool validate_stored_health_checks(const struct apply *apply)
 static bool validate_stored_vip(const struct apply *apply, int slot)
 {
     const struct vip *vip = &apply->table->vips[slot];
-    const struct vip_texts texts = table_vip_texts(apply->table, slot);
+    const struct vip_texts texts = table_get_vip_strings(apply->table, slot);
 
     if (!check_name(apply, "VIP", vip->name)) {
         return false;
@@ -161,7 +161,7 @@ static bool validate_table_contents(const struct apply *apply)
     return validate_stored_receivers(apply);
 }
 
-bool table_valid(const struct table *table, char ret_why[TABLE_ERROR_SIZE])
+bool table_validate(const struct table *table, char ret_why[TABLE_ERROR_SIZE])
 {
     struct outcome outcome = {.code = OUTCOME_DONE};
     /* Casting away const is safe, because validation only reads the table. */

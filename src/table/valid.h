@@ -9,6 +9,6 @@
 
 /* Returns whether commands could have produced the table's names, interfaces, hooks, health checks, timing
  * and settings. Writes an error message to `ret_why`, or an empty string if the table is valid. */
-bool table_valid(const struct table *table, char ret_why[TABLE_ERROR_SIZE]);
+bool table_validate(const struct table *table, char ret_why[TABLE_ERROR_SIZE]);
 
 #endif

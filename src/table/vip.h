@@ -167,7 +167,7 @@ struct vip_settings
     bool source;   /* what its node sends by its routes comes from it */
     bool bgp;      /* clients reach it by a route that its node announces to routers; it is in no subnet */
     bool every_node; /* ... and the nodes beside it as well: they forward connections of its services */
-    uint16_t vmac; /* 0 = none; else the number in its virtual MAC address, or VMAC_OF_ADDRESS (table/vmac.h) */
+    uint16_t vmac; /* 0 = none; else the number in its virtual MAC address, or VMAC_FROM_ADDRESS (table/vmac.h) */
     char attach[HOOK_PROGRAM_SIZE]; /* the program that has a provider send it to its node; empty: clients find it by ARP or a route */
 };
 

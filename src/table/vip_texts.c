@@ -68,7 +68,7 @@ static const char *find_vip_string(const struct text_store *store, int slot, int
     return "";
 }
 
-const char *table_vip_text(const struct table *table, const struct vip *vip, uint32_t bit)
+const char *table_get_vip_string(const struct table *table, const struct vip *vip, uint32_t bit)
 {
     if (vip < table->vips || vip >= table->vips + VIPS_MAX) {
         return "";
@@ -78,10 +78,10 @@ const char *table_vip_text(const struct table *table, const struct vip *vip, uin
     if (table->texts.at[slot] == 0) {
         return "";
     }
-    return find_vip_string(&table->texts, slot, (int)(attribute_by_bit(bit) - VIP_ATTRIBUTES));
+    return find_vip_string(&table->texts, slot, (int)(attribute_find_by_bit(bit) - VIP_ATTRIBUTES));
 }
 
-struct vip_texts table_vip_texts(const struct table *table, int slot)
+struct vip_texts table_get_vip_strings(const struct table *table, int slot)
 {
     struct vip_texts ret = {.route = ""};
 
@@ -89,7 +89,7 @@ struct vip_texts table_vip_texts(const struct table *table, int slot)
         return ret;
     }
     for (int row = 0; row < VIP_ATTRIBUTES_N; row++) {
-        if (attribute_is_text(&VIP_ATTRIBUTES[row])) {
+        if (attribute_is_vip_string(&VIP_ATTRIBUTES[row])) {
             const char *text = find_vip_string(&table->texts, slot, row);
 
             memcpy((char *)&ret + VIP_ATTRIBUTES[row].offset, text, strlen(text));
@@ -111,7 +111,7 @@ static uint32_t build_record(const struct text_store *store, int slot, const str
         const struct attribute *attribute = &VIP_ATTRIBUTES[row];
         const char *text = NULL;
 
-        if (!attribute_is_text(attribute)) {
+        if (!attribute_is_vip_string(attribute)) {
             continue;
         }
         if ((set & attribute->bit) != 0) {
@@ -134,7 +134,7 @@ static uint32_t build_record(const struct text_store *store, int slot, const str
     return size + 1;
 }
 
-bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *texts, uint32_t set)
+bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts *texts, uint32_t set)
 {
     struct text_store *store = &table->texts;
     char record[VIP_TEXTS_RECORD];

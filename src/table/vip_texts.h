@@ -11,14 +11,14 @@
 /* Returns the string attribute of a VIP that `bit` selects, such as VIP_SET_TRACK. Returns "" if the
  * attribute is not set, or if `vip` does not point into the table. The string is valid until the table
  * changes. */
-const char *table_vip_text(const struct table *table, const struct vip *vip, uint32_t bit);
+const char *table_get_vip_string(const struct table *table, const struct vip *vip, uint32_t bit);
 
 /* Returns a copy of all string attributes of the VIP in `slot`. */
-struct vip_texts table_vip_texts(const struct table *table, int slot);
+struct vip_texts table_get_vip_strings(const struct table *table, int slot);
 
 /* Sets the string attributes of a VIP that `set`, a bitmap of enum vip_set, selects. Returns whether any
  * of them has changed. */
-bool table_set_vip_texts(struct table *table, int slot, const struct vip_texts *texts, uint32_t set);
+bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts *texts, uint32_t set);
 
 /* Replaces the string attributes of all VIPs in `to` by those in `from`. */
 void table_copy_vip_strings(struct table *to, const struct table *from);

@@ -58,7 +58,7 @@ bool vmac_parse(const char *text, uint16_t *ret)
         return true;
     }
     if (matches_any_keyword(text, ON, LENGTH(ON))) {
-        *ret = VMAC_OF_ADDRESS;
+        *ret = VMAC_FROM_ADDRESS;
         return true;
     }
     unsigned long router_id = parse_virtual_router_id(text);
@@ -69,17 +69,17 @@ bool vmac_parse(const char *text, uint16_t *ret)
     return true;
 }
 
-uint8_t vmac_number(const struct addr *addr, uint16_t vmac)
+uint8_t vmac_get_router_id(const struct addr *addr, uint16_t vmac)
 {
-    if (vmac != VMAC_OF_ADDRESS) {
+    if (vmac != VMAC_FROM_ADDRESS) {
         return (uint8_t)vmac;
     }
     return addr->family == 4 ? addr->bytes[3] : addr->bytes[15];
 }
 
-void vmac_make(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE])
+void vmac_compute_address(const struct addr *addr, uint16_t vmac, uint8_t ret[MAC_SIZE])
 {
-    const uint8_t mac[MAC_SIZE] = {0, 0, 0x5e, 0, addr->family == 4 ? 1 : 2, vmac_number(addr, vmac)};
+    const uint8_t mac[MAC_SIZE] = {0, 0, 0x5e, 0, addr->family == 4 ? 1 : 2, vmac_get_router_id(addr, vmac)};
 
     memcpy(ret, mac, MAC_SIZE);
 }
@@ -88,11 +88,11 @@ const char *vmac_format(const struct addr *addr, uint16_t vmac, char ret[VMAC_TE
 {
     const char *prefix = addr->family == 4 ? VRRP_IPV4_PREFIX : VRRP_IPV6_PREFIX;
 
-    return text_format(ret, VMAC_TEXT_SIZE, "%s%02x", prefix, vmac_number(addr, vmac));
+    return text_format(ret, VMAC_TEXT_SIZE, "%s%02x", prefix, vmac_get_router_id(addr, vmac));
 }
 
-bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, const struct addr *b,
-                const struct vip_settings *settings_b)
+bool vmac_addresses_conflict(const struct addr *a, const struct vip_settings *settings_a,
+                             const struct addr *b, const struct vip_settings *settings_b)
 {
     if (settings_a->vmac == 0 || settings_b->vmac == 0 || a->family != b->family) {
         return false;
@@ -101,7 +101,7 @@ bool vmac_clash(const struct addr *a, const struct vip_settings *settings_a, con
         !streq(settings_a->dev, settings_b->dev)) {
         return false;
     }
-    return vmac_number(a, settings_a->vmac) == vmac_number(b, settings_b->vmac);
+    return vmac_get_router_id(a, settings_a->vmac) == vmac_get_router_id(b, settings_b->vmac);
 }
 
 int vmac_find_conflicting_vip(const struct table *table, int slot, const struct addr *addr,
@@ -113,20 +113,21 @@ int vmac_find_conflicting_vip(const struct table *table, int slot, const struct 
     for (int i = 0; i < table->vips_end; i++) {
         const struct vip *other = &table->vips[i];
 
-        if (i != slot && other->used && vmac_clash(addr, settings, &other->address.addr, &other->settings)) {
+        if (i != slot && other->used &&
+            vmac_addresses_conflict(addr, settings, &other->address.addr, &other->settings)) {
             return i;
         }
     }
     return SLOT_NONE;
 }
 
-bool vmac_is(const struct vip *vip, const uint8_t mac[MAC_SIZE])
+bool vmac_belongs_to_vip(const struct vip *vip, const uint8_t mac[MAC_SIZE])
 {
     uint8_t own[MAC_SIZE];
 
     if (vip->settings.vmac == 0) {
         return false;
     }
-    vmac_make(&vip->address.addr, vip->settings.vmac, own);
+    vmac_compute_address(&vip->address.addr, vip->settings.vmac, own);
     return memcmp(own, mac, MAC_SIZE) == 0;
 }

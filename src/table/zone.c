@@ -13,7 +13,7 @@ uint32_t zone_of_interface(const char *name)
     return zone != 0 ? zone : 1;
 }
 
-bool zone_can_be_vip(const struct prefix *prefix)
+bool zone_is_valid_link_local_vip(const struct prefix *prefix)
 {
     /* The subnet-router anycast address belongs to all routers (RFC 4291, 2.6.1). */
     static const struct addr ANYCAST = {.family = 6, .bytes = {0xfe, 0x80}};
@@ -21,7 +21,7 @@ bool zone_can_be_vip(const struct prefix *prefix)
     return addr_needs_zone(&prefix->addr) && prefix->len > 0 && !addr_equal(&prefix->addr, &ANYCAST);
 }
 
-const char *zone_check_settings(const struct addr *addr, const struct vip_settings *settings)
+const char *zone_validate_vip_settings(const struct addr *addr, const struct vip_settings *settings)
 {
     if (addr_zone(addr) == 0) {
         return NULL;
@@ -42,7 +42,7 @@ const char *zone_check_settings(const struct addr *addr, const struct vip_settin
     return NULL;
 }
 
-void zone_default_name(const struct addr *addr, const char *dev, char ret[NAME_SIZE])
+void zone_make_default_vip_name(const struct addr *addr, const char *dev, char ret[NAME_SIZE])
 {
     static const char NAME_CHARACTERS[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-";
@@ -71,7 +71,7 @@ static bool parse_zoned_address(const char *text, struct addr *ret_addr, char re
         if (dev_len == 0) {
             return false;
         }
-        if (!text_fill(ret_dev, DEV_SIZE, rest + 1, dev_len)) {
+        if (!text_copy_padded(ret_dev, DEV_SIZE, rest + 1, dev_len)) {
             return false;
         }
         rest += 1 + dev_len;

@@ -22,7 +22,7 @@ static bool is_localhost_name(const char *name)
     return len == suffix_len || name[len - suffix_len - 1] == '.';
 }
 
-bool access_host(const char *host)
+bool access_allows_host_header(const char *host)
 {
     char name[HOST_HEADER_NAME_SIZE];
     struct addr addr;
@@ -99,7 +99,7 @@ static const char *skip_to_next_line(const char *text)
     return *end == '\n' ? end + 1 : end;
 }
 
-unsigned users_read(const char *text, struct users *ret)
+unsigned users_parse_file(const char *text, struct users *ret)
 {
     struct users users = {.n = 0};
     unsigned line_number = 0;

@@ -55,12 +55,12 @@ enum access_result
 /* Protects a server on loopback against DNS rebinding, where an attacker points his own domain name at
  * 127.0.0.1. Returns true if the Host header is an IP address, "localhost" or a name below "localhost". Also
  * returns true if `host` is NULL, because browsers always send the header. */
-bool access_host(const char *host);
+bool access_allows_host_header(const char *host);
 
 /* Parses a password file, whose lines have the form NAME:HASH. Empty lines and lines that begin with '#' are
  * skipped. Returns 0, or the number of the first line that is malformed or uses a hash method that this host
  * does not support. For a file without users it returns the number after the last line. */
-unsigned users_read(const char *text, struct users *ret);
+unsigned users_parse_file(const char *text, struct users *ret);
 
 /* Authenticates a request. `client` identifies the sender, for the lockout after a wrong password. `header`
  * is the whole Authorization header, and `name` and `password` are decoded from it; all three may be NULL.

@@ -28,7 +28,7 @@ static int print_startup_error(enum vipd_code code, const char *error, const cha
 
 static void report_unusable_file(const char *path, const char *reason)
 {
-    (void)print_startup_error(VIPD_FAILED, PHRASE("%.400s: %s", path, reason),
+    (void)print_startup_error(VIPD_FAILED, FORMAT_TEMP("%.400s: %s", path, reason),
                               "vipctl web --help says what it is for");
 }
 
@@ -55,7 +55,7 @@ static char *read_nonempty_file(const char *path, size_t max_bytes)
 static int open_listening_socket(const struct endpoint *endpoint, int *ret_fd)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(endpoint, &address);
+    socklen_t len = sockaddr_from_endpoint(endpoint, &address);
     const int on = 1;
     const int off = 0;
     AUTO_CLOSE int fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -72,7 +72,7 @@ static int open_listening_socket(const struct endpoint *endpoint, int *ret_fd)
     if (listen(fd, LISTEN_BACKLOG) < 0) {
         return -errno;
     }
-    *ret_fd = fd_take(&fd);
+    *ret_fd = fd_take_ownership(&fd);
     return 0;
 }
 
@@ -92,7 +92,7 @@ static int report_listen_error(const struct endpoint *endpoint, int err)
         hint = "ports below 1024 are root's: take a higher one";
     }
     return print_startup_error(VIPD_FAILED,
-                               PHRASE("cannot listen at %s: %s", ENDPOINT_TEXT(endpoint), reason), hint);
+                               FORMAT_TEMP("cannot listen at %s: %s", ENDPOINT_TEXT(endpoint), reason), hint);
 }
 
 /* Reads the password file. *ret points to static memory. Returns 0, or an exit code after printing the error.
@@ -105,12 +105,13 @@ static int load_password_file(const char *path, struct users **ret)
     if (text == NULL) {
         return VIPD_FAILED;
     }
-    unsigned bad_line = users_read(text, &users);
+    unsigned bad_line = users_parse_file(text, &users);
     free(text);
     if (bad_line != 0) {
         return print_startup_error(
             VIPD_USAGE,
-            PHRASE("%.400s:%u: expected NAME:HASH, with a hash that this host can check", path, bad_line),
+            FORMAT_TEMP("%.400s:%u: expected NAME:HASH, with a hash that this host can check", path,
+                        bad_line),
             "htpasswd -nB NAME (apache2-utils) makes such a line; so does mkpasswd (whois) behind NAME:");
     }
     *ret = &users;
@@ -227,9 +228,9 @@ int main(int argc, char **argv)
             return VIPD_USAGE;
         }
     }
-    if (!settings_listen(listen_address, &settings.listen)) {
+    if (!settings_parse_listen_address(listen_address, &settings.listen)) {
         return print_startup_error(VIPD_USAGE,
-                                   PHRASE("\"%.400s\" is no address to listen at", listen_address),
+                                   FORMAT_TEMP("\"%.400s\" is no address to listen at", listen_address),
                                    "ADDRESS:PORT, as in 127.0.0.1:7480 or [::1]:7480");
     }
     commands_prepare();

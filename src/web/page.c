@@ -29,7 +29,7 @@ static void convert_digest_to_base64(const char hex[2 * SHA256_SIZE], char ret[S
     base64_encode(digest, sizeof digest, ret);
 }
 
-const char *page_policy(void)
+const char *page_get_security_policy(void)
 {
     static char policy[POLICY_SIZE];
     char style[SHA256_BASE64_SIZE];
@@ -47,7 +47,7 @@ const char *page_policy(void)
     return policy;
 }
 
-const char *page_tag(void)
+const char *page_get_etag(void)
 {
     return "\"" PAGE_SHA256 "\"";
 }

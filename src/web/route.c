@@ -48,7 +48,7 @@ static const struct api_path
  * object. */
 static void append_route_argument(struct route *route, const char *text, size_t len)
 {
-    (void)text_fill(route->args[route->n_args], ROUTE_TEXT_SIZE, text, len);
+    (void)text_copy_padded(route->args[route->n_args], ROUTE_TEXT_SIZE, text, len);
     route->n_args++;
 }
 
@@ -104,7 +104,7 @@ static bool route_accepts_option(const struct route *route, const char *name)
     return starts_word && ends_word;
 }
 
-bool route_option(struct route *route, const char *name, const char *value)
+bool route_add_option(struct route *route, const char *name, const char *value)
 {
     if (!route_accepts_option(route, name)) {
         return false;

@@ -40,7 +40,7 @@ bool route_find(const char *path, struct route *ret);
 
 /* Adds the query parameter NAME=VALUE to a route. Returns false if the route does not accept the parameter,
  * if the value is too long, or if there are too many parameters. */
-bool route_option(struct route *route, const char *name, const char *value);
+bool route_add_option(struct route *route, const char *name, const char *value);
 
 /* Returns whether two routes have the same command, arguments and options, and can therefore share a
  * response. */

@@ -10,7 +10,7 @@
 #include "base/buffer.h"
 #include "base/socket_address.h"
 #include "vipd/client.h"
-#include "web/answers.h"
+#include "web/response_cache.h"
 #include "web/fingerprint.h"
 #include "web/health.h"
 #include "web/page.h"
@@ -108,19 +108,19 @@ static enum MHD_Result send_html_page(struct MHD_Connection *connection)
     }
     add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, "text/html; charset=utf-8");
     add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-cache");
-    add_response_header(response, "Content-Security-Policy", page_policy());
+    add_response_header(response, "Content-Security-Policy", page_get_security_policy());
     add_response_header(response, "X-Content-Type-Options", "nosniff");
     add_response_header(response, "X-Frame-Options", "DENY");
     add_response_header(response, "Referrer-Policy", "no-referrer");
     /* An open page compares the ETag to detect that the server was upgraded, and then reloads itself. */
-    add_response_header(response, MHD_HTTP_HEADER_ETAG, page_tag());
+    add_response_header(response, MHD_HTTP_HEADER_ETAG, page_get_etag());
     return queue_and_release_response(connection, MHD_HTTP_OK, response);
 }
 
 static enum MHD_Result send_api_path_list(struct MHD_Connection *connection)
 {
     char bytes[PATH_LIST_SIZE];
-    struct buffer body = buffer_of(bytes, sizeof bytes);
+    struct buffer body = buffer_from_array(bytes, sizeof bytes);
 
     for (unsigned i = 0;; i++) {
         const char *command;
@@ -132,7 +132,7 @@ static enum MHD_Result send_api_path_list(struct MHD_Connection *connection)
         buffer_print(&body, "%s\n{\"path\": \"%s\", \"command\": \"%s\", \"options\": \"%s\"}",
                      i == 0 ? "[" : ",", path, command, options);
     }
-    buffer_put(&body, "\n]\n");
+    buffer_append(&body, "\n]\n");
     struct MHD_Response *response = MHD_create_response_from_buffer(body.used, bytes, MHD_RESPMEM_MUST_COPY);
     if (response == NULL) {
         return MHD_NO;
@@ -182,7 +182,7 @@ static enum MHD_Result on_query_parameter(void *context, enum MHD_ValueKind kind
 {
     struct query_parser *parser = context;
 
-    if (route_option(parser->route, name, value != NULL ? value : "")) {
+    if (route_add_option(parser->route, name, value != NULL ? value : "")) {
         return MHD_YES;
     }
     /* The name appears unescaped in a JSON string, so only its harmless prefix is kept. */
@@ -252,9 +252,9 @@ static enum MHD_Result reject_query_parameter(struct MHD_Connection *connection,
     const struct http_error error = {
         .status = MHD_HTTP_BAD_REQUEST,
         .code = VIPD_USAGE,
-        .error = PHRASE("%.60s is not asked for so, or too long", name),
-        .hint =
-            route->options[0] == '\0' ? "this path takes no options" : PHRASE("it takes: %s", route->options),
+        .error = FORMAT_TEMP("%.60s is not asked for so, or too long", name),
+        .hint = route->options[0] == '\0' ? "this path takes no options"
+                                          : FORMAT_TEMP("it takes: %s", route->options),
     };
 
     return send_error_response(connection, &error);
@@ -303,7 +303,7 @@ static uint64_t get_client_lockout_id(struct MHD_Connection *connection)
     struct endpoint peer;
     uint64_t id = 0;
 
-    if (info != NULL && sockaddr_to(info->client_addr, &peer)) {
+    if (info != NULL && sockaddr_to_endpoint(info->client_addr, &peer)) {
         memcpy(&id, peer.addr.bytes, peer.addr.family == 4 ? 4 : sizeof id);
     }
     return id;
@@ -354,7 +354,7 @@ static const struct http_error *authorize_request(const struct server_resources 
     bool checks_host = settings_is_loopback(&settings->listen) && !settings->behind_proxy &&
                        resources->certificate_pem == NULL;
 
-    if (checks_host && !access_host(get_request_header(connection, MHD_HTTP_HEADER_HOST))) {
+    if (checks_host && !access_allows_host_header(get_request_header(connection, MHD_HTTP_HEADER_HOST))) {
         return &WRONG_HOST;
     }
     if (resources->users == NULL) {
@@ -513,7 +513,7 @@ static void broadcast_status_result(void *context, const struct command_result *
     size_t len = strcspn(status, "\n");
     char fingerprint[FINGERPRINT_SIZE];
 
-    fingerprint_of(status, fingerprint);
+    fingerprint_compute(status, fingerprint);
     if (!streq(fingerprint, server->fingerprint)) {
         memcpy(server->fingerprint, fingerprint, sizeof fingerprint);
         server->last_change_us = result->started_us;

@@ -76,7 +76,7 @@ static bool parse_listen_endpoint(const char *text, struct endpoint *endpoint)
     return endpoint_parse(text, endpoint) == 0;
 }
 
-bool settings_listen(const char *text, struct endpoint *ret)
+bool settings_parse_listen_address(const char *text, struct endpoint *ret)
 {
     struct endpoint endpoint = {.port = SETTINGS_DEFAULT_PORT};
 
@@ -135,8 +135,8 @@ bool settings_validate(const struct web_settings *settings, struct settings_erro
         return true;
     }
     set_settings_error(ret,
-                       PHRASE("%s is reached by other hosts, so the page needs %s",
-                              ENDPOINT_TEXT(&settings->listen), missing),
+                       FORMAT_TEMP("%s is reached by other hosts, so the page needs %s",
+                                   ENDPOINT_TEXT(&settings->listen), missing),
                        "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy "
                        "encrypts and asks "
                        "for the password; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");

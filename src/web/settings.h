@@ -30,7 +30,7 @@ struct settings_error
 /* Parses the value of --listen. The accepted forms are "127.0.0.1:7480", "[::1]:80", "localhost:7480",
  * "10.0.0.1", "7480" (on loopback) and ":7480" (on all addresses). Returns false if the value is malformed.
  */
-bool settings_listen(const char *text, struct endpoint *ret);
+bool settings_parse_listen_address(const char *text, struct endpoint *ret);
 
 /* Returns whether the endpoint has a loopback address, so that only programs on this host can connect to it.
  */

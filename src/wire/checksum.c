@@ -29,7 +29,7 @@ uint16_t checksum_with_addresses(const uint8_t *source, const uint8_t *target, u
                                    sum_16_bit_words(target, ADDRESS_BYTES) + sum_16_bit_words(message, size));
 }
 
-uint16_t checksum_of(const uint8_t *bytes, size_t size)
+uint16_t checksum_compute(const uint8_t *bytes, size_t size)
 {
     return fold_and_complement_sum(sum_16_bit_words(bytes, size));
 }

@@ -13,6 +13,6 @@ uint16_t checksum_with_addresses(const uint8_t *source, const uint8_t *target, u
                                  const uint8_t *message, size_t size);
 
 /* Returns the checksum of an IPv4 header or an ICMP message, which has no pseudo-header (RFC 1071). */
-uint16_t checksum_of(const uint8_t *bytes, size_t size);
+uint16_t checksum_compute(const uint8_t *bytes, size_t size);
 
 #endif

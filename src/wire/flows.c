@@ -56,7 +56,7 @@ static size_t find_newest_entry(const struct flow_copy *flows, size_t n, const s
     return n;
 }
 
-size_t flows_add(struct flow_copy *flows, size_t n, const struct flow_copy *flow)
+size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_copy *flow)
 {
     size_t i = n;
     if (!flow->begins) {
@@ -140,7 +140,7 @@ size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_
     return FLOWS_MARK_SIZE;
 }
 
-bool flows_are(const void *bytes, size_t len)
+bool flows_is_flow_datagram(const void *bytes, size_t len)
 {
     if (len < HEADER_BYTES) {
         return false;
@@ -151,7 +151,7 @@ bool flows_are(const void *bytes, size_t len)
 /* Returns whether the datagram has a complete header with this version's format and the given cluster id. */
 static bool has_valid_header(const uint8_t *datagram, size_t len, uint64_t cluster)
 {
-    if (!flows_are(datagram, len)) {
+    if (!flows_is_flow_datagram(datagram, len)) {
         return false;
     }
     if (datagram[FORMAT_OFFSET] != FLOWS_FORMAT) {
@@ -179,9 +179,9 @@ int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct fl
     }
     const uint8_t *at = datagram + HEADER_BYTES;
     ret->answer = type == TYPE_MARK_REPLY;
-    ret->copy = (uint32_t)big_endian_take(&at, 4);
-    ret->sent = (uint32_t)big_endian_take(&at, 4);
-    ret->got = (uint32_t)big_endian_take(&at, 4);
+    ret->copy = (uint32_t)big_endian_consume(&at, 4);
+    ret->sent = (uint32_t)big_endian_consume(&at, 4);
+    ret->got = (uint32_t)big_endian_consume(&at, 4);
     return 0;
 }
 
@@ -209,10 +209,10 @@ static bool decode_flow(const uint8_t **at, const uint8_t *end, struct flow_copy
     *at += addr_bytes;
     memcpy(ret->vip.addr.bytes, *at, addr_bytes);
     *at += addr_bytes;
-    ret->client.port = (uint16_t)big_endian_take(at, 2);
-    ret->vip.port = (uint16_t)big_endian_take(at, 2);
-    ret->port = (uint16_t)big_endian_take(at, 2);
-    ret->backend = big_endian_take(at, 8);
+    ret->client.port = (uint16_t)big_endian_consume(at, 2);
+    ret->vip.port = (uint16_t)big_endian_consume(at, 2);
+    ret->port = (uint16_t)big_endian_consume(at, 2);
+    ret->backend = big_endian_consume(at, 8);
     ret->udp = (flags & FLAG_UDP) != 0;
     ret->seen = (flags & FLAG_SEEN) != 0;
     ret->ended = (flags & FLAG_ENDED) != 0;

@@ -26,7 +26,7 @@ struct flow_copy
     bool seen;        /* whether the backend sees the client's own address */
     bool ended;       /* whether the connection is closed */
     bool begins;      /* whether no node has been sent this flow yet; not encoded */
-    uint64_t backend; /* the backend's id from slots_backend_id() */
+    uint64_t backend; /* the backend's id from slots_compute_backend_id() */
 };
 
 #define FLOWS_MAX 51 /* the number of IPv4 flows that fit into one datagram */
@@ -34,7 +34,7 @@ struct flow_copy
 /* Adds an update of one flow to the `n` flows that wait to be sent; `n` must be less than FLOWS_MAX. The
  * update replaces a waiting entry of the same flow. A flow that ends before it was ever sent is removed.
  * Returns the new number of flows. */
-size_t flows_add(struct flow_copy *flows, size_t n, const struct flow_copy *flow);
+size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_copy *flow);
 
 /* Encodes as many of the `n` flows as fit into one datagram, and stores their number in *ret_taken. At
  * least one flow always fits. Returns the length of the datagram. */
@@ -61,7 +61,7 @@ NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster,
 
 /* Returns whether a datagram has the header of the flow synchronisation, as opposed to that of
  * a heartbeat. */
-bool flows_are(const void *bytes, size_t len);
+bool flows_is_flow_datagram(const void *bytes, size_t len);
 
 /* Decodes a datagram with flows, and stores their number in *ret_n. Returns 0, or -EBADMSG if the datagram
  * is from another cluster, has another format, is truncated, or has trailing bytes. */

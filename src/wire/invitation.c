@@ -14,7 +14,7 @@
 #define CHECKSUM_SIZE 4
 #define ENCODED_SIZE_MAX                                                                                     \
     (HEADER_SIZE + INVITATION_MEMBERS_MAX * MEMBER_SIZE_MAX + NAME_MAX_LEN + ISSUER_SIZE +                   \
-     INVITATION_MEMBERS_MAX * INVITATION_PRINT_SIZE + PROOF_MAX + CHECKSUM_SIZE)
+     INVITATION_MEMBERS_MAX * INVITATION_FINGERPRINT_SIZE + PROOF_MAX + CHECKSUM_SIZE)
 _Static_assert(PREFIX_LEN + BASE64_ENCODED_SIZE(ENCODED_SIZE_MAX) <= INVITATION_TEXT_MAX,
                "the longest invitation fits");
 
@@ -36,8 +36,8 @@ static uint8_t *encode_issuer_section(uint8_t *at, const struct invitation *invi
     at = big_endian_put(at, invitation->by, 8);
     if (invitation->proves) {
         for (unsigned i = 0; i < invitation->n; i++) {
-            memcpy(at, invitation->prints[i], INVITATION_PRINT_SIZE);
-            at += INVITATION_PRINT_SIZE;
+            memcpy(at, invitation->prints[i], INVITATION_FINGERPRINT_SIZE);
+            at += INVITATION_FINGERPRINT_SIZE;
         }
     }
     memcpy(at, invitation->proof, invitation->proof_len);
@@ -77,7 +77,7 @@ static bool decode_member_endpoint(const uint8_t **at, const uint8_t *end, struc
     if (end - *at < MEMBER_SIZE_MIN) {
         return false;
     }
-    ret->addr.family = (uint8_t)big_endian_take(at, 1);
+    ret->addr.family = (uint8_t)big_endian_consume(at, 1);
     if (ret->addr.family != 4 && ret->addr.family != 6) {
         return false;
     }
@@ -88,7 +88,7 @@ static bool decode_member_endpoint(const uint8_t **at, const uint8_t *end, struc
     }
     memcpy(ret->addr.bytes, *at, address_size);
     *at += address_size;
-    ret->port = (uint16_t)big_endian_take(at, 2);
+    ret->port = (uint16_t)big_endian_consume(at, 2);
     return ret->port != 0;
 }
 
@@ -106,14 +106,14 @@ static bool decode_issuer_section(const uint8_t *at, const uint8_t *end, struct 
     }
     ret->proves = size > ISSUER_SIZE + PROOF_MAX;
 
-    _Static_assert(INVITATION_MEMBERS_MAX * INVITATION_PRINT_SIZE <= PROOF_MAX,
+    _Static_assert(INVITATION_MEMBERS_MAX * INVITATION_FINGERPRINT_SIZE <= PROOF_MAX,
                    "if `proves` is set, the fingerprints are within bounds");
-    size_t fingerprints_size = ret->proves ? ret->n * INVITATION_PRINT_SIZE : 0;
+    size_t fingerprints_size = ret->proves ? ret->n * INVITATION_FINGERPRINT_SIZE : 0;
     if (size > ISSUER_SIZE + fingerprints_size + PROOF_MAX) {
         return false;
     }
     at++; /* Skip the NUL that ends the cluster name. */
-    ret->by = big_endian_take(&at, 8);
+    ret->by = big_endian_consume(&at, 8);
     memcpy(ret->prints, at, fingerprints_size);
     at += fingerprints_size;
     ret->proof_len = (uint8_t)(end - at);
@@ -143,11 +143,11 @@ int invitation_parse(const char *text, struct invitation *ret)
     if (big_endian_get(end, CHECKSUM_SIZE) != fnv32_hash(bytes, len - CHECKSUM_SIZE)) {
         return -EBADMSG;
     }
-    invitation.until_s = big_endian_take(&at, 8);
-    invitation.key = big_endian_take(&at, 8);
+    invitation.until_s = big_endian_consume(&at, 8);
+    invitation.key = big_endian_consume(&at, 8);
     memcpy(invitation.secret, at, INVITATION_SECRET_SIZE);
     at += INVITATION_SECRET_SIZE;
-    invitation.n = (unsigned)big_endian_take(&at, 1);
+    invitation.n = (unsigned)big_endian_consume(&at, 1);
     if (invitation.n < 1 || invitation.n > INVITATION_MEMBERS_MAX) {
         return -EBADMSG;
     }

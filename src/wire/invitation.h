@@ -32,8 +32,8 @@
 #define INVITATION_SECRET_SIZE 32
 #define INVITATION_TTL_MAX_MS 86400000u /* longest validity of an invitation */
 #define INVITATION_MEMBERS_MAX 3
-#define INVITATION_PRINT_SIZE 16 /* bytes in the fingerprint of a member's public key */
-#define INVITATION_TEXT_MAX 448  /* buffer size for a token, including the NUL */
+#define INVITATION_FINGERPRINT_SIZE 16 /* bytes in the fingerprint of a member's public key */
+#define INVITATION_TEXT_MAX 448        /* buffer size for a token, including the NUL */
 
 struct invitation
 {
@@ -46,7 +46,7 @@ struct invitation
     /* If `proves` is true, `prints` is valid, and a member must authenticate with its own credential. */
     bool proves;
     /* Each member's fingerprint is taken from the first coordinate of its public key. */
-    uint8_t prints[INVITATION_MEMBERS_MAX][INVITATION_PRINT_SIZE];
+    uint8_t prints[INVITATION_MEMBERS_MAX][INVITATION_FINGERPRINT_SIZE];
     uint64_t by; /* id of the member that issued the invitation, or 0 if the token names none */
     /* The issuer's signature prevents a host that has only the cluster key from creating invitations. */
     uint8_t proof[PROOF_MAX];

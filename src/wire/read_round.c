@@ -29,7 +29,7 @@ static uint64_t read_little_endian_64(const uint8_t *from)
     return value;
 }
 
-bool read_round_is(const void *frame, size_t len)
+bool read_round_matches_frame(const void *frame, size_t len)
 {
     return len > 0 && *(const uint8_t *)frame == READ_ROUND_FORMAT;
 }

@@ -19,7 +19,7 @@ struct read_round
 };
 
 /* Returns whether a frame is a read round message. All other frames belong to the Raft library. */
-bool read_round_is(const void *frame, size_t len);
+bool read_round_matches_frame(const void *frame, size_t len);
 
 /* Writes the READ_ROUND_SIZE bytes of a request or reply. */
 void read_round_encode(const struct read_round *round, uint8_t ret[READ_ROUND_SIZE]);

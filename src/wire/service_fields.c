@@ -22,7 +22,7 @@ static void pack_numeric_attributes(struct packer *packer, const void *from)
     pack_array(packer, count_numeric_attributes());
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
         if (attribute->size > 0) {
-            pack_uint(packer, attribute_number(attribute, from));
+            pack_uint(packer, attribute_get_number(attribute, from));
         }
     }
 }
@@ -39,7 +39,7 @@ static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
             if (value < attribute->min) {
                 unpacker->failed = true;
             }
-            attribute_put(attribute, ret, value);
+            attribute_set_number(attribute, ret, value);
         }
     }
 }
@@ -64,7 +64,7 @@ static void pack_backends(struct packer *packer, const void *from)
     if (!packer_allows(packer, service->n_backends, BACKENDS_MAX)) {
         return;
     }
-    int n = service_n_known(service);
+    int n = service_count_backends_including_removed(service);
     pack_array(packer, (size_t)n * fields_count_values(BACKEND_FIELDS, packer->format));
     for (int i = 0; i < n; i++) {
         pack_fields(packer, BACKEND_FIELDS, &service->backends[i]);

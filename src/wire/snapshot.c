@@ -219,7 +219,7 @@ static void pack_vips(struct packer *packer, const struct table *table)
 
     pack_array(packer, (size_t)table->n_vips);
     FOR_USED_VIPS(slot, vip, table) {
-        const struct vip_texts texts = table_vip_texts(table, slot);
+        const struct vip_texts texts = table_get_vip_strings(table, slot);
 
         pack_array(packer, values);
         pack_uint(packer, (uint64_t)slot);
@@ -247,7 +247,7 @@ static void unpack_vips(struct unpacker *unpacker, struct table *ret)
         table_set_vip_hooks(ret, slot, hooks);
         unpack_fields(unpacker, SNAPSHOT_VIP_STATE, vip);
         unpack_later_attributes(unpacker, &vip->settings, &texts);
-        (void)table_set_vip_texts(ret, slot, &texts, UINT32_MAX);
+        (void)table_set_vip_strings(ret, slot, &texts, UINT32_MAX);
         vip->used = true;
     }
 }
@@ -333,7 +333,7 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
     if (unpacker->failed) {
         return;
     }
-    if (!history_judge(ret)) {
+    if (!history_validate_and_renumber(ret)) {
         unpacker->failed = true;
     }
 }
@@ -456,7 +456,7 @@ static int decode_and_validate(const void *bytes, size_t len, struct table *ret)
     if (!snapshot_references_are_valid(ret)) {
         return -EBADMSG;
     }
-    if (!table_valid(ret, why)) {
+    if (!table_validate(ret, why)) {
         return -EBADMSG;
     }
     return 0;

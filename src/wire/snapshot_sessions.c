@@ -84,7 +84,7 @@ static bool unpack_session(struct unpacker *unpacker, struct sessions *sessions)
     if (session.request == 0) {
         return false;
     }
-    return sessions_restore(sessions, &session);
+    return sessions_restore_from_snapshot(sessions, &session);
 }
 
 void snapshot_unpack_sessions(struct unpacker *unpacker, struct sessions *ret)

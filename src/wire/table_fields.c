@@ -134,7 +134,7 @@ FIELDS(CONFLICT_FIELDS,
 
 FIELDS(RECEIVER_FIELDS,
     TEXT(receiver, name),
-    UINT_UPTO(receiver, way, RECEIVER_WAYS_N - 1),
+    UINT_UPTO(receiver, way, RECEIVER_METHODS_N - 1),
     TEXT(receiver, target),
     UINT_UPTO(receiver, severity, SEVERITIES_N - 1),
     TEXT(receiver, vips),
@@ -249,7 +249,7 @@ void unpack_attribute_set(struct unpacker *unpacker, void *ret)
 {
     uint32_t set = (uint32_t)unpack_uint(unpacker, UINT32_MAX);
 
-    if ((set & ~attributes_of_format(unpacker->format)) != 0) {
+    if ((set & ~attribute_get_bits_in_format(unpacker->format)) != 0) {
         unpacker->failed = true;
     }
     *(uint32_t *)ret = set;
@@ -283,17 +283,17 @@ void pack_later_attributes(struct packer *packer, const struct vip_settings *set
                            const struct vip_texts *texts)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        const void *container = attribute_is_text(attribute) ? (const void *)texts : settings;
+        const void *container = attribute_is_vip_string(attribute) ? (const void *)texts : settings;
 
         if (!is_later_attribute(attribute, packer->format)) {
             continue;
         }
-        if (attribute_text(attribute, container) != NULL) {
-            pack_text(packer, attribute_text(attribute, container));
+        if (attribute_get_string(attribute, container) != NULL) {
+            pack_text(packer, attribute_get_string(attribute, container));
         } else if (is_boolean_attribute(attribute)) {
-            pack_bool(packer, attribute_number(attribute, container) != 0);
+            pack_bool(packer, attribute_get_number(attribute, container) != 0);
         } else {
-            pack_uint(packer, attribute_number(attribute, container));
+            pack_uint(packer, attribute_get_number(attribute, container));
         }
     }
 }
@@ -301,17 +301,17 @@ void pack_later_attributes(struct packer *packer, const struct vip_settings *set
 void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret, struct vip_texts *ret_texts)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        void *container = attribute_is_text(attribute) ? (void *)ret_texts : ret;
+        void *container = attribute_is_vip_string(attribute) ? (void *)ret_texts : ret;
 
         if (!is_later_attribute(attribute, unpacker->format)) {
             continue;
         }
-        if (attribute_text(attribute, container) != NULL) {
+        if (attribute_get_string(attribute, container) != NULL) {
             unpack_text(unpacker, (char *)container + attribute->offset, attribute->size);
         } else if (is_boolean_attribute(attribute)) {
-            attribute_put(attribute, container, unpack_bool(unpacker));
+            attribute_set_number(attribute, container, unpack_bool(unpacker));
         } else {
-            attribute_put(attribute, container, unpack_uint(unpacker, attribute->max));
+            attribute_set_number(attribute, container, unpack_uint(unpacker, attribute->max));
         }
     }
 }

@@ -6,7 +6,7 @@
 
 static void append_to_buffer(void *buffer, const char *bytes, size_t len)
 {
-    buffer_add(buffer, bytes, len);
+    buffer_append_bytes(buffer, bytes, len);
 }
 
 static void append_json_string(struct buffer *to, const char *text)
@@ -20,10 +20,10 @@ void value_json(const struct value *value, struct buffer *to)
 
     switch (value != NULL ? value->type : VALUE_NIL) {
     case VALUE_NIL:
-        buffer_put(to, "null");
+        buffer_append(to, "null");
         return;
     case VALUE_BOOL:
-        buffer_put(to, value->boolean ? "true" : "false");
+        buffer_append(to, value->boolean ? "true" : "false");
         return;
     case VALUE_INT:
         buffer_print(to, "%jd", value->integer);
@@ -38,14 +38,14 @@ void value_json(const struct value *value, struct buffer *to)
     case VALUE_MAP:
         break;
     }
-    buffer_put(to, is_map ? "{" : "[");
+    buffer_append(to, is_map ? "{" : "[");
     FOR_ITEMS(item, value) {
         if (is_map) {
             append_json_string(to, item->key);
-            buffer_put(to, ": ");
+            buffer_append(to, ": ");
         }
         value_json(item, to);
-        buffer_put(to, item->next != NULL ? ", " : "");
+        buffer_append(to, item->next != NULL ? ", " : "");
     }
-    buffer_put(to, is_map ? "}" : "]");
+    buffer_append(to, is_map ? "}" : "]");
 }

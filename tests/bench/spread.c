@@ -22,7 +22,7 @@ static uint8_t slots[SLOTS_N], rest[SLOTS_N];
 static double measure_overload_percent(const struct slots_backend *backends, unsigned n)
 {
     unsigned counts[SLOTS_BACKENDS_MAX] = {0}, most = 0;
-    slots_fill(backends, n, slots);
+    slots_assign_all(backends, n, slots);
     for (unsigned i = 0; i < SLOTS_N; i++) {
         most = ++counts[slots[i]] > most ? counts[slots[i]] : most;
     }
@@ -41,8 +41,8 @@ static unsigned count_slots_moved_by_removal(const struct slots_backend *backend
     }
     double above = measure_overload_percent(left, n - 1);
     *worst = above > *worst ? above : *worst;
-    slots_fill(backends, n, slots);
-    slots_fill(left, n - 1, rest);
+    slots_assign_all(backends, n, slots);
+    slots_assign_all(left, n - 1, rest);
     for (unsigned i = 0; i < SLOTS_N; i++) {
         moved += slots[i] != gone && rest[i] + (rest[i] >= gone) != slots[i];
     }
@@ -59,7 +59,7 @@ static double find_worst_overload_of_random_pools(unsigned n)
     for (unsigned pool = 0; pool < N_RANDOM_POOLS; pool++) {
         for (unsigned i = 0; i < n; i++) {
             unsigned other =
-                i + (unsigned)(slot_mix(pool * SLOTS_BACKENDS_MAX + i) % (SLOTS_BACKENDS_MAX - i));
+                i + (unsigned)(slot_mix_bits(pool * SLOTS_BACKENDS_MAX + i) % (SLOTS_BACKENDS_MAX - i));
             struct slots_backend here = all[i];
             all[i] = all[other];
             all[other] = here;

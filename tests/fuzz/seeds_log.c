@@ -305,13 +305,13 @@ static void services(void)
     log_begin();
     found(2, NULL);
     add(NULL);
-    service_default(service);
+    service_init_defaults(service);
     strcpy(service->name, "shop");
     service->n_vips = 1;
     service->vips[0] = 1;
-    seed_need(service_read(service, SERVICE_PORTS, "443,8443") == NULL && service_read(service, SERVICE_ALLOW, table.vips[1].address.addr.family == 6 ? "2001:db8::/32" : "10.0.0.0/8") == NULL &&
-                  service_read(service, SERVICE_HTTP, "/healthz") == NULL &&
-                  service_read(service, SERVICE_TO, table.vips[1].address.addr.family == 6 ? "2001:db8::11,[2001:db8::12]:80=50" : "10.0.0.211,10.0.0.212:80=50") == NULL,
+    seed_need(service_parse_attribute(service, SERVICE_PORTS, "443,8443") == NULL && service_parse_attribute(service, SERVICE_ALLOW, table.vips[1].address.addr.family == 6 ? "2001:db8::/32" : "10.0.0.0/8") == NULL &&
+                  service_parse_attribute(service, SERVICE_HTTP, "/healthz") == NULL &&
+                  service_parse_attribute(service, SERVICE_TO, table.vips[1].address.addr.family == 6 ? "2001:db8::11,[2001:db8::12]:80=50" : "10.0.0.211,10.0.0.212:80=50") == NULL,
               "a service");
     entry(&command, "service-set");
     command = (struct command){.type = COMMAND_SERVICE_DRAIN, .format = 2,
@@ -327,10 +327,10 @@ static void notifications(void)
 {
     struct command command = {.type = COMMAND_NOTIFY_SET, .format = 2};
 
-    receiver_default(&command.notify.spec);
+    receiver_init_defaults(&command.notify.spec);
     strcpy(command.notify.spec.name, "ops");
-    seed_need(receiver_read(&command.notify.spec, RECEIVER_KEY_MAIL, "ops@example.com,root") == NULL &&
-                  receiver_read(&command.notify.spec, RECEIVER_KEY_VIPS, "web,db-*") == NULL, "a receiver");
+    seed_need(receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_MAIL, "ops@example.com,root") == NULL &&
+                  receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_VIPS, "web,db-*") == NULL, "a receiver");
     entry(&command, "notify-set");
     command = (struct command){.type = COMMAND_NOTIFY_TEST, .format = 2, .notify.name = "ops"};
     entry(&command, "notify-test");

@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(line, data, size);
     }
     line[size] = '\0';
-    int neighbor = bird_read_session(line, &session);
+    int neighbor = bird_parse_session_line(line, &session);
     FUZZ_CHECK(neighbor >= -1 && neighbor < NEIGHBORS_MAX);
     FUZZ_CHECK(strlen(session.why) < sizeof session.why && !(session.up && session.why[0] != '\0'));
     free(line);

@@ -15,8 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t len;
 
     if (size >= CREDENTIAL_SIZE) {
-        FUZZ_CHECK(
-            !credential_signed(data, SECRET, sizeof SECRET, data + CREDENTIAL_SIZE, size - CREDENTIAL_SIZE));
+        FUZZ_CHECK(!credential_verify_signature(data, SECRET, sizeof SECRET, data + CREDENTIAL_SIZE,
+                                                size - CREDENTIAL_SIZE));
     }
     int err = credential_open(&credential, data, size);
     if (err != 0) {

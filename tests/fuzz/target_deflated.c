@@ -13,13 +13,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text;
     size_t len;
-    int err = deflated_read(data, size, LEN_MAX, &text, &len);
+    int err = deflated_extract_text(data, size, LEN_MAX, &text, &len);
 
     if (err != 0) {
         FUZZ_CHECK(err == -EFBIG || err == -EBADMSG);
         return 0;
     }
-    FUZZ_CHECK(len <= LEN_MAX && len == deflated_len(data, size) && text[len] == '\0');
+    FUZZ_CHECK(len <= LEN_MAX && len == deflated_get_text_len(data, size) && text[len] == '\0');
     free(text);
     return 0;
 }

@@ -87,7 +87,7 @@ static void apply_parsed_document(void)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct cluster_text text = {.to = buffer_of(written, sizeof written)};
+    struct cluster_text text = {.to = buffer_from_array(written, sizeof written)};
 
     bootstrap_test_cluster();
     if (!parse_and_validate_document("given", data, size)) {

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(line, data, size);
     }
     line[size] = '\0';
-    unsigned status = http_status(line);
+    unsigned status = http_parse_status_line(line);
     if (status != 0) {
         FUZZ_CHECK(status >= 100 && status <= 999 && strncmp(line, "HTTP/1.", 7) == 0);
     }

@@ -44,7 +44,7 @@ static int match_include_pattern(void *user, const char *pattern, char ***ret_pa
 static void check_import_notes(const struct import *import, bool done)
 {
     size_t n;
-    const struct import_note *notes = import_notes(import, &n);
+    const struct import_note *notes = import_get_notes(import, &n);
     bool failed = false;
 
     for (size_t i = 0; i < n; i++) {
@@ -82,14 +82,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct import_access access = {&other, read_included_file, match_include_pattern};
     struct import *import = import_new(&access, "prod");
 
-    import_file(import, "a", "a.conf", data, first);
+    import_add_file(import, "a", "a.conf", data, first);
     if (nul != NULL) {
-        import_file(import, NULL, "b.conf", other.bytes, other.size);
+        import_add_file(import, NULL, "b.conf", other.bytes, other.size);
     }
     bool done = import_finish(import);
     check_import_notes(import, done);
     if (done) {
-        check_document_parses(import_document(import));
+        check_document_parses(import_get_document(import));
     }
     import_free(import);
     return 0;

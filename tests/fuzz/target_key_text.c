@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct config_keys NONE;
     struct config_keys keys = NONE;
-    char why[KEY_TEXT_WHY_SIZE] = "";
+    char why[KEY_TEXT_ERROR_SIZE] = "";
     char *text = malloc(size > 0 ? size : 1);
 
     FUZZ_CHECK(text != NULL);

@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct raft_message message;
     struct raft_buffer configuration = {0};
 
-    if (read_round_is(data, size)) {
+    if (read_round_matches_frame(data, size)) {
         check_read_round(data, size);
         return 0;
     }

@@ -17,18 +17,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data, size);
     text[size] = '\0';
     const char *at = text;
-    for (const char *before = at; vip_route_next(&at, &route, NULL); before = at) {
+    for (const char *before = at; vip_route_parse_next(&at, &route, NULL); before = at) {
         FUZZ_CHECK(at > before && route.n_hops <= VIP_HOPS_MAX && route.kind <= VIP_ROUTE_THROW &&
                    (route.kind == VIP_ROUTE_UNICAST) == (route.n_hops > 0));
     }
     at = text;
-    for (const char *before = at; vip_rule_next(&at, &rule, NULL); before = at) {
+    for (const char *before = at; vip_rule_parse_next(&at, &rule, NULL); before = at) {
         FUZZ_CHECK(at > before && (rule.act == VIP_RULE_LOOKUP && rule.l3mdev == 0) == (rule.table != 0) &&
                    memchr(rule.iif, '\0', sizeof rule.iif) != NULL);
     }
     struct route_error error = {.expected = NULL};
-    FUZZ_CHECK(vip_path_is(false, text, &error) || error.expected != NULL || strchr(text, ',') != NULL ||
-               text[0] == '\0');
-    FUZZ_CHECK(!vip_path_is(true, text, NULL) || vip_rules_are(text, 0));
+    FUZZ_CHECK(vip_route_or_rule_is_valid(false, text, &error) || error.expected != NULL ||
+               strchr(text, ',') != NULL || text[0] == '\0');
+    FUZZ_CHECK(!vip_route_or_rule_is_valid(true, text, NULL) || vip_rule_list_is_valid(text, 0));
     return 0;
 }

@@ -18,8 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(text, data, size);
     }
     text[size] = '\0';
-    FUZZ_CHECK(strlen(secret_hide(text, shown, shown_size)) < shown_size);
-    secret_hide(text, whole, 4 * size + 16);
+    FUZZ_CHECK(strlen(secret_redact(text, shown, shown_size)) < shown_size);
+    secret_redact(text, whole, 4 * size + 16);
     FUZZ_CHECK(strncmp(shown, whole, shown_size - 1) == 0);
     const char *user = strstr(whole, "://");
     FUZZ_CHECK(user == NULL || memchr(user, '@', 3 + strcspn(user + 3, "/?# \t\r\n\"")) == NULL);

@@ -27,22 +27,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         same = route;
         FUZZ_CHECK(route_equal(&route, &same));
         for (int i = 0; i < 2 * ROUTE_OPTIONS_MAX; i++) {
-            (void)route_option(&route, i % 2 == 0 ? "vip" : text, text);
+            (void)route_add_option(&route, i % 2 == 0 ? "vip" : text, text);
         }
         FUZZ_CHECK(route.n_options <= ROUTE_OPTIONS_MAX);
     }
-    if (settings_listen(text, &endpoint)) {
+    if (settings_parse_listen_address(text, &endpoint)) {
         struct endpoint again;
-        FUZZ_CHECK(endpoint.port != 0 && settings_listen(endpoint_format(&endpoint, where), &again));
+        FUZZ_CHECK(endpoint.port != 0 &&
+                   settings_parse_listen_address(endpoint_format(&endpoint, where), &again));
         FUZZ_CHECK(memcmp(&endpoint, &again, sizeof endpoint) == 0);
     }
-    if (access_host(text)) {
+    if (access_allows_host_header(text)) {
         FUZZ_CHECK(strcspn(text, ".:") < size || strcasecmp(text, "localhost") == 0);
     }
-    if (users_read(text, &users) == 0) {
+    if (users_parse_file(text, &users) == 0) {
         FUZZ_CHECK(users.n > 0 && users.n <= USERS_MAX);
     }
-    fingerprint_of(text, fingerprint);
+    fingerprint_compute(text, fingerprint);
     free(text);
     return 0;
 }

@@ -431,7 +431,7 @@ static bool entry_of_roster(char **words, int n)
         command.type = COMMAND_VOTING;
         command.voting = (struct voting){(uint8_t)number(words[1]), (uint32_t)number(words[n > 2 ? 2 : 1])};
     } else if (!strcmp(kind, "timing")) {
-        const struct timing *timing = timing_profile(words[1]);
+        const struct timing *timing = timing_find_profile(words[1]);
         table->format = table->format < 2 ? 2 : table->format;
         command = (struct command){.type = COMMAND_SETTINGS, .format = table->format, .settings = table->settings};
         command.settings.timing = timing ? *timing : (struct timing){0};

@@ -382,7 +382,7 @@ static bool fill_member(struct sim_node *node, int s, int slot)
         run_choose_timing(&world.client, &c->settings.timing);
         c->settings.range = (struct timing_range){0, 0};
         if (chance_permille(&world.client, 700)) { /* what lasts longest, and what is over soonest */
-            c->settings.timing = *timing_profile(chance_permille(&world.client, 500) ? "wan" : "fast");
+            c->settings.timing = *timing_find_profile(chance_permille(&world.client, 500) ? "wan" : "fast");
         }
         if (world.seed % 16 == 6 && chance_permille(&world.client, 700)) { /* the leader chooses */
             c->settings.range = timing_range_default();

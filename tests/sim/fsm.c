@@ -16,7 +16,7 @@ static void table_moved(struct sim_node *node)
     members_table_changed(node);
     kernel_table_changed(node);
     fsm_progress(node);
-    if (replica_follow_timing(&node->replica, node->table, node->consensus) < 0) {
+    if (replica_apply_cluster_timing(&node->replica, node->table, node->consensus) < 0) {
         world_violated(VIOLATION_BUG, "Raft refuses the timing");
     }
     if (node->consensus != NULL) {
@@ -132,7 +132,7 @@ static void on_configured(void *ud, uint64_t index, uint64_t term, const struct 
     struct sim_node *node = ud;
     uint64_t before = node->table->voters_index;
 
-    replica_configured(node->table, index, servers, n);
+    replica_apply_configuration(node->table, index, servers, n);
     world_say(node->slot, "applied %llu configuration: voters %llx", (unsigned long long)index,
               (unsigned long long)node->table->voters);
     world.stats->voter_changes += node->table->voters_index != before && index > world.newest;
@@ -172,7 +172,7 @@ void fsm_configure(struct sim_node *node, uint64_t id, enum configure_role role)
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     struct event event = {.type = EV_PROPOSED};
     int slot = table_node_by_id(node->table, id);
-    unsigned n = replica_servers(node->consensus, id, slot == SLOT_NONE ? "?" : node->table->nodes[slot].name, role, servers);
+    unsigned n = replica_build_configuration(node->consensus, id, slot == SLOT_NONE ? "?" : node->table->nodes[slot].name, role, servers);
 
     if (!RULE(L5_ONE) && role == CONFIGURE_VOTER) {
         demote_another(node, servers, n, id);
@@ -191,7 +191,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
     static struct table table;
     struct sim_node *node = ud;
     table_init(&table);
-    int rv = replica_restore(index, data, len, &table);
+    int rv = replica_restore_snapshot(index, data, len, &table);
 
     if (rv == 0) {
         *node->table = table;
@@ -206,7 +206,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
 static int on_snapshot(void *ud, void **ret_data, size_t *ret_len)
 {
     struct sim_node *node = ud;
-    int rv = replica_snapshot(node->table, ret_data, ret_len);
+    int rv = replica_encode_snapshot(node->table, ret_data, ret_len);
 
     if (rv != 0) {
         return rv;
@@ -218,7 +218,7 @@ static int on_snapshot(void *ud, void **ret_data, size_t *ret_len)
 static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 {
     struct sim_node *node = ud;
-    struct event event = replica_role_event(leader, term, leader_id);
+    struct event event = replica_make_role_event(leader, term, leader_id);
 
     if (!leader) {
         node->found_proposed = false;
@@ -234,14 +234,14 @@ static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 
 static void disk_event(struct sim_node *node)
 {
-    struct event event = replica_disk_event(&node->replica);
+    struct event event = replica_make_disk_event(&node->replica);
 
     node_event(node, &event);
 }
 
 void fsm_progress(struct sim_node *node)
 {
-    if (replica_arrives(&node->replica, node->table)) {
+    if (replica_has_just_caught_up(&node->replica, node->table)) {
         node->replica.caught_up = true; /* V2, N2 */
         kernel_adopt_attach(node);
         world_say(node->slot, "caught up: %llu of %llu", (unsigned long long)node->table->applied,
@@ -255,7 +255,7 @@ static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
 {
     struct sim_node *node = ud;
 
-    replica_disk(&node->replica, last_term, last_index);
+    replica_record_disk_progress(&node->replica, last_term, last_index);
     fsm_progress(node);
     disk_event(node);
 }

@@ -96,7 +96,7 @@ static enum reach probe_vip(const struct sim_node *node, int host, int address)
         .answered = !subnet.drops_probes[host] || world.now % 2,
         .unfound = !in_same_partition || subnet.port_blocks_vips[host],
     };
-    return reach_judge(&silence);
+    return reach_classify_timeout(&silence);
 }
 
 /* Returns what the owner of a VIP reports about its own connection to the clients. */

@@ -259,8 +259,8 @@ static void poll_announcing_phase(void)
 
     check_no_outage();
     /* Like the real daemon, the node waits at most COVER_MAX_NS for its longer lease. */
-    bool has_waited =
-        core_restart_is_covered(node->core, clock_own(node)) || world.now > state.phase_at + COVER_MAX_NS;
+    bool has_waited = core_restart_has_longer_lease(node->core, clock_own(node)) ||
+                      world.now > state.phase_at + COVER_MAX_NS;
     if (core_restart_is_known(node->core, clock_own(node)) && has_waited) {
         node_crash(node);
         faults_restart(node, RESTART_NS);

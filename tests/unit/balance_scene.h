@@ -54,7 +54,7 @@ static inline struct addr parse_test_address(const char *text)
 static inline void apply_services(void)
 {
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_set(balance, services, COUNT(services)));
+    ASSERT_BALANCE_OK(balance_set_services(balance, services, COUNT(services)));
 }
 
 static inline void set_vip_states(enum balance_state state, int owner)
@@ -130,7 +130,7 @@ static inline int set_up_balancer(void **state)
     apply_services();
     ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
     ASSERT_BALANCE_OK(balance_attach(balance, "lo"));
-    ASSERT_BALANCE_OK(balance_check(balance, "eth0"));
+    ASSERT_BALANCE_OK(balance_check_attached(balance, "eth0"));
     return 0;
 }
 
@@ -243,7 +243,7 @@ static inline void age_all_flows(uint32_t seconds)
     apply_services(); /* This invalidates the fast path, which would otherwise apply for another 50 ms. */
 }
 
-/* Collects the flows that balance_news() and balance_each() report. */
+/* Collects the flows that balance_poll_flow_events() and balance_export_open_flows() report. */
 struct flow_list
 {
     struct flow_copy flows[FLOWS_MAX];
@@ -266,7 +266,7 @@ static inline void discard_flow(void *ud, const struct flow_copy *flow)
  * events. */
 static inline void run_periodic_work(void)
 {
-    static struct balance_silent silent;
+    static struct balance_dead_flows silent;
     size_t known;
     struct balance_count counts[4];
     for (unsigned i = 0; i < COUNT(counts); i++) {
@@ -274,8 +274,8 @@ static inline void run_periodic_work(void)
     }
     bed_enter(bed_hosts[NODE]);
     ASSERT_BALANCE_OK(balance_count(balance, counts, COUNT(counts), &silent, &known));
-    ASSERT_BALANCE_OK(balance_end(balance, silent.flows, &silent.n));
-    ASSERT_BALANCE_OK(balance_news(balance, discard_flow, NULL, 1000000));
+    ASSERT_BALANCE_OK(balance_end_flows(balance, silent.flows, &silent.n));
+    ASSERT_BALANCE_OK(balance_poll_flow_events(balance, discard_flow, NULL, 1000000));
 }
 
 static inline bool is_socket_reset(int fd)

@@ -99,8 +99,8 @@ static inline void evict_client_sessions(struct bench *bench)
 
     for (uint64_t i = 0; i < 2 * SESSIONS_MAX; i++) {
         table_skip(table, table->applied + 1);
-        sessions_remember(&table->sessions, (bench->others++ + 1) << CONTROL_SERIAL_BITS, OUTCOME_DONE,
-                          table->applied, table->applied, NULL, 0);
+        sessions_record_result(&table->sessions, (bench->others++ + 1) << CONTROL_SERIAL_BITS, OUTCOME_DONE,
+                               table->applied, table->applied, NULL, 0);
     }
 }
 

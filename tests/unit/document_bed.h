@@ -106,7 +106,7 @@ static inline bool document_changes_table(void)
 
 static inline const char *export_document(char to[TEXT_MAX])
 {
-    struct cluster_text out = {.to = buffer_of(to, TEXT_MAX)};
+    struct cluster_text out = {.to = buffer_from_array(to, TEXT_MAX)};
 
     cluster_write(&table, &out);
     assert_int_equal(out.to.lost, 0);

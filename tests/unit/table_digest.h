@@ -91,7 +91,7 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
 
         hash = digest_text(digest_number(digest_addr(hash, &error->vip), error->is_about_address), error->text);
     }
-    if (node_faults_have_fence(&node->faults) || node_faults_have_services(&node->faults)) { /* since format 6 */
+    if (node_faults_include_packet_fence(&node->faults) || node_faults_include_services(&node->faults)) { /* since format 6 */
         hash = digest_text(digest_text(hash, node->faults.fence), node->faults.services);
     }
     if (node_has_credential(node)) { /* of the second */
@@ -147,10 +147,10 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     hash = vip->held_ms != 0 ? digest_number(hash, (uint64_t)vip->held_ms) : hash; /* of the third format */
     FOR_FIRST(vip_attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if (vip_attribute->since > 1 && vip_attribute->since <= table->format) {
-            const char *string = attribute_is_text(vip_attribute) ? table_vip_text(table, vip, vip_attribute->bit)
-                                                                       : attribute_text(vip_attribute, &vip->settings);
+            const char *string = attribute_is_vip_string(vip_attribute) ? table_get_vip_string(table, vip, vip_attribute->bit)
+                                                                       : attribute_get_string(vip_attribute, &vip->settings);
 
-            hash = string != NULL ? digest_text(hash, string) : digest_number(hash, attribute_number(vip_attribute, &vip->settings));
+            hash = string != NULL ? digest_text(hash, string) : digest_number(hash, attribute_get_number(vip_attribute, &vip->settings));
         }
     }
     return hash;
@@ -162,7 +162,7 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
 
     hash = digest_text(digest_text(digest_number(hash, spec->kind), spec->name), spec->target);
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        hash = digest_number(hash, attribute_number(&CHECK_ATTRIBUTES[i], spec));
+        hash = digest_number(hash, attribute_get_number(&CHECK_ATTRIBUTES[i], spec));
     }
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
@@ -211,7 +211,7 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
 {
     hash = digest_number(digest_text(hash, service->name), service->protocol);
     FOR_FIRST(service_attribute, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N) {
-        hash = service_attribute->size > 0 ? digest_number(hash, attribute_number(service_attribute, service)) : hash;
+        hash = service_attribute->size > 0 ? digest_number(hash, attribute_get_number(service_attribute, service)) : hash;
     }
     hash = digest_text(digest_number(hash, service->check.kind), service->check.target);
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -223,7 +223,7 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     for (int i = 0; i < service->n_allow; i++) {
         hash = digest_number(digest_addr(hash, &service->allow[i].addr), service->allow[i].len);
     }
-    FOR_FIRST(backend, service->backends, service_n_known(service)) {
+    FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         hash = digest_number(digest_addr(hash, &backend->at.addr), backend->at.port);
         hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24);
         hash = digest_number(hash, backend->added);

@@ -451,16 +451,16 @@ static void test_a_timing_that_is_too_fast_is_told(void **state)
     assert_true(warned(bench, "was late 3 times within a minute: the timing is too fast for that (default)"));
     assert_false(value_as_bool(value_get(finding(bench, "timing"), "ok"), true));
     assert_non_null(strstr(text(finding(bench, "timing"), "advice"), "timing=auto"));
-    cluster->table->timing = *timing_profile("wan");
+    cluster->table->timing = *timing_find_profile("wan");
     assert_false(warned(bench, "too fast"));
-    cluster->table->timing = *timing_profile("default");
+    cluster->table->timing = *timing_find_profile("default");
     cluster_pass(cluster, 61000);
     assert_false(warned(bench, "too fast"));
 }
 
-static const struct api_service *many_flows(const void *ud, int node, int service)
+static const struct api_service_report *many_flows(const void *ud, int node, int service)
 {
-    static struct api_service said = { .n = 2, .backends = { { .at.port = 1, .open = 500 }, { .at.port = 2, .open = 450 } } };
+    static struct api_service_report said = { .n = 2, .backends = { { .at.port = 1, .open = 500 }, { .at.port = 2, .open = 450 } } };
 
     (void)service;
     return node == *(const int *)ud ? &said : NULL;

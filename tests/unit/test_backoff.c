@@ -9,31 +9,33 @@
 
 #include "base/backoff.h"
 
-static const struct backoff RULE = {.free = 2, .window_ms = 500, .first_ms = 300, .most_ms = 1000};
+static const struct backoff RULE = {.free = 2, .window_ms = 500, .first_ms = 300, .max_delay_ms = 1000};
 
 static void test_delay_doubles_after_the_free_failures_up_to_the_maximum(void **state)
 {
     static const uint32_t DELAYS_MS[] = {0, 0, 0, 300, 600, 1000, 1000};
 
     for (uint32_t n = 0; n < sizeof DELAYS_MS / sizeof *DELAYS_MS; n++) {
-        assert_int_equal(backoff_ms(RULE, n), DELAYS_MS[n]);
+        assert_int_equal(backoff_delay_ms(RULE, n), DELAYS_MS[n]);
     }
     for (uint32_t n = 40; n <= UINT16_MAX; n++) {
-        assert_int_equal(backoff_ms((struct backoff){.first_ms = 1, .most_ms = UINT32_MAX}, n), UINT32_MAX);
-        assert_int_equal(backoff_ms((struct backoff){.first_ms = 1u << 31, .most_ms = UINT32_MAX}, n),
+        assert_int_equal(backoff_delay_ms((struct backoff){.first_ms = 1, .max_delay_ms = UINT32_MAX}, n),
                          UINT32_MAX);
-        assert_int_equal(backoff_ms((struct backoff){.most_ms = 1000}, n), 0);
+        assert_int_equal(
+            backoff_delay_ms((struct backoff){.first_ms = 1u << 31, .max_delay_ms = UINT32_MAX}, n),
+            UINT32_MAX);
+        assert_int_equal(backoff_delay_ms((struct backoff){.max_delay_ms = 1000}, n), 0);
     }
 }
 
 static void test_reset_window_starts_when_the_delay_ends(void **state)
 {
-    assert_int_equal(backoff_count(RULE, 0, UINT64_MAX), 1);
-    assert_int_equal(backoff_count(RULE, 1, 500), 2);
-    assert_int_equal(backoff_count(RULE, 1, 501), 1);
-    assert_int_equal(backoff_count(RULE, 5, 1500), 6);
-    assert_int_equal(backoff_count(RULE, 5, 1501), 1);
-    assert_int_equal(backoff_count(RULE, UINT16_MAX, 0), UINT16_MAX);
+    assert_int_equal(backoff_count_failure(RULE, 0, UINT64_MAX), 1);
+    assert_int_equal(backoff_count_failure(RULE, 1, 500), 2);
+    assert_int_equal(backoff_count_failure(RULE, 1, 501), 1);
+    assert_int_equal(backoff_count_failure(RULE, 5, 1500), 6);
+    assert_int_equal(backoff_count_failure(RULE, 5, 1501), 1);
+    assert_int_equal(backoff_count_failure(RULE, UINT16_MAX, 0), UINT16_MAX);
 }
 
 int main(void)

@@ -13,7 +13,7 @@
 
 #define IDLE_S 20 /* long enough for the clients of a draining backend to be probed */
 
-static struct balance_silent silent;
+static struct balance_dead_flows silent;
 
 /* Probes the idle clients of the family's first backend, and returns the number of its open connections. */
 static uint32_t probe_and_count_open(unsigned family, bool drains)
@@ -151,7 +151,7 @@ static void test_unreachable_client_is_reported_after_several_probes(void **stat
         /* One or two probes may be lost, so they must not end the flow. */
         assert_in_range(rounds, 4, 9);
         assert_true(silent.flows[0].ended);
-        ASSERT_BALANCE_OK(balance_end(balance, silent.flows, &silent.n));
+        ASSERT_BALANCE_OK(balance_end_flows(balance, silent.flows, &silent.n));
         assert_int_equal(silent.n, 1);
         assert_int_equal(probe_and_count_open(family, true), 0);
         bed_enter(bed_hosts[CLIENT]);
@@ -190,9 +190,9 @@ static void test_next_owner_probes_clients_of_imported_flows(void **state)
                 (void)close(peer.fd);
                 assert_true(bed_wait_readable(fd, WAIT_TIMEOUT_MS));
             }
-            ASSERT_BALANCE_OK(balance_each(balance, store_exported_flow, NULL));
+            ASSERT_BALANCE_OK(balance_export_open_flows(balance, store_exported_flow, NULL));
             delete_all_flows();
-            ASSERT_BALANCE_OK(balance_learn(balance, &exported_flow, 1));
+            ASSERT_BALANCE_OK(balance_import_flows(balance, &exported_flow, 1));
             age_all_flows(IDLE_S);
             assert_int_equal(probe_and_count_open(family, true), 1);
             wait_for_probe_replies();

@@ -46,7 +46,7 @@ static void configure_two_nodes(struct balance *to)
     const struct addr of_first[] = {parse_test_address("10.9.0.3"), parse_test_address("fd09::3")};
     const struct balance_node nodes[] = {{.addrs = of_node, .n_addrs = 2, .macs = node, .n_macs = 1},
                                          {.addrs = of_first, .n_addrs = 2, .macs = first, .n_macs = 1}};
-    ASSERT_BALANCE_OK(balance_nodes(to, nodes, 2));
+    ASSERT_BALANCE_OK(balance_set_nodes(to, nodes, 2));
 }
 
 /* Makes FIRST_BACKEND the second node of the cluster. NODE keeps the VIPs. */
@@ -63,7 +63,7 @@ static void make_first_backend_a_node(void)
     configure_two_nodes(other);
     vips[0].owner = vips[1].owner = 0;
     vips[0].state = vips[1].state = BALANCE_ELSEWHERE;
-    ASSERT_BALANCE_OK(balance_set(other, services, COUNT(services)));
+    ASSERT_BALANCE_OK(balance_set_services(other, services, COUNT(services)));
     ASSERT_BALANCE_OK(balance_attach(other, "eth0"));
     vips[0].owner = vips[1].owner = -1;
     vips[0].state = vips[1].state = BALANCE_HERE;
@@ -154,13 +154,13 @@ static void test_next_owner_stays_backend_until_it_holds_vip(void **state)
     bed_enter(bed_hosts[FIRST_BACKEND]);
     for (unsigned i = 0; i < COUNT(vips); i++) {
         /* The daemon sets this state before it updates the services. */
-        ASSERT_BALANCE_OK(balance_hold(other, &vips[i].addr, BALANCE_BETWEEN));
+        ASSERT_BALANCE_OK(balance_set_vip_state(other, &vips[i].addr, BALANCE_IN_TRANSITION));
     }
     assert_backend_sees_client(FIRST_BACKEND, VIPS, CLIENTS, 20000);
     bed_enter(bed_hosts[FIRST_BACKEND]);
     vips[0].before = vips[1].before = 0;
-    vips[0].state = vips[1].state = BALANCE_BETWEEN;
-    ASSERT_BALANCE_OK(balance_set(other, services, COUNT(services)));
+    vips[0].state = vips[1].state = BALANCE_IN_TRANSITION;
+    ASSERT_BALANCE_OK(balance_set_services(other, services, COUNT(services)));
     assert_backend_sees_client(FIRST_BACKEND, VIPS, CLIENTS, 20001);
     bed_enter(bed_hosts[CLIENT]); /* Packets that do not come from the old owner are not served. */
     assert_int_equal(bed_run("ip neigh replace " VIP4 " lladdr 02:00:00:00:00:03 dev eth0"), 0);
@@ -175,7 +175,7 @@ static void test_node_does_not_reset_connection_of_another_backend(void **state)
     static const uint8_t mac[][MAC_SIZE] = {{2, 0, 0, 0, 0, CLIENT + 1}};
     static struct flow_list news;
     make_first_backend_a_node();
-    ASSERT_BALANCE_OK(balance_nodes(other, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
+    ASSERT_BALANCE_OK(balance_set_nodes(other, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
     backends[0].takes = backends[2].takes = false;
     apply_services();
     for (unsigned family = 0; family < 2; family++) {
@@ -183,8 +183,8 @@ static void test_node_does_not_reset_connection_of_another_backend(void **state)
         struct bed_peer peer = connect_client_to_vip(VIPS[family], 20000, &fd);
         assert_int_equal(peer.host, SECOND_BACKEND);
         news.n = 0;
-        ASSERT_BALANCE_OK(balance_news(balance, collect_flow, &news, 1000000));
-        ASSERT_BALANCE_OK(balance_learn(other, news.flows, news.n));
+        ASSERT_BALANCE_OK(balance_poll_flow_events(balance, collect_flow, &news, 1000000));
+        ASSERT_BALANCE_OK(balance_import_flows(other, news.flows, news.n));
         bed_enter(bed_hosts[CLIENT]);
         assert_int_equal(bed_run("ip neigh replace %s lladdr 02:00:00:00:00:03 dev eth0", VIPS[family]), 0);
         assert_int_equal(send(fd, "x", 1, MSG_NOSIGNAL), 1);
@@ -280,8 +280,8 @@ static void test_passed_back_packet_does_not_redirect_container_replies(void **s
     const struct subnet subnets[] = {
         {.address = {parse_test_address("10.8.0.1"), 24}, .ifindex = if_nametoindex("in0")},
         {.address = {parse_test_address("fd08::1"), 64}, .ifindex = if_nametoindex("in0")}};
-    ASSERT_BALANCE_OK(balance_subnets(balance, subnets, COUNT(subnets)));
-    ASSERT_BALANCE_OK(balance_nodes(balance, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
+    ASSERT_BALANCE_OK(balance_set_subnets(balance, subnets, COUNT(subnets)));
+    ASSERT_BALANCE_OK(balance_set_nodes(balance, &(struct balance_node){.macs = mac, .n_macs = 1}, 1));
     apply_services();
     bed_enter(bed_hosts[NEXT_OWNER]);
     assert_int_equal(bed_run("ip addr add 10.8.0.2/32 dev lo && ip addr add fd08::2/128 dev lo nodad &&"
@@ -439,8 +439,8 @@ static void test_direct_backends_get_fragments_in_any_order(void **state)
     assert_all_fragment_orders_pass(INNER_HOST, behind, true);
 }
 
-/* Connects from the node to a backend's own address, with balance_probe() rewriting the destination to the
- * VIP. Returns the host that accepts, or -1. */
+/* Connects from the node to a backend's own address, with balance_redirect_health_check() rewriting the
+ * destination to the VIP. Returns the host that accepts, or -1. */
 static int connect_as_health_check(unsigned family, int host, uint16_t from)
 {
     static const char *const own[] = {"10.9.0.2", "fd09::2"};
@@ -452,7 +452,7 @@ static int connect_as_health_check(unsigned family, int host, uint16_t from)
     struct sockaddr_in6 seen;
     socklen_t len = sizeof seen;
     char text[INET6_ADDRSTRLEN];
-    ASSERT_BALANCE_OK(balance_probe(balance, &me, &backend, &vip));
+    ASSERT_BALANCE_OK(balance_redirect_health_check(balance, &me, &backend, &vip));
     int fd = bed_start_connection(NODE, own[family], from, to, 80);
     struct bed_peer peer = bed_wait_for_server(false, 400);
     if (peer.host >= 0) {
@@ -530,10 +530,10 @@ static void test_backend_node_reports_reset_to_owner(void **state)
     for (unsigned family = 0; family < 2; family++) {
         news.n = open.n = 0;
         provoke_reset_by_backend(family, FIRST_BACKEND);
-        ASSERT_BALANCE_OK(balance_news(other, collect_flow, &news, 1000000));
+        ASSERT_BALANCE_OK(balance_poll_flow_events(other, collect_flow, &news, 1000000));
         assert_int_equal(news.n, 1);
         assert_true(news.flows[0].ended);
-        ASSERT_BALANCE_OK(balance_end(balance, news.flows, &news.n));
+        ASSERT_BALANCE_OK(balance_end_flows(balance, news.flows, &news.n));
         assert_int_equal(news.n, 1);
         assert_int_equal(read_backend_counts(family * 2).open, 0);
         /* A new connection from the same port starts a new flow on both nodes. */
@@ -541,11 +541,11 @@ static void test_backend_node_reports_reset_to_owner(void **state)
         struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
         assert_true(bed_transfer_byte(fd, peer.fd));
         assert_int_equal(read_backend_counts(family * 2).open, 1);
-        ASSERT_BALANCE_OK(balance_each(other, collect_flow, &open));
+        ASSERT_BALANCE_OK(balance_export_open_flows(other, collect_flow, &open));
         assert_int_equal(open.n, 1);
         /* A late report about the previous connection must not end the new one, which stays in use. */
-        ASSERT_BALANCE_OK(balance_end(balance, news.flows, &news.n));
-        ASSERT_BALANCE_OK(balance_end(balance, news.flows, &news.n));
+        ASSERT_BALANCE_OK(balance_end_flows(balance, news.flows, &news.n));
+        ASSERT_BALANCE_OK(balance_end_flows(balance, news.flows, &news.n));
         assert_int_equal(news.n, 0); /* The flow was already marked as ended. */
         for (uint64_t begun = bed_now();
              bed_now() < begun + 1000000000;) { /* A flow is updated only once a second. */
@@ -672,7 +672,7 @@ static void test_sender_of_oversized_datagram_gets_icmp_error(void **state)
         {.ifindex = if_nametoindex("eth0"), .address = {.addr = parse_test_address("fd09::2"), .len = 64}},
         {.ifindex = if_nametoindex("in0"), .address = {.addr = parse_test_address("10.8.0.1"), .len = 24}},
         {.ifindex = if_nametoindex("in0"), .address = {.addr = parse_test_address("fd08::1"), .len = 64}}};
-    ASSERT_BALANCE_OK(balance_subnets(balance, subnets, 4));
+    ASSERT_BALANCE_OK(balance_set_subnets(balance, subnets, 4));
     bed_start_server(INNER_HOST, 8080);
     backends[0].at.addr = parse_test_address("10.8.0.2");
     backends[2].at.addr = parse_test_address("fd08::2");

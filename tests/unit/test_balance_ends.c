@@ -39,7 +39,7 @@ _Static_assert(COUNT(MODES) == MODES_N && COUNT(CAUSES) == CAUSES_N, "every mode
 static void apply_first_n_services(size_t n)
 {
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_set(balance, services, n));
+    ASSERT_BALANCE_OK(balance_set_services(balance, services, n));
 }
 
 static void end_connections_by_cause(enum cause cause)

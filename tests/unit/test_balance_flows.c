@@ -102,13 +102,13 @@ static void test_flows_survive_daemon_restart(void **state)
     (void)balance_close(balance, false);
     assert_done(fence_close(fence, false));
     assert_true(bed_transfer_byte(peer.fd, fd)); /* The programs forward without a daemon. */
-    balance_inherit(&earlier);
+    balance_inherit_maps(&earlier);
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, all, 2));
     assert_done(fence_vips_here(fence, all, 2, true));
     fence_set_lease(fence, UINT64_MAX);
     ASSERT_BALANCE_OK(balance_open(&balance, fence, &earlier));
-    balance_forget(&earlier);
+    balance_close_inherited_maps(&earlier);
     apply_services();
     assert_done(fence_attach(fence, "eth0"));
     ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
@@ -130,7 +130,7 @@ static void test_active_flow_is_reported_periodically(void **state)
     for (size_t i = 0; i < 4; i++) {
         assert_int_equal(send(fd, "q", 1, 0), 1);
         assert_int_not_equal(bed_wait_for_server(true, WAIT_TIMEOUT_MS).host, -1);
-        ASSERT_BALANCE_OK(balance_news(balance, collect_flow, &news, 1000000));
+        ASSERT_BALANCE_OK(balance_poll_flow_events(balance, collect_flow, &news, 1000000));
         assert_int_equal(news.n, i + 1);
         assert_int_equal(news.flows[i].client.port, 21000);
         age_all_flows(BALANCE_IDLE_UDP_S / 4);
@@ -138,8 +138,8 @@ static void test_active_flow_is_reported_periodically(void **state)
     (void)close(fd);
 }
 
-/* balance_news() returns at its deadline, so that a flood of new flows cannot delay heartbeats, and no event
- * is lost. */
+/* balance_poll_flow_events() returns at its deadline, so that a flood of new flows cannot delay heartbeats,
+ * and no event is lost. */
 static void test_polling_flow_events_stops_at_deadline(void **state)
 {
     static struct flow_list news;
@@ -150,7 +150,7 @@ static void test_polling_flow_events_stops_at_deadline(void **state)
     struct sockaddr_in6 vip = bed_make_sockaddr(VIP4, 443);
     size_t calls = 1;
     /* This discards the events of earlier tests. */
-    ASSERT_BALANCE_OK(balance_news(balance, discard_flow, NULL, 1000000));
+    ASSERT_BALANCE_OK(balance_poll_flow_events(balance, discard_flow, NULL, 1000000));
     for (int i = 0; i < FLOWS_N; i++) {
         int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", (uint16_t)(21100 + i));
         assert_int_equal(sendto(fd, "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
@@ -158,7 +158,7 @@ static void test_polling_flow_events_stops_at_deadline(void **state)
         (void)close(fd);
     }
     news.n = 0;
-    while (balance_news(balance, collect_flow, &news, 0) == 1) {
+    while (balance_poll_flow_events(balance, collect_flow, &news, 0) == 1) {
         assert_int_equal(news.n, calls);
         calls++;
     }
@@ -177,8 +177,8 @@ static void start_next_owner(const struct flow_list *news)
     fence_set_lease(other_fence, UINT64_MAX);
     ASSERT_BALANCE_OK(balance_open(&other, other_fence, NULL));
     vips[0].ifindex = vips[1].ifindex = if_nametoindex("eth0");
-    ASSERT_BALANCE_OK(balance_set(other, services, COUNT(services)));
-    ASSERT_BALANCE_OK(balance_learn(other, news->flows, news->n));
+    ASSERT_BALANCE_OK(balance_set_services(other, services, COUNT(services)));
+    ASSERT_BALANCE_OK(balance_import_flows(other, news->flows, news->n));
     ASSERT_BALANCE_OK(balance_attach(other, "eth0"));
     assert_int_equal(bed_run("ip addr add " VIP4 "/24 dev eth0 && ip addr add " VIP6 "/64 dev eth0 nodad"),
                      0);
@@ -213,15 +213,16 @@ static void test_packets_for_moved_vip_are_passed_to_next_owner(void **state)
         peers[i] = connect_client_to_vip(VIPS[i], 20000, &fds[i]);
         assert_true(bed_transfer_byte(fds[i], peers[i].fd));
     }
-    ASSERT_BALANCE_OK(balance_news(balance, collect_flow, &news, 1000000));
+    ASSERT_BALANCE_OK(balance_poll_flow_events(balance, collect_flow, &news, 1000000));
     for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(neighbours_forget(balance_vip_ifindex(balance, &vips[i].addr), &vips[i].addr), 0);
-        ASSERT_BALANCE_OK(balance_leave(balance, &vips[i].addr));
+        assert_int_equal(neighbours_forget(balance_get_vip_ifindex(balance, &vips[i].addr), &vips[i].addr),
+                         0);
+        ASSERT_BALANCE_OK(balance_hand_over_vip(balance, &vips[i].addr));
     }
     bed_enter(bed_hosts[NODE]);
     assert_int_equal(bed_run("ip addr del " VIP4 "/24 dev eth0; ip addr del " VIP6 "/64 dev eth0"), 0);
     for (unsigned i = 0; i < 2; i++) {
-        ASSERT_BALANCE_OK(balance_hold(balance, &vips[i].addr, BALANCE_ELSEWHERE));
+        ASSERT_BALANCE_OK(balance_set_vip_state(balance, &vips[i].addr, BALANCE_ELSEWHERE));
         assert_int_equal(send(fds[i], "x", 1, MSG_NOSIGNAL), 1);
     }
     start_next_owner(&news);
@@ -247,8 +248,8 @@ static void test_connections_survive_vip_move(void **state)
         peers[i] = connect_client_to_vip(VIPS[i % 2], (uint16_t)(20000 + i), &fds[i]);
         assert_true(bed_transfer_byte(fds[i], peers[i].fd));
     }
-    ASSERT_BALANCE_OK(balance_news(balance, collect_flow, &news, 1000000));
-    ASSERT_BALANCE_OK(balance_each(balance, collect_flow, &all));
+    ASSERT_BALANCE_OK(balance_poll_flow_events(balance, collect_flow, &news, 1000000));
+    ASSERT_BALANCE_OK(balance_export_open_flows(balance, collect_flow, &all));
     assert_int_equal(news.n, 12);
     assert_int_equal(all.n, 12);
 
@@ -303,7 +304,7 @@ static void test_flows_that_ended_on_another_owner_are_not_counted(void **state)
     apply_services();
     assert_int_equal(read_backend_counts(backend).open, 0);
     all.n = 0;
-    ASSERT_BALANCE_OK(balance_each(balance, collect_flow, &all));
+    ASSERT_BALANCE_OK(balance_export_open_flows(balance, collect_flow, &all));
     assert_int_equal(all.n, 0);
     while (bed_now() / 1000000000 < vips[0].since_s) {
     }
@@ -345,7 +346,7 @@ static void test_full_flow_map_evicts_idle_flows(void **state)
     struct balance_count count = {.service = 0, .at = backends[0].at, .seed = services[0].seed};
     size_t known;
     assert_true(bed_transfer_byte(fd, peer.fd));
-    for (unsigned sent = 0; sent < BALANCE_ROOM / 10 * 11;) {
+    for (unsigned sent = 0; sent < BALANCE_FLOW_CAPACITY / 10 * 11;) {
         for (unsigned i = 0; i < FLOWS_MAX; i++, sent++) {
             unsigned to = sent % 4; /* No two flows to one backend have the same port. */
             uint16_t port = (uint16_t)(21000 + sent / 4);
@@ -353,13 +354,14 @@ static void test_full_flow_map_evicts_idle_flows(void **state)
                 .client = {.addr = parse_test_address(to < 2 ? "10.8.0.2" : "fd08::2"), .port = port},
                 .port = port,
                 .vip = {.addr = vips[to / 2].addr, .port = 80},
-                .backend = slots_backend_id(&backends[to].at, services[0].seed)};
+                .backend = slots_compute_backend_id(&backends[to].at, services[0].seed)};
             flows[i].client.addr.bytes[2] = (uint8_t)to;
         }
-        ASSERT_BALANCE_OK(balance_learn(balance, flows, FLOWS_MAX));
+        ASSERT_BALANCE_OK(balance_import_flows(balance, flows, FLOWS_MAX));
     }
     ASSERT_BALANCE_OK(balance_count(balance, &count, 1, NULL, &known));
-    assert_in_range(known, BALANCE_ROOM, balance_compute_lru_size(BALANCE_ROOM, libbpf_num_possible_cpus()));
+    assert_in_range(known, BALANCE_FLOW_CAPACITY,
+                    balance_compute_lru_size(BALANCE_FLOW_CAPACITY, libbpf_num_possible_cpus()));
     assert_true(bed_transfer_byte(fd, peer.fd));
     assert_true(bed_transfer_byte(peer.fd, fd));
     other_peer = connect_client_to_vip(VIP4, 20001, &next);
@@ -376,8 +378,8 @@ static void test_lru_map_evicts_nothing_below_capacity(void **state)
 {
     const uint32_t capacity = 2000;
     const int processors = libbpf_num_possible_cpus();
-    assert_int_equal(balance_compute_lru_size(BALANCE_ROOM, 1), BALANCE_ROOM + 128);
-    assert_int_equal(balance_compute_lru_size(BALANCE_ROOM, 512), BALANCE_ROOM + 65536);
+    assert_int_equal(balance_compute_lru_size(BALANCE_FLOW_CAPACITY, 1), BALANCE_FLOW_CAPACITY + 128);
+    assert_int_equal(balance_compute_lru_size(BALANCE_FLOW_CAPACITY, 512), BALANCE_FLOW_CAPACITY + 65536);
     cpu_set_t all, one;
     assert_int_equal(sched_getaffinity(0, sizeof all, &all), 0);
     int fd = bpf_map_create(BPF_MAP_TYPE_LRU_HASH, "room", sizeof capacity, sizeof capacity,
@@ -421,12 +423,12 @@ static void test_ports_of_closed_connections_are_reused(void **state)
                                .port = (uint16_t)port,
                                .ended = true,
                                .vip = {.addr = vips[0].addr, .port = 80},
-                               .backend = slots_backend_id(&backends[0].at, services[0].seed)};
+                               .backend = slots_compute_backend_id(&backends[0].at, services[0].seed)};
         if (port != 20000) {
             n++;
         }
         if (n == FLOWS_MAX || port == 65535) {
-            ASSERT_BALANCE_OK(balance_learn(balance, flows, n));
+            ASSERT_BALANCE_OK(balance_import_flows(balance, flows, n));
             n = 0;
         }
     }
@@ -455,11 +457,11 @@ static void occupy_all_source_ports(const struct balance_service *service, unsig
                                .port = (uint16_t)port,
                                .udp = udp,
                                .vip = {.addr = vips[0].addr, .port = 80},
-                               .backend = slots_backend_id(&backends[0].at, service->seed)};
+                               .backend = slots_compute_backend_id(&backends[0].at, service->seed)};
         flows[taken].client.addr.bytes[2] = (uint8_t)(port % n);
         taken++;
         if (taken == FLOWS_MAX || port == 65535) {
-            ASSERT_BALANCE_OK(balance_learn(balance, flows, taken));
+            ASSERT_BALANCE_OK(balance_import_flows(balance, flows, taken));
             taken = 0;
         }
     }
@@ -494,7 +496,7 @@ static void test_one_client_cannot_exhaust_source_ports(void **state)
     }
 }
 
-static void several_clients_cannot_take_all_ports(void **state)
+static void test_several_clients_cannot_exhaust_source_ports(void **state)
 {
     int fd;
     occupy_all_source_ports(&services[0], 16, false);
@@ -524,7 +526,7 @@ int main(void)
         WIRE_TEST(test_full_flow_map_evicts_idle_flows),
         WIRE_TEST(test_ports_of_closed_connections_are_reused),
         WIRE_TEST(test_one_client_cannot_exhaust_source_ports),
-        WIRE_TEST(several_clients_cannot_take_all_ports),
+        WIRE_TEST(test_several_clients_cannot_exhaust_source_ports),
         WIRE_TEST(test_flow_survives_eviction_of_its_reply_entry),
     };
     return RUN_BALANCE_TESTS(tests);

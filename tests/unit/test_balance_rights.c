@@ -18,7 +18,7 @@ static void test_programs_load_with_daemon_capabilities(void **state)
     struct fence *fence = NULL;
     struct balance *balance = NULL;
     const char *missing = "";
-    balance_inherit(&earlier);
+    balance_inherit_maps(&earlier);
     if (privilege_drop(true, (gid_t)-1, &missing) != 0) {
         fail_msg("giving up privileges: %s", missing);
     }
@@ -32,7 +32,7 @@ static void test_programs_load_with_daemon_capabilities(void **state)
     }
     assert_int_equal(balance_close(balance, false), 0);
     assert_done(fence_close(fence, false));
-    balance_forget(&earlier);
+    balance_close_inherited_maps(&earlier);
 }
 
 int main(void)

@@ -108,8 +108,8 @@ static void test_kernel_and_daemon_choose_same_backend(void **state)
         for (uint16_t port = 30000; port < 30020; port++) {
             int fd;
             struct bed_peer peer = connect_client_to_vip(to[family], port, &fd);
-            unsigned slot = slot_of(&client, port, services[0].seed);
-            assert_int_equal(peer.host, FIRST_BACKEND + slots_find(both, 2, slot));
+            unsigned slot = slots_hash_client(&client, port, services[0].seed);
+            assert_int_equal(peer.host, FIRST_BACKEND + slots_find_backend(both, 2, slot));
             (void)close(fd);
             (void)close(peer.fd);
         }
@@ -126,7 +126,8 @@ static void test_sticky_client_stays_with_one_backend(void **state)
         int fd;
         struct bed_peer peer = connect_client_to_vip(VIP4, port, &fd);
         assert_int_equal(peer.host,
-                         FIRST_BACKEND + slots_find(both, 2, slot_of(&client, 0, services[0].seed)));
+                         FIRST_BACKEND +
+                             slots_find_backend(both, 2, slots_hash_client(&client, 0, services[0].seed)));
         (void)close(fd);
         (void)close(peer.fd);
     }
@@ -287,9 +288,9 @@ static void test_foreign_tc_filters_cannot_intercept_service_packets(void **stat
     bed_start_server(NODE, 8080);
     apply_services();
     struct tcx_list list;
-    int in_force = tcx_read(1, FENCE_IN, &list) == 0 ? FENCE_FILTER : 0;
+    int in_force = tcx_list_programs(1, FENCE_IN, &list) == 0 ? FENCE_FILTER : 0;
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_remove_all());
+    ASSERT_BALANCE_OK(balance_detach_all());
     assert_done(fence_detach(fence, "eth0"));
     assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
     ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
@@ -298,10 +299,10 @@ static void test_foreign_tc_filters_cannot_intercept_service_packets(void **stat
         assert_int_equal(bed_run(FOREIGN_FILTER_COMMAND, "ingress", PRIORITIES[i]), 0);
         assert_int_equal(bed_run(FOREIGN_FILTER_COMMAND, "egress", PRIORITIES[i]), 0);
         assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
-        assert_int_equal(balance_check(balance, "eth0"), i ? FENCE_BEHIND : 0);
+        assert_int_equal(balance_check_attached(balance, "eth0"), i ? FENCE_BEHIND : 0);
         ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
         assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
-        ASSERT_BALANCE_OK(balance_check(balance, "eth0"));
+        ASSERT_BALANCE_OK(balance_check_attached(balance, "eth0"));
         assert_int_equal(fence_check(fence, "eth0"), in_force);
         for (uint16_t port = 0; port < 8; port++) {
             assert_connection_works(VIP4, (uint16_t)(20000 + 100 * i + port));
@@ -318,7 +319,7 @@ static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **st
     static const struct bpf_insn accepts[] = {{.code = BPF_ALU64 | BPF_MOV | BPF_K},
                                               {.code = BPF_JMP | BPF_EXIT}};
     struct tcx_list list;
-    if (tcx_read(1, FENCE_IN, &list) != 0) {
+    if (tcx_list_programs(1, FENCE_IN, &list) != 0) {
         print_message("the kernel has no tcx hook (Linux 6.6)\n");
         skip();
     }
@@ -339,9 +340,9 @@ static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **st
         }
         assert_int_equal(fence_check(fence, "eth0"), i ? FENCE_BEHIND : 0);
         assert_done(fence_attach(fence, "eth0"));
-        assert_int_equal(balance_check(balance, "eth0"), i ? FENCE_ABSENT : 0);
+        assert_int_equal(balance_check_attached(balance, "eth0"), i ? FENCE_ABSENT : 0);
         ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
-        ASSERT_BALANCE_OK(balance_check(balance, "eth0"));
+        ASSERT_BALANCE_OK(balance_check_attached(balance, "eth0"));
         for (uint16_t port = 0; port < 8; port++) {
             assert_connection_works(VIP4, (uint16_t)(20000 + 100 * i + port));
         }
@@ -423,9 +424,9 @@ static void test_frame_for_another_host_is_ignored(void **state)
 static void test_clients_get_no_reply_between_two_owners(void **state)
 {
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_hold(balance, &vips[0].addr, BALANCE_BETWEEN));
+    ASSERT_BALANCE_OK(balance_set_vip_state(balance, &vips[0].addr, BALANCE_IN_TRANSITION));
     assert_connection_gets_no_reply(VIP4, 20001);
-    ASSERT_BALANCE_OK(balance_hold(balance, &vips[0].addr, BALANCE_HERE));
+    ASSERT_BALANCE_OK(balance_set_vip_state(balance, &vips[0].addr, BALANCE_HERE));
     assert_connection_works(VIP4, 20002);
 }
 

@@ -41,7 +41,7 @@ static void test_session_line_gives_state_and_error(void **state)
     (void)state;
     for (size_t i = 0; i < LENGTH(CASES); i++) {
         struct bird_session session = {.up = false};
-        assert_int_equal(bird_read_session(CASES[i].line, &session), CASES[i].neighbor);
+        assert_int_equal(bird_parse_session_line(CASES[i].line, &session), CASES[i].neighbor);
         assert_int_equal(session.up, CASES[i].up);
         assert_string_equal(session.why, CASES[i].why);
     }
@@ -66,7 +66,7 @@ static void test_longest_configuration_fits_the_buffer(void **state)
             endpoint_parse("[fe80:1111:2222:3333:4444:5555:6666:7777]:65535", &config.neighbors[i].at), 0);
         memset(config.neighbors[i].dev, 'x', DEV_SIZE - 1);
     }
-    size_t length = bird_config(&config, text);
+    size_t length = bird_format_config(&config, text);
     assert_int_equal(length, strlen(text));
     assert_true(length < BIRD_CONFIG_SIZE - 1 && strcmp(text + length - 2, "}\n") == 0);
     assert_non_null(strstr(
@@ -82,10 +82,10 @@ static void test_later_owner_gets_lower_metric(void **state)
     assert_non_null(table);
     table->nodes[0] = (struct node){.used = true, .status = NODE_ADMITTED, .fence = 10, .gen = 5};
     table->nodes[1] = (struct node){.used = true, .status = NODE_ADMITTED, .fence = 10};
-    uint32_t before = bgp_metric(table, &vip);
+    uint32_t before = bgp_compute_route_metric(table, &vip);
     assert_true(before >= BGP_METRIC_URGENT);
     vip.moved = 101;
-    assert_true(bgp_metric(table, &vip) < before);
+    assert_true(bgp_compute_route_metric(table, &vip) < before);
     for (enum node_status status = NODE_CLEARED; status <= NODE_FENCED; status++) {
         if (status == NODE_ADMITTED) {
             continue;
@@ -93,11 +93,11 @@ static void test_later_owner_gets_lower_metric(void **state)
         /* Node 0 was fenced at the move, and may keep announcing its route for as long as its BIRD runs. */
         table->nodes[0].status = status;
         table->nodes[0].fence = 101;
-        assert_true(bgp_metric(table, &vip) < BGP_METRIC_URGENT);
+        assert_true(bgp_compute_route_metric(table, &vip) < BGP_METRIC_URGENT);
 
         /* Node 0 was fenced after the move, when it no longer had the VIP. */
         table->nodes[0].fence = 102;
-        assert_true(bgp_metric(table, &vip) >= BGP_METRIC_URGENT);
+        assert_true(bgp_compute_route_metric(table, &vip) >= BGP_METRIC_URGENT);
     }
     free(table);
 }
@@ -126,25 +126,25 @@ static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
     table->nodes[1] = make_bgp_node("10.1.1.11/24", false);
     table->nodes[2] = make_bgp_node("10.1.2.12/24", false);
     table->nodes[3] = make_bgp_node("10.1.1.13/24", true);
-    assert_int_equal(bgp_announcers(table, &vip), 1 << 1);
+    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 1 << 1);
     vip.settings.every_node = true;
-    assert_int_equal(bgp_announcers(table, &vip), 1 << 0 | 1 << 1);
-    assert_true(bgp_owner_beside(table, 0, &vip, &owner));
+    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 1 << 0 | 1 << 1);
+    assert_true(bgp_find_owner_address_in_subnet(table, 0, &vip, &owner));
     assert_true(addr_equal(&owner, &table->nodes[1].links[0].prefixes[0].addr));
 
-    uint32_t all = bgp_metric(table, &vip);
+    uint32_t all = bgp_compute_route_metric(table, &vip);
     vip.moved = 101;
     /* A move must not change the metric, or the nodes would announce different metrics for a moment. */
-    assert_int_equal(bgp_metric(table, &vip), all);
+    assert_int_equal(bgp_compute_route_metric(table, &vip), all);
     table->nodes[0].status = NODE_FENCED;
     table->nodes[0].fence = 110;
-    uint32_t first = bgp_metric(table, &vip);
+    uint32_t first = bgp_compute_route_metric(table, &vip);
     assert_true(first < BGP_METRIC_URGENT);
     table->nodes[3].status = NODE_FENCED;
     table->nodes[3].fence = 120;
-    assert_true(bgp_metric(table, &vip) < first);
+    assert_true(bgp_compute_route_metric(table, &vip) < first);
     vip.owner = SLOT_NONE;
-    assert_int_equal(bgp_announcers(table, &vip), 0);
+    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 0);
     free(table);
 }
 

@@ -18,11 +18,11 @@ static void test_bytes_that_do_not_fit_are_counted_as_lost(void **state)
 
     for (size_t size = 1; size <= sizeof WHOLE + 1; size++) {
         /* The memory has exactly the size of the buffer, so that AddressSanitizer detects an overflow. */
-        struct buffer buffer = buffer_of(malloc(size), size);
+        struct buffer buffer = buffer_from_array(malloc(size), size);
 
-        buffer_put(&buffer, "abc");
+        buffer_append(&buffer, "abc");
         buffer_print(&buffer, "%d", 12345);
-        buffer_add(&buffer, "defg", 2);
+        buffer_append_bytes(&buffer, "defg", 2);
         assert_int_equal(buffer.used, size < sizeof WHOLE ? size - 1 : strlen(WHOLE));
         assert_int_equal(buffer.used + buffer.lost, strlen(WHOLE));
         assert_int_equal(strlen(buffer.bytes), buffer.used);
@@ -34,7 +34,7 @@ static void test_bytes_that_do_not_fit_are_counted_as_lost(void **state)
 static void test_value_json_escapes_keys_and_strings(void **state)
 {
     char bytes[256];
-    struct buffer buffer = buffer_of(bytes, sizeof bytes);
+    struct buffer buffer = buffer_from_array(bytes, sizeof bytes);
     struct value_arena arena;
 
     value_arena_init(&arena, 1 << 16);

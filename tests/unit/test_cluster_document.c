@@ -630,19 +630,19 @@ static void kept_documents_are_small(void **state)
     for (int i = 0; i < 10000; i++) {
         at += (size_t)sprintf(text + at, "  v%d: {address: 10.1.%d.%d/16}\n", i, i / 250, i % 250 + 1);
     }
-    assert_int_equal(deflated_write(text, at, kept, sizeof kept, &size), 0);
-    assert_true(size < at / 5 && deflated_len(kept, size) == at);
-    assert_int_equal(deflated_read(kept, size, at, &back, &len), 0);
+    assert_int_equal(deflated_compress_text(text, at, kept, sizeof kept, &size), 0);
+    assert_true(size < at / 5 && deflated_get_text_len(kept, size) == at);
+    assert_int_equal(deflated_extract_text(kept, size, at, &back, &len), 0);
     assert_int_equal(len, at);
     assert_memory_equal(back, text, at);
     free(back);
-    assert_int_equal(deflated_read(kept, size, at - 1, &back, &len), -EFBIG);
-    assert_int_equal(deflated_write(text, at, kept, 100, &size), -ENOBUFS);
+    assert_int_equal(deflated_extract_text(kept, size, at - 1, &back, &len), -EFBIG);
+    assert_int_equal(deflated_compress_text(text, at, kept, 100, &size), -ENOBUFS);
 
-    assert_int_equal(deflated_read("vips: {}\n", 9, 100, &back, &len), 0); /* as it was kept before */
+    assert_int_equal(deflated_extract_text("vips: {}\n", 9, 100, &back, &len), 0); /* as it was kept before */
     assert_string_equal(back, "vips: {}\n");
     free(back);
-    assert_int_equal(deflated_read("\0\0\0\0\4abcd", 9, 100, &back, &len), -EBADMSG);
+    assert_int_equal(deflated_extract_text("\0\0\0\0\4abcd", 9, 100, &back, &len), -EBADMSG);
 }
 
 int main(void)

@@ -113,7 +113,7 @@ static struct service largest_service(void)
     service.protocol = SERVICE_UDP;
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
         if (SERVICE_ATTRIBUTES[i].size > 0) {
-            attribute_put(&SERVICE_ATTRIBUTES[i], &service, SERVICE_ATTRIBUTES[i].max);
+            attribute_set_number(&SERVICE_ATTRIBUTES[i], &service, SERVICE_ATTRIBUTES[i].max);
         }
     }
     service.check.kind = SERVICE_CHECK_HTTP;

@@ -278,7 +278,7 @@ static void what_is_left_out_has_its_default(void **state)
     assert_int_equal(config.n_interfaces, 0);
     assert_string_equal(config.control, "/run/vipd/control.sock");
     assert_false(config.witness);
-    assert_memory_equal(&config.timing, timing_profile("default"), sizeof(config.timing));
+    assert_memory_equal(&config.timing, timing_find_profile("default"), sizeof(config.timing));
     assert_int_equal(config.fence, CONFIG_FENCE_KERNEL);
     assert_int_equal(config.log, LOG_NOTE);
 }
@@ -563,9 +563,9 @@ static void profiles_keep_the_rules_and_their_leases(void **state)
         double lease_min_ms, lease_max_ms;
     } profiles[] = {{"fast", 110, 130}, {"default", 495, 505}, {"wan", 2800, 3000}};
 
-    assert_null(timing_profile("other"));
+    assert_null(timing_find_profile("other"));
     for (size_t i = 0; i < COUNT(profiles); i++) {
-        const struct timing *t = timing_profile(profiles[i].name);
+        const struct timing *t = timing_find_profile(profiles[i].name);
         struct config named, written;
         char text[512];
 
@@ -585,7 +585,7 @@ static void profiles_keep_the_rules_and_their_leases(void **state)
 static void a_timing_map_fills_up_from_the_default(void **state)
 {
     struct config config;
-    struct timing expected = *timing_profile("default");
+    struct timing expected = *timing_find_profile("default");
 
     expected.election_ms = 2000;
     assert_good(GOOD "timing:\n  election: 2s\n", &config);

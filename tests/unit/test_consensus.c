@@ -302,7 +302,7 @@ static void check_promise(const struct node *node, uint64_t to, const void *fram
     struct raft_buffer configuration;
     const struct disk *disk = &node->disk;
 
-    if (read_round_is(frame, len)) {
+    if (read_round_matches_frame(frame, len)) {
         struct read_round round;
         assert_false(world.old_reads);
         assert_int_equal(read_round_decode(frame, len, &round), 0);

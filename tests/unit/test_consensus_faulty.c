@@ -293,7 +293,7 @@ static void assert_server_follows_correct_leader(void)
 static unsigned schedules = 600;
 static uint64_t first_seed = 1;
 
-static void anything_is_heard_and_nothing_ends(void **state)
+static void test_server_survives_arbitrary_messages_and_recovers(void **state)
 {
     (void)state;
     for (uint64_t seed = first_seed; seed < first_seed + schedules; seed++) {
@@ -328,7 +328,7 @@ static void anything_is_heard_and_nothing_ends(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(anything_is_heard_and_nothing_ends),
+        cmocka_unit_test(test_server_survives_arbitrary_messages_and_recovers),
     };
 
     if (argc == 3) {

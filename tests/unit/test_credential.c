@@ -16,7 +16,7 @@ static struct credential *generate_credential(void)
     uint8_t der[CREDENTIAL_PRIVATE_MAX];
     size_t len;
 
-    assert_int_equal(credential_make(der, &len), 0);
+    assert_int_equal(credential_generate_key(der, &len), 0);
     assert_int_equal(credential_open(&credential, der, len), 0);
     return credential;
 }
@@ -28,11 +28,11 @@ static void test_stored_key_loads_as_same_credential(void **state)
     size_t len;
 
     for (int i = 0; i < 8; i++) { /* Several keys cover both parities of the public point. */
-        assert_int_equal(credential_make(der, &len), 0);
+        assert_int_equal(credential_generate_key(der, &len), 0);
         assert_int_equal(credential_open(&a, der, len), 0);
         assert_int_equal(credential_open(&again, der, len), 0);
-        assert_memory_equal(credential_public(a), credential_public(again), CREDENTIAL_SIZE);
-        assert_true(credential_public(a)[0] == 2 || credential_public(a)[0] == 3);
+        assert_memory_equal(credential_get_public_key(a), credential_get_public_key(again), CREDENTIAL_SIZE);
+        assert_true(credential_get_public_key(a)[0] == 2 || credential_get_public_key(a)[0] == 3);
         credential_close(a);
         credential_close(again);
     }
@@ -52,15 +52,15 @@ static void test_signature_verifies_only_for_its_key_and_data(void **state)
     for (int i = 0; i < 32; i++) { /* DER signatures vary in length. */
         assert_int_equal(credential_sign(a, "this", 4, proof, &len), 0);
         assert_true(len > 0 && len <= PROOF_MAX);
-        assert_true(credential_signed(credential_public(a), "this", 4, proof, len));
+        assert_true(credential_verify_signature(credential_get_public_key(a), "this", 4, proof, len));
     }
-    assert_false(credential_signed(credential_public(a), "that", 4, proof, len));
-    assert_false(credential_signed(credential_public(b), "this", 4, proof, len));
-    assert_false(credential_signed(none, "this", 4, proof, len));
-    assert_false(credential_signed(credential_public(a), "this", 4, proof, len - 1));
-    assert_false(credential_signed(credential_public(a), "this", 4, proof, 0));
+    assert_false(credential_verify_signature(credential_get_public_key(a), "that", 4, proof, len));
+    assert_false(credential_verify_signature(credential_get_public_key(b), "this", 4, proof, len));
+    assert_false(credential_verify_signature(none, "this", 4, proof, len));
+    assert_false(credential_verify_signature(credential_get_public_key(a), "this", 4, proof, len - 1));
+    assert_false(credential_verify_signature(credential_get_public_key(a), "this", 4, proof, 0));
     proof[len - 1] ^= 1;
-    assert_false(credential_signed(credential_public(a), "this", 4, proof, len));
+    assert_false(credential_verify_signature(credential_get_public_key(a), "this", 4, proof, len));
     credential_close(a);
     credential_close(b);
 }

@@ -189,15 +189,15 @@ static void test_damaged_credential_file_is_replaced(void **state)
     uint8_t first_key[CREDENTIAL_SIZE];
 
     assert_int_equal(credential_file_open(dir, &credential), 0);
-    memcpy(first_key, credential_public(credential), sizeof first_key);
+    memcpy(first_key, credential_get_public_key(credential), sizeof first_key);
     credential_close(credential);
     assert_int_equal(credential_file_open(dir, &credential), 0);
-    assert_memory_equal(credential_public(credential), first_key, sizeof first_key);
+    assert_memory_equal(credential_get_public_key(credential), first_key, sizeof first_key);
     credential_close(credential);
 
-    assert_int_equal(truncate(PHRASE("%s/credential", dir), 20), 0);
+    assert_int_equal(truncate(FORMAT_TEMP("%s/credential", dir), 20), 0);
     assert_int_equal(credential_file_open(dir, &credential), 0);
-    assert_memory_not_equal(credential_public(credential), first_key, sizeof first_key);
+    assert_memory_not_equal(credential_get_public_key(credential), first_key, sizeof first_key);
     credential_close(credential);
 }
 

@@ -164,7 +164,7 @@ static void too_long_a_datagram_is_counted_and_dropped(void **state)
 
     assert_true(fd >= 0);
     start_at(&a, ANY_PORT);
-    socklen_t len = sockaddr_from(&a.at, &address);
+    socklen_t len = sockaddr_from_endpoint(&a.at, &address);
     assert_int_equal(sendto(fd, data, PACKET_MAX + 1, 0, (struct sockaddr *)&address, len), PACKET_MAX + 1);
     assert_int_equal(sendto(fd, data, sizeof data, 0, (struct sockaddr *)&address, len), sizeof data);
     assert_int_equal(sendto(fd, data, 3, 0, (struct sockaddr *)&address, len), 3);

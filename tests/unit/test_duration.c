@@ -31,7 +31,7 @@ static void test_common_duration_notations_are_parsed(void **state)
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         uint64_t ms = 77;
-        assert_true(duration_read(cases[i].text, &ms));
+        assert_true(duration_parse_ms(cases[i].text, &ms));
         assert_int_equal(ms, cases[i].ms);
     }
 }
@@ -61,7 +61,7 @@ static void test_invalid_durations_are_rejected(void **state)
 
     for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
         uint64_t ms = 77;
-        assert_false(duration_read(invalid[i], &ms));
+        assert_false(duration_parse_ms(invalid[i], &ms));
         assert_int_equal(ms, 77);
     }
 }

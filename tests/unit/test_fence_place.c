@@ -45,7 +45,7 @@ static struct fence_hook hook(const char *dev, enum fence_side side)
 static struct tcx_list tcx(const char *dev, enum fence_side side)
 {
     struct tcx_list ret;
-    int r = tcx_read((int)if_nametoindex(dev), side, &ret);
+    int r = tcx_list_programs((int)if_nametoindex(dev), side, &ret);
     assert_true(r == 0 || r == -EOPNOTSUPP);
     return ret;
 }
@@ -54,7 +54,7 @@ static struct tcx_list tcx(const char *dev, enum fence_side side)
 static bool has_tcx(void)
 {
     struct tcx_list list;
-    return tcx_read(1, FENCE_IN, &list) == 0;
+    return tcx_list_programs(1, FENCE_IN, &list) == 0;
 }
 
 static enum fence_qdisc qdisc(const char *dev)

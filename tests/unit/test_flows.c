@@ -40,7 +40,7 @@ static void test_flows_survive_encoding_and_decoding(void **state)
         }
         for (size_t sent = 0; sent < 100; sent += n_encoded) {
             size_t len = flows_encode(flows + sent, 100 - sent, CLUSTER, bytes, &n_encoded);
-            assert_true(flows_are(bytes, len));
+            assert_true(flows_is_flow_datagram(bytes, len));
             assert_int_equal(flows_decode(bytes, len, CLUSTER, got, &n), 0);
             assert_int_equal(n, n_encoded);
             assert_true(n > 20 || sent + n == 100);
@@ -64,7 +64,7 @@ static void test_malformed_flow_datagrams_are_rejected(void **state)
     bytes[16] |= 0x80; /* This sets an unknown flag in the first flow. */
     assert_int_equal(flows_decode(bytes, len, CLUSTER, got, &n), -EBADMSG);
     bytes[0]++;
-    assert_false(flows_are(bytes, len));
+    assert_false(flows_is_flow_datagram(bytes, len));
 }
 
 static void test_mark_round_trips_and_malformed_marks_are_rejected(void **state)
@@ -75,7 +75,7 @@ static void test_mark_round_trips_and_malformed_marks_are_rejected(void **state)
     uint8_t bytes[FLOWS_MARK_SIZE];
     size_t n;
     size_t len = flows_encode_mark(&mark, CLUSTER, bytes);
-    assert_true(flows_are(bytes, len));
+    assert_true(flows_is_flow_datagram(bytes, len));
     assert_int_equal(flows_decode(bytes, len, CLUSTER, flows, &n), -EBADMSG);
     assert_int_equal(flows_decode_mark(bytes, len, CLUSTER, &got), 0);
     assert_true(got.answer && got.copy == 7 && got.sent == 1u << 31 && got.got == 12);
@@ -95,22 +95,22 @@ static void test_updates_of_one_flow_are_coalesced(void **state)
     (void)state;
     one.ended = other.ended = old.ended = false;
     one.begins = other.begins = true;
-    assert_int_equal(flows_add(flows, 0, &one), 1);
-    assert_int_equal(flows_add(flows, 1, &other), 2);
-    assert_int_equal(flows_add(flows, 2, &old), 3);
+    assert_int_equal(flows_queue_update(flows, 0, &one), 1);
+    assert_int_equal(flows_queue_update(flows, 1, &other), 2);
+    assert_int_equal(flows_queue_update(flows, 2, &old), 3);
     one.begins = other.begins = false;
-    assert_int_equal(flows_add(flows, 3, &other), 3);
+    assert_int_equal(flows_queue_update(flows, 3, &other), 3);
     old.ended = one.ended = true;
     /* This flow was sent before, so its end must be sent, too. */
-    assert_int_equal(flows_add(flows, 3, &old), 3);
+    assert_int_equal(flows_queue_update(flows, 3, &old), 3);
     assert_true(flows[2].ended);
     /* This flow has ended before it was ever sent, so it is dropped. */
-    assert_int_equal(flows_add(flows, 3, &one), 2);
+    assert_int_equal(flows_queue_update(flows, 3, &one), 2);
     /* The remaining flows keep their order. */
     assert_int_equal(flows[0].client.port, other.client.port);
     assert_int_equal(flows[1].client.port, old.client.port);
     /* The dropped flow has no entry to replace, so it is appended. */
-    assert_int_equal(flows_add(flows, 2, &one), 3);
+    assert_int_equal(flows_queue_update(flows, 2, &one), 3);
 }
 
 int main(void)

@@ -64,8 +64,8 @@ static void record_bulk_command(uint64_t index, enum history_kind kind, uint32_t
         uint32_t subject = (uint32_t)(index * 31 + i);
 
         event_subjects[n_events++] = subject;
-        apply_history(&apply, kind, REASON_CRASH, (int)(subject % 5) - 1, (int)(subject % NODES_MAX),
-                      format_vip_name(subject, name));
+        apply_add_history_event(&apply, kind, REASON_CRASH, (int)(subject % 5) - 1,
+                                (int)(subject % NODES_MAX), format_vip_name(subject, name));
     }
 }
 
@@ -77,34 +77,34 @@ static void assert_event_matches_number(const struct history_event *event, uint6
     assert_string_equal(event->subject, format_vip_name(event_subjects[number], name));
     assert_int_equal(event->from, (int)(event_subjects[number] % 5) - 1);
     assert_int_equal(event->to, (int)(event_subjects[number] % NODES_MAX));
-    assert_true(history_may_name(table, event->entry, event->subject));
+    assert_true(history_entry_may_mention_name(table, event->entry, event->subject));
 }
 
 /* Checks every event that the history still has: forwards, backwards, and from 100 random positions. */
 static void assert_all_events_readable(void)
 {
-    struct history_walk walk;
+    struct history_iterator walk;
     struct history_event event;
-    uint64_t number = history_oldest(table);
+    uint64_t number = history_get_oldest_event_number(table);
 
-    assert_int_equal(history_end(table), n_events);
-    history_go(&walk, table, 0);
-    for (; history_next(&walk, &event); number++) {
+    assert_int_equal(history_get_next_event_number(table), n_events);
+    history_seek_event(&walk, table, 0);
+    for (; history_read_next_event(&walk, &event); number++) {
         assert_event_matches_number(&event, number);
     }
     assert_int_equal(number, n_events);
-    while (history_previous(&walk, &event)) {
+    while (history_read_previous_event(&walk, &event)) {
         assert_event_matches_number(&event, --number);
     }
-    assert_int_equal(number, history_oldest(table));
+    assert_int_equal(number, history_get_oldest_event_number(table));
     for (int i = 0; i < 100 && number < n_events; i++) {
         uint64_t at = number + next_random_number() % (n_events - number);
 
-        history_go(&walk, table, at);
-        assert_true(history_next(&walk, &event));
+        history_seek_event(&walk, table, at);
+        assert_true(history_read_next_event(&walk, &event));
         assert_event_matches_number(&event, at);
-        history_go(&walk, table, at + 1);
-        assert_true(history_previous(&walk, &event));
+        history_seek_event(&walk, table, at + 1);
+        assert_true(history_read_previous_event(&walk, &event));
         assert_event_matches_number(&event, at);
     }
 }
@@ -117,13 +117,13 @@ static void test_thousands_of_moves_do_not_evict_older_events(void **state)
     for (uint64_t i = 0; i < 64; i++) {
         record_bulk_command(3 + i, HISTORY_MOVE, 141);
     }
-    assert_true(table->n_history <= 2 + 64 * HISTORY_EACH);
-    assert_int_equal(history_oldest(table), 0);
+    assert_true(table->n_history <= 2 + 64 * HISTORY_UNPACKED_EVENTS_MAX);
+    assert_int_equal(history_get_oldest_event_number(table), 0);
     assert_all_events_readable();
 
     struct api_metrics metrics = {.moves = {0}};
     for (int self = 0; self < NODES_MAX; self++) {
-        api_metrics_history(&metrics, table, 2, self, false);
+        api_count_history_events(&metrics, table, 2, self, false);
     }
     assert_int_equal(metrics.moves[REASON_CRASH], 64 * 141);
 }
@@ -131,17 +131,17 @@ static void test_thousands_of_moves_do_not_evict_older_events(void **state)
 static void test_events_share_no_entry_unless_many_vips_move(void **state)
 {
     (void)state;
-    record_bulk_command(1, HISTORY_MOVE, HISTORY_EACH);
-    record_bulk_command(2, HISTORY_MOVE, HISTORY_EACH);
-    record_bulk_command(3, HISTORY_NODE_ADD, 3 * HISTORY_EACH);
-    assert_int_equal(table->n_history, 5 * HISTORY_EACH);
+    record_bulk_command(1, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
+    record_bulk_command(2, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
+    record_bulk_command(3, HISTORY_NODE_ADD, 3 * HISTORY_UNPACKED_EVENTS_MAX);
+    assert_int_equal(table->n_history, 5 * HISTORY_UNPACKED_EVENTS_MAX);
     table->format = 1; /* Older versions apply the same log, and never share entries. */
-    record_bulk_command(4, HISTORY_MOVE, 3 * HISTORY_EACH);
-    assert_int_equal(table->n_history, 8 * HISTORY_EACH);
+    record_bulk_command(4, HISTORY_MOVE, 3 * HISTORY_UNPACKED_EVENTS_MAX);
+    assert_int_equal(table->n_history, 8 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_all_events_readable();
     for (uint64_t entry = 0; entry < table->n_history; entry++) {
         /* "vip-" is a prefix of every name, but no complete name. */
-        assert_false(history_may_name(table, entry, "vip-"));
+        assert_false(history_entry_may_mention_name(table, entry, "vip-"));
     }
 }
 
@@ -174,14 +174,14 @@ static void test_random_events_stay_readable_until_evicted(void **state)
         }
     }
     assert_all_events_readable();
-    assert_true(table->n_history_names > HISTORY_NAMES_BYTES && history_oldest(table) > 0);
+    assert_true(table->n_history_names > HISTORY_NAMES_BYTES && history_get_oldest_event_number(table) > 0);
 
     /* A receiver of notifications that was unreachable for long resumes at the oldest complete event. */
     const struct receiver receiver = {.told = 0};
-    struct history_walk walk = {.table = table, .entry = notice_first(table, &receiver)};
+    struct history_iterator walk = {.table = table, .entry = notice_get_first_unsent_entry(table, &receiver)};
     struct history_event event;
-    assert_true(history_next(&walk, &event));
-    assert_event_matches_number(&event, history_oldest(table));
+    assert_true(history_read_next_event(&walk, &event));
+    assert_event_matches_number(&event, history_get_oldest_event_number(table));
     assert_snapshot_round_trip();
 }
 
@@ -192,14 +192,14 @@ static void test_inconsistent_history_is_rejected(void **state)
     (void)state;
     assert_non_null(corrupted);
     record_bulk_command(1, HISTORY_MOVE, 100);
-    assert_true(history_judge(table));
+    assert_true(history_validate_and_renumber(table));
 #define ASSERT_REJECTED_AFTER(change)                                                                        \
     do {                                                                                                     \
         memcpy(corrupted, table, sizeof *corrupted);                                                         \
-        struct history *last = &corrupted->history[HISTORY_EACH - 1];                                        \
+        struct history *last = &corrupted->history[HISTORY_UNPACKED_EVENTS_MAX - 1];                         \
         change;                                                                                              \
         (void)last;                                                                                          \
-        assert_false(history_judge(corrupted));                                                              \
+        assert_false(history_validate_and_renumber(corrupted));                                              \
     } while (0)
     ASSERT_REJECTED_AFTER(last->n_names++);
     ASSERT_REJECTED_AFTER(last->n_names--);

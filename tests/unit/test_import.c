@@ -221,7 +221,7 @@ static const char *format_notes_summary(const struct import *import, char *out, 
     _Static_assert(LENGTH(SEVERITY_NAMES) == IMPORT_ERROR + 1, "each severity has a name");
     size_t n;
     size_t len = 0;
-    const struct import_note *notes = import_notes(import, &n);
+    const struct import_note *notes = import_get_notes(import, &n);
 
     out[0] = '\0';
     for (size_t i = 0; i < n; i++) {
@@ -237,7 +237,7 @@ static const char *format_generated_files(const struct import *import, char *out
 {
     size_t n;
     size_t len = 0;
-    const struct import_product *products = import_products(import, &n);
+    const struct import_output_file *products = import_get_output_files(import, &n);
 
     out[0] = '\0';
     for (size_t i = 0; i < n; i++) {
@@ -283,14 +283,14 @@ static void run_example_file(const char *file)
             node = name;
             path = equals + 1;
         }
-        import_file(import, node, path, example.sections[i].text, example.sections[i].len);
+        import_add_file(import, node, path, example.sections[i].text, example.sections[i].len);
     }
     bool done = import_finish(import);
     compare_with_expected_section(&example, "notes", format_notes_summary(import, text, sizeof text));
     if (done) {
-        assert_cluster_accepts_document(file, import_document(import));
+        assert_cluster_accepts_document(file, import_get_document(import));
         compare_with_expected_section(&example, "document",
-                                      strip_document_comments(import_document(import), text));
+                                      strip_document_comments(import_get_document(import), text));
     } else {
         compare_with_expected_section(&example, "document", "");
     }
@@ -338,7 +338,7 @@ static struct import *start_import_of_bytes(const void *bytes, size_t size)
     struct import_access access = {&none, read_included_section, match_included_sections};
     struct import *import = import_new(&access, NULL);
 
-    import_file(import, NULL, "a.conf", bytes, size);
+    import_add_file(import, NULL, "a.conf", bytes, size);
     return import;
 }
 
@@ -351,9 +351,9 @@ static void assert_imports_as_minimal_config(const char *bytes, size_t size, siz
     size_t n;
 
     assert_true(import_finish(import));
-    assert_string_equal(strip_document_comments(import_document(import), text),
+    assert_string_equal(strip_document_comments(import_get_document(import), text),
                         "vips:\n  VI_1: {address: 10.0.0.50/24, dev: eth0}\n");
-    import_notes(import, &n);
+    import_get_notes(import, &n);
     assert_int_equal(n, n_notes);
     import_free(import);
 }
@@ -396,7 +396,7 @@ static void assert_import_fails_at_line(const char *bytes, size_t size, int line
     size_t n;
 
     assert_false(import_finish(import));
-    const struct import_note *notes = import_notes(import, &n);
+    const struct import_note *notes = import_get_notes(import, &n);
     assert_true(n >= 1);
     assert_int_equal(notes[0].weight, IMPORT_ERROR);
     assert_int_equal(notes[0].line, line);
@@ -437,7 +437,7 @@ static void test_import_fails_only_above_vip_limit(void **state)
         len += snprintf(text + len, sizeof text - (size_t)len, "}\n}\n");
         struct import *import = start_import_of_bytes(text, (size_t)len);
         assert_int_equal(import_finish(import), !n_extra);
-        import_notes(import, &n);
+        import_get_notes(import, &n);
         assert_int_equal(n, n_extra);
         import_free(import);
     }
@@ -454,7 +454,7 @@ static void test_import_fails_only_above_vip_limit(void **state)
 static void assert_node_file_contains(const struct import *import, const char *expected)
 {
     size_t n;
-    const struct import_product *products = import_products(import, &n);
+    const struct import_output_file *products = import_get_output_files(import, &n);
 
     for (size_t i = 0; i < n; i++) {
         if (strcmp(products[i].path, "a.yaml") == 0) {
@@ -468,7 +468,7 @@ static void assert_node_file_contains(const struct import *import, const char *e
 static void assert_note_contains(const struct import *import, const char *keyword, const char *expected)
 {
     size_t n;
-    const struct import_note *notes = import_notes(import, &n);
+    const struct import_note *notes = import_get_notes(import, &n);
     bool found = false;
 
     for (size_t i = 0; i < n; i++) {
@@ -485,7 +485,7 @@ static void test_mail_relay_and_script_user_are_imported(void **state)
     struct import_access access = {NULL, read_included_section, match_included_sections};
     struct import *import = import_new(&access, "prod");
 
-    import_file(import, "a", "a.conf", CONFIG, sizeof CONFIG - 1);
+    import_add_file(import, "a", "a.conf", CONFIG, sizeof CONFIG - 1);
     assert_true(import_finish(import));
     assert_node_file_contains(import, "notify: {relay: \"smtp://mail\\\\x:25\"}\n");
     /* The systemd unit runs the program as root, so the note must warn about the file's owner. */

@@ -1,5 +1,5 @@
-/* Tests journal_await() against a socket that stands in for systemd-journald. journald looks up the sender
- * when it reads a message, so a process must not exit before then. */
+/* Tests journal_wait_until_read() against a socket that stands in for systemd-journald. journald looks up the
+ * sender when it reads a message, so a process must not exit before then. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -48,7 +48,7 @@ static int close_fake_journal(void **state)
     return rmdir(journal.folder);
 }
 
-/* Forks a child that sends one message, calls journal_await() and exits. Returns its pid. */
+/* Forks a child that sends one message, calls journal_wait_until_read() and exits. Returns its pid. */
 static pid_t fork_child_that_logs_and_exits(void)
 {
     pid_t child = fork();
@@ -57,7 +57,7 @@ static pid_t fork_child_that_logs_and_exits(void)
         int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
         ssize_t sent = sendto(fd, "MESSAGE=bye\n", 12, 0, (const struct sockaddr *)&journal.address,
                               sizeof journal.address);
-        journal_await(journal.address.sun_path, LONG_TIMEOUT_MS);
+        journal_wait_until_read(journal.address.sun_path, LONG_TIMEOUT_MS);
         _exit(sent == 12 ? 0 : 1);
     }
     assert_true(child > 0);
@@ -106,8 +106,8 @@ static void test_exiting_process_waits_until_the_journal_has_read(void **state)
 static void test_stalled_or_missing_journal_does_not_block_exit(void **state)
 {
     alarm(LONG_TIMEOUT_MS / 2000);
-    journal_await(journal.address.sun_path, 20);
-    journal_await("/nowhere/socket", LONG_TIMEOUT_MS);
+    journal_wait_until_read(journal.address.sun_path, 20);
+    journal_wait_until_read("/nowhere/socket", LONG_TIMEOUT_MS);
     alarm(0);
 }
 

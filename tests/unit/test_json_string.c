@@ -14,13 +14,13 @@
 
 static void append_to_buffer(void *buffer, const char *bytes, size_t len)
 {
-    buffer_add(buffer, bytes, len);
+    buffer_append_bytes(buffer, bytes, len);
 }
 
 static void assert_json_string_equal(const char *text, enum json_newline newline, const char *expected)
 {
     char bytes[OUTPUT_SIZE];
-    struct buffer out = buffer_of(bytes, sizeof bytes);
+    struct buffer out = buffer_from_array(bytes, sizeof bytes);
 
     json_write_string(text, newline, append_to_buffer, &out);
     assert_string_equal(bytes, expected);

@@ -38,7 +38,7 @@ static void test_key_files_with_white_space_and_comments_are_parsed(void **state
 
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct config_keys keys = {0};
-        char why[KEY_TEXT_WHY_SIZE] = "";
+        char why[KEY_TEXT_ERROR_SIZE] = "";
 
         assert_int_equal(key_text_parse(cases[i].text, strlen(cases[i].text), &keys, why), 0);
         assert_int_equal(keys.n, cases[i].n);
@@ -55,7 +55,7 @@ static void test_utf16_key_file_is_parsed_in_both_byte_orders(void **state)
 
     for (int little = 0; little < 2; little++) {
         char wide[2 * sizeof text] = {0};
-        char why[KEY_TEXT_WHY_SIZE] = "";
+        char why[KEY_TEXT_ERROR_SIZE] = "";
         struct config_keys keys = {0};
 
         memcpy(wide, little != 0 ? "\xff\xfe" : "\xfe\xff", 2);
@@ -83,7 +83,7 @@ static void test_invalid_key_file_is_rejected_with_the_reason(void **state)
         {"\xff\xfeg\0", "character 1 of line 1 is no hexadecimal digit"},
     };
     char too_long[KEY_TEXT_MAX + 1];
-    char why[KEY_TEXT_WHY_SIZE] = "";
+    char why[KEY_TEXT_ERROR_SIZE] = "";
     struct config_keys keys = {.n = 7};
 
     for (size_t i = 0; i < LENGTH(cases); i++) {

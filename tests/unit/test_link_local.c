@@ -54,7 +54,7 @@ static void test_each_kind_of_route_is_copied_with_own_source(void **state)
        " ip -6 route add unreachable 2001:db8:3::/48 && ip -6 route add 2001:db8:4::/48 nexthop via fe80::4 "
        "dev v0 nexthop via fe80::5 dev v0");
     assert_route_lookup_contains("2001:db8::1", "src fd00::50");
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     assert_route_lookup_contains("fd00::1", "src fe80::a");
     assert_route_lookup_contains("2001:db8::1", "src fe80::");
     assert_route_lookup_contains("2001:db8:1::1", "via fe80::3 dev v1");
@@ -66,14 +66,15 @@ static void test_each_kind_of_route_is_copied_with_own_source(void **state)
     assert_false(says("ip -6 route get 2001:db8:3::1 2>&1", "src"));
 
     char *once = output(SHOW_RULES_AND_ROUTES);
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     char *twice = output(SHOW_RULES_AND_ROUTES);
     assert_string_equal(twice, once);
     sh("ip -6 route del 2001:db8:1::/48 && ip addr add fd00::9/64 dev v1 nodad");
-    assert_int_equal(link_local_set(true), 0); /* With a global address the host needs no route copies. */
+    assert_int_equal(link_local_sync_source_routes(true),
+                     0); /* With a global address the host needs no route copies. */
     sh("ip addr del fd00::9/64 dev v1 && ip -6 route add 2001:db8:1::/48 via fe80::3 dev v1 mtu 1400");
-    assert_int_equal(link_local_set(true), 1);
-    assert_int_equal(link_local_set(false), 0);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
+    assert_int_equal(link_local_sync_source_routes(false), 0);
     assert_false(says(SHOW_RULES_AND_ROUTES, "proto 119"));
     free(once);
     free(twice);
@@ -90,16 +91,16 @@ static void test_deprecated_host_address_is_preferred_to_vip(void **state)
     set_up_link_local_host();
     sh("ip addr add fd00::9/64 dev v1 nodad valid_lft 600 preferred_lft 0 && ip -6 route add default via "
        "fe80::1 dev v0");
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     assert_route_lookup_contains("2001:db8::1", "src fd00::9");
     assert_route_lookup_contains("fe80::1", "src fe80::a");
 
     /* An administrator adds a deprecated address for a service to the outgoing interface. */
     sh("ip addr add fd01::9/128 dev v0 nodad preferred_lft 0");
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     assert_route_lookup_contains("2001:db8::1", "src fd01::9");
     sh("ip addr del fd01::9/128 dev v0 && ip addr change fd00::9/64 dev v1 valid_lft 600 preferred_lft 600");
-    assert_int_equal(link_local_set(true), 0);
+    assert_int_equal(link_local_sync_source_routes(true), 0);
     assert_route_lookup_contains("2001:db8::1", "src fd00::9");
 }
 
@@ -110,10 +111,10 @@ static void test_too_many_routes_remove_all_copies(void **state)
         skip();
     }
     set_up_link_local_host();
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     sh("for i in $(seq 300); do echo \"route add 2001:db8:$i::/48 via fe80::1 dev v0\"; done | ip -6 -batch "
        "-");
-    assert_int_equal(link_local_set(true), -E2BIG);
+    assert_int_equal(link_local_sync_source_routes(true), -E2BIG);
     assert_false(says(SHOW_RULES_AND_ROUTES, "proto 119"));
 }
 
@@ -124,11 +125,11 @@ static void test_disabling_ipv6_removes_the_rules(void **state)
         skip();
     }
     set_up_link_local_host();
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
 
     /* When IPv6 is disabled, the kernel deletes the route copies but keeps the rules. */
     sh("echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6");
-    assert_int_equal(link_local_set(true), 0);
+    assert_int_equal(link_local_sync_source_routes(true), 0);
     assert_false(says(SHOW_RULES_AND_ROUTES, "proto 119"));
 }
 
@@ -142,7 +143,7 @@ static void test_monitor_ignores_own_route_changes(void **state)
     AUTO_NLSOCK struct nl_sock *monitor = NULL;
     assert_int_equal(nlsock_open_monitor(&monitor), 0);
     link_local_subscribe(monitor, true);
-    assert_int_equal(link_local_set(true), 1);
+    assert_int_equal(link_local_sync_source_routes(true), 1);
     assert_false(link_local_routes_changed(monitor));
     sh("ip -6 route add default via fe80::1 dev v0");
     assert_true(link_local_routes_changed(monitor));

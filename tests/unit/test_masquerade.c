@@ -40,7 +40,7 @@ static struct connection_list list_masqueraded_connections(const char *server)
     struct addr addr;
     assert_int_equal(addr_parse(server, &addr), 0);
     bed_enter(bed_hosts[ROUTER]);
-    assert_int_equal(masquerade_list(&addr, collect_connection, &seen), 0);
+    assert_int_equal(masquerade_list_connections(&addr, collect_connection, &seen), 0);
     return seen;
 }
 

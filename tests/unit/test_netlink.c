@@ -633,14 +633,14 @@ static bool path_told(const void *more_than)
 static void test_path_removed(void **state)
 {
     struct gateway own = {.ifindex = {(int)if_nametoindex("v0")}, .family = 4,
-                          .route = {.to = {.addr = {.family = 4, .bytes = {10, 3}}, .len = 16}, .scope = VIP_SCOPE_UNSAID, .n_hops = 1, .hops = {{.weight = 1}}}};
+                          .route = {.to = {.addr = {.family = 4, .bytes = {10, 3}}, .len = 16}, .scope = VIP_SCOPE_UNSPECIFIED, .n_hops = 1, .hops = {{.weight = 1}}}};
     static const char *const GONE[] = {"ip route flush proto 118", "ip -6 route flush proto 118", "ip route flush table 9 proto 119", "ip rule del from 10.1.0.50"};
     sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip route add default via 10.0.0.9 table 9 proto 119 &&"
        " ip rule add from 10.1.0.50 table 9 protocol 119 && ip rule add from 10.1.0.51 table 9 && ip rule del from 10.1.0.51 && ip route add 10.2.0.0/16 dev v0 proto bgp && ip route del 10.2.0.0/16");
     int calls = fx->path_calls;
-    assert_int_equal(gateway_set(&own, true, NULL), 0);
-    assert_int_equal(gateway_set(&own, false, NULL), 0);
-    assert_int_equal(gateway_flush(ROUTE_MARK), 0);
+    assert_int_equal(gateway_set_route(&own, true, NULL), 0);
+    assert_int_equal(gateway_set_route(&own, false, NULL), 0);
+    assert_int_equal(gateway_flush_marked(ROUTE_MARK), 0);
     sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip addr add 10.0.0.77/24 dev v0");
     assert_true(run_until(seen_present, "10.0.0.77") >= 0);
     assert_int_equal(fx->path_calls, calls);
@@ -785,7 +785,7 @@ static void test_subnets_by_route(void **state)
     struct addr vip = address("10.5.0.50"), vip6 = address("2001:db8:5::50"), routed = address("10.6.0.50");
     sh("ip addr flush dev v0; ip addr add 10.5.0.1/32 dev v0; ip route add 10.5.0.0/24 dev v0; ip route add 10.6.0.0/24 via 10.5.0.2;"
        "ip -6 route add 2001:db8:5::/64 dev v0; ip route add default dev v0");
-    assert_int_equal(route_read_list(&routes), 0);
+    assert_int_equal(route_read_subnets_and_gateways(&routes), 0);
     netlink_take_routes(fx->nl, &routes);
     assert_int_equal(netlink_sync(fx->nl), 0);
     int n = netlink_links(fx->nl, links, LINKS_MAX), i = 0;

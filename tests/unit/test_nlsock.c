@@ -30,8 +30,8 @@ static void test_rejected_route_has_the_kernels_message(void **state)
     const char *text = "192.0.2.0/24 via 10.0.0.250 src 203.0.113.9";
     struct kernel_reason reason = {0};
 
-    assert_true(vip_route_next(&text, &gateway.route, NULL));
-    assert_int_equal(gateway_set(&gateway, true, &reason), -EINVAL);
+    assert_true(vip_route_parse_next(&text, &gateway.route, NULL));
+    assert_int_equal(gateway_set_route(&gateway, true, &reason), -EINVAL);
     assert_string_equal(kernel_reason_text(&reason, -EINVAL), "Invalid prefsrc address");
 }
 
@@ -78,7 +78,7 @@ static void test_routes_of_another_family_are_skipped(void **state)
     unsigned n_sent_by_kernel = 0;
     unsigned n_passed_on = 0;
 
-    assert_int_equal(nlsock_query(NETLINK_ROUTE, request, count_message, &n_sent_by_kernel), 0);
+    assert_int_equal(nlsock_send_query(NETLINK_ROUTE, request, count_message, &n_sent_by_kernel), 0);
     assert_true(n_sent_by_kernel > 0);
     assert_int_equal(nlsock_dump_family(request, 0, count_message, &n_passed_on), 0);
     assert_int_equal(n_passed_on, 0);

@@ -42,14 +42,14 @@ static uint64_t count_outages(void)
     uint64_t n = 0;
 
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        n += core_outages(cluster->core)->counts[i];
+        n += core_get_outage_histogram(cluster->core)->counts[i];
     }
     return n;
 }
 
 static uint64_t get_total_outage_ms(void)
 {
-    return core_outages(cluster->core)->sum_us / 1000;
+    return core_get_outage_histogram(cluster->core)->sum_us / 1000;
 }
 
 static void test_adding_a_vip_is_not_an_outage(void **state)
@@ -121,11 +121,11 @@ static void test_outage_is_counted_for_each_of_many_vips(void **state)
         assert_int_equal(cluster->table->vips[i].owner, 1);
         cluster->table->vips[i].settings.nodes = 3;
     }
-    uint64_t before = history_end(cluster->table);
+    uint64_t before = history_get_next_event_number(cluster->table);
     simulate_crash_of_node_b();
     assert_int_equal(count_outages(), N_VIPS);
     assert_in_range(get_total_outage_ms(), 400 * N_VIPS, 1500 * N_VIPS);
-    api_metrics_history(metrics, cluster->table, before, 0, true);
+    api_count_history_events(metrics, cluster->table, before, 0, true);
     assert_int_equal(metrics->moves[REASON_CRASH], N_VIPS);
     free(metrics);
 }
@@ -193,10 +193,10 @@ static void test_histogram_sorts_values_into_buckets(void **state)
 {
     struct histogram histogram = {.sum_us = 0};
 
-    histogram_note(&histogram, 0);
-    histogram_note(&histogram, histogram_bound_us(0));
-    histogram_note(&histogram, histogram_bound_us(0) + 1);
-    histogram_note(&histogram, UINT32_MAX);
+    histogram_add_sample(&histogram, 0);
+    histogram_add_sample(&histogram, histogram_bound_us(0));
+    histogram_add_sample(&histogram, histogram_bound_us(0) + 1);
+    histogram_add_sample(&histogram, UINT32_MAX);
     assert_int_equal(histogram.counts[0], 2);
     assert_int_equal(histogram.counts[1], 1);
     assert_int_equal(histogram.counts[HISTOGRAM_BOUNDS], 1);
@@ -211,7 +211,7 @@ static void test_each_move_and_fencing_is_counted_by_one_node(void **state)
     uint64_t fences = 0;
     uint64_t expected_moves = 0;
     uint64_t expected_fences = 0;
-    uint64_t before = history_end(cluster->table);
+    uint64_t before = history_get_next_event_number(cluster->table);
     uint64_t entries = cluster->table->n_history;
 
     add_movable_vip("web", "10.0.0.50/24", 1);
@@ -232,7 +232,7 @@ static void test_each_move_and_fencing_is_counted_by_one_node(void **state)
     }
     for (int self = 0; self < CLUSTER_NODES; self++) {
         struct api_metrics *metrics = calloc(1, sizeof *metrics);
-        api_metrics_history(metrics, cluster->table, before, self, self == 0);
+        api_count_history_events(metrics, cluster->table, before, self, self == 0);
         for (int i = 0; i < REASONS_N; i++) {
             moves += metrics->moves[i];
         }

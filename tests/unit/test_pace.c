@@ -34,7 +34,7 @@ static void change_timing_profile(struct bed *bed, const char *profile)
 {
     struct command command = {.type = COMMAND_SETTINGS, .format = 2, .settings = bed->table->settings};
 
-    command.settings.timing = *timing_profile(profile);
+    command.settings.timing = *timing_find_profile(profile);
     bed_commit(bed, &command);
     bed_applied(bed);
 }
@@ -134,12 +134,12 @@ static void test_timing_change_ends_after_all_members_have_applied_it(void **sta
     bed_lead(bed);
     change_timing_profile(bed, "fast");
     uint64_t first = bed->table->timing_change.index;
-    assert_int_equal(core_timing_awaits(bed->core), 6);
+    assert_int_equal(core_get_nodes_on_old_timing(bed->core), 6);
     bed_heard(bed, 1);
-    assert_int_equal(core_timing_awaits(bed->core), 4);
+    assert_int_equal(core_get_nodes_on_old_timing(bed->core), 4);
     assert_false(pace_propose_end_of_change(bed->core, bed->now + 60000 * MS, bed->actions));
     bed_heard(bed, 2);
-    assert_int_equal(core_timing_awaits(bed->core), 0);
+    assert_int_equal(core_get_nodes_on_old_timing(bed->core), 0);
     bed->actions->n = 0;
     assert_false(pace_propose_end_of_change(bed->core, bed->now, bed->actions));
     assert_false(pace_propose_end_of_change(bed->core, bed->now + 4 * 515 * MS - 1, bed->actions));
@@ -154,7 +154,7 @@ static void test_timing_change_ends_after_all_members_have_applied_it(void **sta
     done.timing_done.index = bed->table->timing_change.index;
     bed_commit(bed, &done);
     assert_false(bed->table->timing_change.open);
-    assert_int_equal(core_timing_awaits(bed->core), 0);
+    assert_int_equal(core_get_nodes_on_old_timing(bed->core), 0);
 }
 
 static void test_timing_cannot_change_in_the_first_format(void **state)
@@ -186,21 +186,21 @@ static void test_invalid_timings_are_rejected_and_profiles_are_valid(void **stat
 
     (void)state;
     for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
-        assert_false(timing_is_possible(&invalid[i].timing, why));
+        assert_false(timing_is_valid(&invalid[i].timing, why));
         assert_non_null(strstr(why, invalid[i].why));
     }
     for (int i = 0; i < TIMING_PROFILES_N; i++) {
-        const struct timing *a = timing_profile(TIMING_PROFILES[i]);
+        const struct timing *a = timing_find_profile(TIMING_PROFILES[i]);
         for (int k = 0; k < TIMING_PROFILES_N; k++) {
-            struct timing both = timing_lenient(a, timing_profile(TIMING_PROFILES[k]));
-            assert_true(timing_is_possible(&both, why));
+            struct timing both = timing_merge_conservatively(a, timing_find_profile(TIMING_PROFILES[k]));
+            assert_true(timing_is_valid(&both, why));
             assert_true(both.interval_ms <= a->interval_ms && both.promise_ms >= a->promise_ms &&
                         both.suspect_ms >= a->suspect_ms);
         }
-        timing_text(a, why);
+        timing_format(a, why);
         assert_string_equal(why, TIMING_PROFILES[i]);
     }
-    assert_null(timing_profile("slow"));
+    assert_null(timing_find_profile("slow"));
 }
 
 int main(void)

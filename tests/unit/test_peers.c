@@ -267,11 +267,11 @@ static int dead_end(struct endpoint *ret)
     struct endpoint any = loopback(0);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    sockaddr_from(&any, &address);
+    sockaddr_from_endpoint(&any, &address);
     assert_true(fd >= 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof(struct sockaddr_in)), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
-    assert_true(sockaddr_to(&address, ret));
+    assert_true(sockaddr_to_endpoint(&address, ret));
     return fd;
 }
 
@@ -383,7 +383,7 @@ static void say_bytes(struct stranger *stranger, const void *bytes, size_t len)
 static int bare_connection(const struct node *node)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(&node->at, &address);
+    socklen_t len = sockaddr_from_endpoint(&node->at, &address);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
     assert_true(fd >= 0);
@@ -465,7 +465,7 @@ static void host_start(struct host *host, struct stranger *next)
     host->listener.data = host;
     assert_int_equal(uv_listen((uv_stream_t *)&host->listener, 8, host_connection), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
-    assert_true(sockaddr_to(&address, &host->at));
+    assert_true(sockaddr_to_endpoint(&address, &host->at));
 }
 
 static void host_closed(uv_handle_t *handle)
@@ -1732,7 +1732,7 @@ static struct credential *fresh_credential(void)
     uint8_t kept[CREDENTIAL_PRIVATE_MAX];
     size_t len;
 
-    assert_int_equal(credential_make(kept, &len), 0);
+    assert_int_equal(credential_generate_key(kept, &len), 0);
     assert_int_equal(credential_open(&credential, kept, len), 0);
     return credential;
 }
@@ -1753,9 +1753,9 @@ static void a_proof_is_good_for_its_own_connection_only(void **state)
     meet(&a, &b);
     meet(&b, &a);
     UNTIL(together(&a, &b));
-    assert_memory_equal(b.last_admit.credential, credential_public(own[0]), CREDENTIAL_SIZE);
-    assert_memory_equal(a.last_admit.credential, credential_public(own[1]), CREDENTIAL_SIZE);
-    peers_expect(a.peers, 2, credential_public(own[1]));
+    assert_memory_equal(b.last_admit.credential, credential_get_public_key(own[0]), CREDENTIAL_SIZE);
+    assert_memory_equal(a.last_admit.credential, credential_get_public_key(own[1]), CREDENTIAL_SIZE);
+    peers_expect(a.peers, 2, credential_get_public_key(own[1]));
     assert_true(together(&a, &b)); /* it has proved it */
 
     copied = hello_of(3, 900); /* a member that has heard the proof of another one */
@@ -1773,7 +1773,7 @@ static void a_proof_is_good_for_its_own_connection_only(void **state)
     join(&stranger, &a, 3, 901, 0);
     UNTIL(peers_is_connected(a.peers, 3));
     unsigned sessions = a.sessions;
-    peers_expect(a.peers, 3, credential_public(own[1]));
+    peers_expect(a.peers, 3, credential_get_public_key(own[1]));
     assert_false(peers_is_connected(a.peers, 3)); /* nor its datagrams */
     assert_true(a.sessions > sessions);
     assert_true(together(&a, &b));

@@ -114,7 +114,7 @@ static void a_tracked_interface(void **state)
     struct plan_candidate candidates[NODES_MAX];
 
     cluster(3);
-    table_set_vip_texts(&table, (int)(vip_at(0) - table.vips), &(struct vip_texts){.track = "uplink"}, VIP_SET_TRACK);
+    table_set_vip_strings(&table, (int)(vip_at(0) - table.vips), &(struct vip_texts){.track = "uplink"}, VIP_SET_TRACK);
     for (int i = 0; i < 2; i++) {
         strcpy(table.nodes[i].tracked[0].name, "uplink");
         table.nodes[i].tracked[0].up = true;

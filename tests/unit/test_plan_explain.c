@@ -138,7 +138,7 @@ static void test_manual_move_to_ineligible_node_is_rejected(void **state)
     vip_at(0);
     assert_pinned_move_result(0, 0, PLAN_CHOSEN, 0);
     assert_pinned_move_result(0, 1, PLAN_CHOSEN, 0);
-    table_set_vip_texts(&table, 0, &(struct vip_texts){.track = "eth1"}, VIP_SET_TRACK);
+    table_set_vip_strings(&table, 0, &(struct vip_texts){.track = "eth1"}, VIP_SET_TRACK);
     for (int i = 0; i < 4; i++) {
         table.nodes[i].n_tracked = 1;
         strcpy(table.nodes[i].tracked[0].name, "eth1");

@@ -100,7 +100,7 @@ static void add_random_vip(int slot, uint32_t n_nodes, uint32_t rarity)
     vip->home = (uint8_t)draw_number_or_zero(rarity, n_nodes + 1);
     homes[slot] = draw_node_or_none(rarity, n_nodes);
     if (draw_one_in_n_chance(rarity)) {
-        bits_put(unsettled, slot, true);
+        bitset_assign(unsettled, slot, true);
     }
 
     if (draw_one_in_n_chance(rarity)) {

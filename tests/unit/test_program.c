@@ -1,4 +1,4 @@
-/* Tests that program_trusted() rejects exactly those paths that another user could redirect to another
+/* Tests that program_verify_trusted() rejects exactly those paths that another user could redirect to another
  * program. */
 
 #include <setjmp.h>
@@ -77,7 +77,7 @@ static void test_path_is_trusted_only_if_others_cannot_redirect_it(void **state)
            dir, OTHER_UID, OTHER_UID, CASES[i].setup_command);
         snprintf(path, sizeof path, "%s/%s", dir, CASES[i].path);
         assert_true(runs_original_program(path));
-        int err = program_trusted(path, why, sizeof why);
+        int err = program_verify_trusted(path, why, sizeof why);
         sh("cd %s && setpriv --reuid %d --regid %d --clear-groups sh -c \"$(cat <<'END'\n%s\nEND\n)\"", dir,
            OTHER_UID, OTHER_UID, REDIRECT_SCRIPT);
         if ((err == 0) != CASES[i].trusted || runs_original_program(path) != CASES[i].trusted) {
@@ -97,11 +97,11 @@ static void test_path_without_a_program_is_rejected(void **state)
                                     {"nosuch/p", "nosuch/p is missing: there is no directory /"}};
     for (size_t i = 0; i < LENGTH(paths); i++) {
         snprintf(path, sizeof path, "%s/%s", dir, paths[i][0]);
-        assert_true(program_trusted(path, why, sizeof why) < 0);
+        assert_true(program_verify_trusted(path, why, sizeof why) < 0);
         assert_non_null(strstr(why, paths[i][1]));
     }
-    assert_true(program_trusted("bin/sh", why, sizeof why) < 0);
-    assert_true(program_trusted("/", why, sizeof why) < 0);
+    assert_true(program_verify_trusted("bin/sh", why, sizeof why) < 0);
+    assert_true(program_verify_trusted("/", why, sizeof why) < 0);
 }
 
 /* The first PATH_MAX - 1 bytes of the path name a trusted program, which must not be checked in its place. */
@@ -115,11 +115,11 @@ static void test_overlong_path_is_rejected(void **state)
     size_t len = (size_t)TEXT_PRINT(program, "%s/p", dir);
     memset(path, '/', sizeof path);
     memcpy(path + PATH_MAX - 1 - len, program, len + 1);
-    assert_int_equal(program_trusted(path, why, sizeof why), 0);
+    assert_int_equal(program_verify_trusted(path, why, sizeof why), 0);
 
     path[PATH_MAX - 1] = 'x';
     path[PATH_MAX] = '\0';
-    assert_int_equal(program_trusted(path, why, sizeof why), -EINVAL);
+    assert_int_equal(program_verify_trusted(path, why, sizeof why), -EINVAL);
 }
 
 static int create_test_directory(void **state)

@@ -354,7 +354,7 @@ static void test_read_round(void **state)
     uint8_t bytes[READ_ROUND_SIZE + 1] = {0};
 
     read_round_encode(&round, bytes);
-    assert_true(read_round_is(bytes, READ_ROUND_SIZE) && !read_round_is(bytes, 0));
+    assert_true(read_round_matches_frame(bytes, READ_ROUND_SIZE) && !read_round_matches_frame(bytes, 0));
     assert_int_equal(read_round_decode(bytes, READ_ROUND_SIZE, &back), 0);
     assert_true(back.answer && back.term == 7 && back.round == UINT64_MAX);
     assert_int_equal(read_round_decode(bytes, READ_ROUND_SIZE - 1, &back), -EBADMSG);

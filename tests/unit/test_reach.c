@@ -50,30 +50,30 @@ static void test_up_to_three_eligible_nodes_probe_a_vip(void **state)
 {
     struct bed *bed = *state;
 
-    assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 2 | 1 << 3);
+    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 2 | 1 << 3);
     bed_links(bed, 2, false); /* A node whose interface is down does not probe. */
-    assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 3 | 1 << 4);
+    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 3 | 1 << 4);
     bed->table->nodes[3].reads_last = 1; /* A node with an older version does not probe. */
-    assert_int_equal(reach_askers(bed->table, 0), 1 << 0 | 1 << 4);
+    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0 | 1 << 4);
     bed_fence(bed, 4); /* A fenced node does not probe. */
-    assert_int_equal(reach_askers(bed->table, 0), 1 << 0);
+    assert_int_equal(reach_select_probers(bed->table, 0), 1 << 0);
 }
 
 static void test_one_reply_makes_a_vip_reachable(void **state)
 {
     struct bed *bed = *state;
 
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     receive_probe_result(bed, 2, REACH_NO_NEIGHBOUR);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_NEIGHBOUR);
     receive_probe_result(bed, 3, REACH_ANSWERED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
     receive_probe_result(bed, 3, REACH_SILENT);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     receive_probe_result(bed, 2, REACH_UNKNOWN);
     receive_probe_result(bed, 3, REACH_UNKNOWN);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
 static void test_prober_that_fails_twice_is_listed_while_others_succeed(void **state)
@@ -83,16 +83,16 @@ static void test_prober_that_fails_twice_is_listed_while_others_succeed(void **s
     receive_probe_result(bed, 3, REACH_ANSWERED);
     receive_probe_result(bed, 2, REACH_OTHER_MAC);
     /* A single failed probe does not count. */
-    assert_int_equal(core_reached_but_by(bed->core, 0), 0);
+    assert_int_equal(core_get_failing_probers(bed->core, 0), 0);
     receive_probe_result(bed, 2, REACH_OTHER_MAC);
-    assert_int_equal(core_reached_but_by(bed->core, 0), 1 << 2);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
+    assert_int_equal(core_get_failing_probers(bed->core, 0), 1 << 2);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
     receive_probe_result(bed, 3, REACH_SILENT);
     /* If no prober gets a reply, none is listed. */
-    assert_int_equal(core_reached_but_by(bed->core, 0), 0);
+    assert_int_equal(core_get_failing_probers(bed->core, 0), 0);
     receive_probe_result(bed, 3, REACH_ANSWERED);
     receive_probe_result(bed, 2, REACH_ANSWERED);
-    assert_int_equal(core_reached_but_by(bed->core, 0), 0);
+    assert_int_equal(core_get_failing_probers(bed->core, 0), 0);
 }
 
 static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **state)
@@ -101,22 +101,22 @@ static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **
 
     receive_probe_result(bed, 2, REACH_FILTERED);
     receive_probe_result(bed, 3, REACH_FILTERED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     /* Filtered probes count once the owner reports a fault of its kernel. */
     receive_probe_result(bed, 1, REACH_NO_ROUTE);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_ROUTE);
     receive_probe_result(bed, 1, REACH_DROPPED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_DROPPED);
     receive_probe_result(bed, 1, REACH_MUTE);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_MUTE);
     /* The owner's report that it is isolated does not count, as the probers found its hardware address. */
     receive_probe_result(bed, 1, REACH_ALONE);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     receive_probe_result(bed, 1, REACH_UNKNOWN);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
 /* This tests rule R1 of docs/safety.md. Node b holds the VIP, and the nodes a, c and d probe it. */
@@ -129,40 +129,40 @@ static void test_vip_moves_only_if_probers_and_owner_agree(void **state)
     const struct reach_words dead = {.askers = all, .failed = all, .own = REACH_ALONE};
     struct reach_words words = dead;
 
-    assert_true(reach_leaves(&words, all));
-    assert_false(reach_leaves(&words, 0)); /* No node could take the VIP. */
+    assert_true(reach_vip_must_move(&words, all));
+    assert_false(reach_vip_must_move(&words, 0)); /* No node could take the VIP. */
     /* Only node e could take the VIP, and nothing shows that e reaches the subnet. */
-    assert_false(reach_leaves(&words, 16));
+    assert_false(reach_vip_must_move(&words, 16));
     /* The owner reaches other hosts, so a firewall may drop the probes, or the probers are cut off
      * together. */
     words.own = REACH_UNKNOWN;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words = dead;
     /* A single failing prober may be faulty itself. */
     words.failed = c;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words.failed = a | c;
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
     words.answered = d;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     /* A single prober is enough if there is no other one. */
     words = (struct reach_words){.askers = c, .failed = c, .own = REACH_ALONE};
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
     words = (struct reach_words){.askers = all, .failed = all, .own = REACH_NO_ARP};
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
     /* Two probers get replies from the owner's own address, but not from the VIP. */
     words = (struct reach_words){.askers = all, .failed = all, .compared = a | c, .own = REACH_UNKNOWN};
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
     words.compared = a;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words.compared = a | c;
     words.answered = d;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     /* A firewall may drop the probes, so they do not count. */
     words = (struct reach_words){.askers = all, .filtered = all, .own = REACH_ALONE};
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words.own = REACH_NO_ROUTE;
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
 }
 
 /* Node b has no route to clients beyond the subnet, while other nodes have one. */
@@ -178,30 +178,30 @@ static void test_missing_gateway_counts_only_if_other_nodes_have_one(void **stat
     receive_probe_result(bed, 2, REACH_ANSWERED);
     /* If no node has a gateway, the network is meant to be that way. */
     receive_probe_result(bed, 1, REACH_NO_GATEWAY);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
     receive_probe_result(bed, 2, REACH_ANSWERED_FAR);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_GATEWAY);
     receive_probe_result(bed, 1, REACH_UNKNOWN);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
 
     /* A silent gateway makes the VIP unreachable, but does not move it: the other nodes' gateway may be
      * silent, too. */
     receive_probe_result(bed, 1, REACH_GATEWAY_SILENT);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_GATEWAY_SILENT);
     receive_probe_result(bed, 1, REACH_UNKNOWN);
 
-    assert_true(reach_leaves(&words, all));
+    assert_true(reach_vip_must_move(&words, all));
     /* The only node that could take the VIP has no gateway either. */
-    assert_false(reach_leaves(&words, d));
+    assert_false(reach_vip_must_move(&words, d));
     words.far = a; /* A single prober with a gateway is not enough. */
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words.far = all;
     words.own = REACH_UNKNOWN;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
     words.own = REACH_GATEWAY_SILENT;
-    assert_false(reach_leaves(&words, all));
+    assert_false(reach_vip_must_move(&words, all));
 }
 
 /* The leader records a lasting failure in the table, and the planner then moves the VIP away from that
@@ -242,7 +242,7 @@ static void test_failback_to_an_unreachable_node_backs_off(void **state)
     unsigned returns = 0;
 
     bed->table->format = 2;
-    bed->table->timing = *timing_profile("wan");
+    bed->table->timing = *timing_find_profile("wan");
     bed->table->settings.failback_ms = 1;
     bed->table->vips[0].settings.n_prefers = 1;
     bed->table->vips[0].settings.prefers[0] = (struct prefer){.node = 1, .weight = 100};
@@ -339,7 +339,7 @@ static void test_unreachable_vip_is_recorded_after_one_prober_fails_twice(void *
     bed_lead(bed);
     assert_int_equal(run_and_count_reach_entries(bed, 100, 5000, 2), 0);
     /* A status query shows the failure although it is not recorded. */
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     /* A single failure of another prober is not recorded either. */
     assert_int_equal(run_and_count_reach_entries(bed, 5100, 6000, 3), 0);
     assert_int_equal(run_and_count_reach_entries(bed, 6100, 7000, 2), 1);
@@ -352,15 +352,15 @@ static void test_blocked_vip_is_unreachable_if_it_replied_on_its_last_owner(void
     struct bed *bed = *state;
 
     receive_probe_result(bed, 2, REACH_CLOSED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     receive_probe_result(bed, 2, REACH_ANSWERED);
     /* The VIP has replied on this node before, so a new firewall rule may drop just the probes. */
     receive_probe_result(bed, 2, REACH_CLOSED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_move(bed, 0, 3);
     bed_applied(bed);
     receive_probe_result(bed, 2, REACH_CLOSED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_NO);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_CLOSED);
 }
 
@@ -374,9 +374,9 @@ static void test_move_discards_earlier_probe_results(void **state)
     late.reaches[0] = (struct reach_item){.vip = 0, .reach = REACH_SILENT};
     bed_move(bed, 0, 2);
     bed_applied(bed);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_hear(bed, &late); /* This result is from before the move. */
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_UNKNOWN);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
 /* This node's own probe result goes out with the next heartbeat, unless the VIP has moved since the probe. */
@@ -393,7 +393,7 @@ static void test_probe_result_is_sent_in_one_heartbeat(void **state)
     assert_non_null(action);
     assert_int_equal(action->heartbeat.n_reaches, 1);
     assert_int_equal(action->heartbeat.reaches[0].reach, REACH_ANSWERED);
-    assert_int_equal(core_reached(bed->core, 0, &why), REACHED_YES);
+    assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
     bed_at(bed, 200);
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.n_reaches, 0);
 }
@@ -419,7 +419,7 @@ static void test_probes_without_reply_are_classified(void **state)
     };
 
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        assert_int_equal(reach_judge(&all[i].silence), all[i].reach);
+        assert_int_equal(reach_classify_timeout(&all[i].silence), all[i].reach);
     }
 }
 

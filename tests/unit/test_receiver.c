@@ -16,7 +16,7 @@
 #include "base/secret.h"
 #include "base/utf8.h"
 #include "io/process/child.h"
-#include "notify/order.h"
+#include "notify/delivery_request.h"
 #include "ownership/core_state.h"
 #include "table/attribute.h"
 #include "table/command.h"
@@ -79,14 +79,14 @@ static void test_receiver_attributes_are_validated(void **state)
     (void)state;
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct receiver receiver;
-        receiver_default(&receiver);
-        bool is_valid = receiver_read(&receiver, cases[i].key, cases[i].text) == NULL;
+        receiver_init_defaults(&receiver);
+        bool is_valid = receiver_parse_attribute(&receiver, cases[i].key, cases[i].text) == NULL;
         if (is_valid != cases[i].is_valid) {
             fail_msg("%s \"%s\"", RECEIVER_ATTRIBUTES[cases[i].key].name, cases[i].text);
         }
-        if (is_valid && cases[i].key < RECEIVER_WAYS_N) {
-            assert_null(receiver_wrong(&receiver));
-            assert_string_equal(receiver_value(&receiver, cases[i].key), cases[i].text);
+        if (is_valid && cases[i].key < RECEIVER_METHODS_N) {
+            assert_null(receiver_validate(&receiver));
+            assert_string_equal(receiver_get_attribute(&receiver, cases[i].key), cases[i].text);
         }
     }
 }
@@ -106,13 +106,13 @@ static void test_webhook_url_is_shown_without_secrets(void **state)
     (void)state;
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct receiver receiver;
-        receiver_default(&receiver);
-        assert_null(receiver_read(&receiver, RECEIVER_KEY_WEBHOOK, cases[i][0]));
-        assert_string_equal(receiver_public(&receiver, shown), cases[i][1]);
-        assert_false(receiver_is_hidden(&receiver));
-        assert_null(receiver_read(&receiver, RECEIVER_KEY_WEBHOOK, shown));
-        assert_int_equal(receiver_is_hidden(&receiver), strstr(shown, "***") != NULL);
-        assert_int_equal(receiver_wrong(&receiver) != NULL, strstr(shown, "***") != NULL);
+        receiver_init_defaults(&receiver);
+        assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, cases[i][0]));
+        assert_string_equal(receiver_redact_target(&receiver, shown), cases[i][1]);
+        assert_false(receiver_has_redacted_url(&receiver));
+        assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, shown));
+        assert_int_equal(receiver_has_redacted_url(&receiver), strstr(shown, "***") != NULL);
+        assert_int_equal(receiver_validate(&receiver) != NULL, strstr(shown, "***") != NULL);
     }
 }
 
@@ -131,22 +131,22 @@ static void test_secrets_in_strings_are_masked(void **state)
 
     (void)state;
     for (size_t i = 0; i < LENGTH(cases); i++) {
-        assert_string_equal(secret_hide(cases[i][0], shown, sizeof shown), cases[i][1]);
+        assert_string_equal(secret_redact(cases[i][0], shown, sizeof shown), cases[i][1]);
     }
-    assert_string_equal(secret_hide("https://host/x", shown, 10), "https://h");
+    assert_string_equal(secret_redact("https://host/x", shown, 10), "https://h");
 }
 
 static void test_filter_matches_names_and_wildcards(void **state)
 {
     (void)state;
-    assert_true(receiver_filter_has("", "web"));
-    assert_true(receiver_filter_has("db,web", "web"));
-    assert_true(receiver_filter_has("db-*,w*b", "web"));
-    assert_true(receiver_filter_has("*", "web"));
-    assert_true(receiver_filter_has("*b*b*", "abcb"));
-    assert_false(receiver_filter_has("db,we", "web"));
-    assert_false(receiver_filter_has("webs", "web"));
-    assert_false(receiver_filter_has("*bb", "web"));
+    assert_true(receiver_filter_matches("", "web"));
+    assert_true(receiver_filter_matches("db,web", "web"));
+    assert_true(receiver_filter_matches("db-*,w*b", "web"));
+    assert_true(receiver_filter_matches("*", "web"));
+    assert_true(receiver_filter_matches("*b*b*", "abcb"));
+    assert_false(receiver_filter_matches("db,we", "web"));
+    assert_false(receiver_filter_matches("webs", "web"));
+    assert_false(receiver_filter_matches("*bb", "web"));
 }
 
 static struct outcome apply_command(struct table *table, const struct command *command)
@@ -181,9 +181,9 @@ static struct command make_mail_receiver_command(const char *name, const char *m
 {
     struct command command = {.type = COMMAND_NOTIFY_SET, .format = 2};
 
-    receiver_default(&command.notify.spec);
+    receiver_init_defaults(&command.notify.spec);
     snprintf(command.notify.spec.name, NAME_SIZE, "%s", name);
-    assert_null(receiver_read(&command.notify.spec, RECEIVER_KEY_MAIL, mail));
+    assert_null(receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_MAIL, mail));
     return command;
 }
 
@@ -275,7 +275,7 @@ static enum severity get_last_event_severity(const struct table *table, bool *re
 {
     struct notice_event event;
 
-    assert_true(notice_judge(table, table->n_history - 1, &event));
+    assert_true(notice_classify_event(table, table->n_history - 1, &event));
     *ret_over = event.over;
     return event.severity;
 }
@@ -313,24 +313,28 @@ static void test_receiver_filters_select_events(void **state)
 
     (void)state;
     append_history_entry(table, HISTORY_FENCE, 1, "b");
-    assert_true(notice_judge(table, table->n_history - 1, &event) && notice_wants(table, &receiver, &event));
+    assert_true(notice_classify_event(table, table->n_history - 1, &event) &&
+                notice_filter_matches_event(table, &receiver, &event));
     strcpy(receiver.nodes, "a");
-    assert_false(notice_wants(table, &receiver, &event));
+    assert_false(notice_filter_matches_event(table, &receiver, &event));
     strcpy(receiver.nodes, "b*");
-    assert_true(notice_wants(table, &receiver, &event));
+    assert_true(notice_filter_matches_event(table, &receiver, &event));
     strcpy(receiver.vips, "web");
-    assert_false(notice_wants(table, &receiver, &event)); /* A VIP filter excludes node events. */
+    assert_false(
+        notice_filter_matches_event(table, &receiver, &event)); /* A VIP filter excludes node events. */
     append_history_entry(table, HISTORY_TAKEN, 1, "web");
-    assert_true(notice_judge(table, table->n_history - 1, &event) && notice_wants(table, &receiver, &event));
+    assert_true(notice_classify_event(table, table->n_history - 1, &event) &&
+                notice_filter_matches_event(table, &receiver, &event));
     receiver.severity = SEVERITY_CRITICAL;
-    assert_true(notice_wants(table, &receiver, &event));
+    assert_true(notice_filter_matches_event(table, &receiver, &event));
     append_history_entry(table, HISTORY_DEFENDED, 1, "web");
-    assert_true(notice_judge(table, table->n_history - 1, &event) && !notice_wants(table, &receiver, &event));
+    assert_true(notice_classify_event(table, table->n_history - 1, &event) &&
+                !notice_filter_matches_event(table, &receiver, &event));
     append_history_entry(table, HISTORY_CLEAR, 1, "b");
-    assert_false(notice_judge(table, table->n_history - 1, &event));
-    assert_false(notice_has_test(table, &receiver, 0, table->n_history));
+    assert_false(notice_classify_event(table, table->n_history - 1, &event));
+    assert_false(notice_has_test_event(table, &receiver, 0, table->n_history));
     append_history_entry(table, HISTORY_NOTIFY_TEST, SLOT_NONE, "ops");
-    assert_true(notice_has_test(table, &receiver, 0, table->n_history));
+    assert_true(notice_has_test_event(table, &receiver, 0, table->n_history));
     free(table);
 }
 
@@ -347,7 +351,7 @@ static struct notice *compose_test_notice(struct table *table, struct receiver *
     table->nodes[0].used = false;
     table->nodes[1].used = false;
     receiver->end = table->n_history;
-    return notice_make(&lasting_view, receiver);
+    return notice_compose_message(&lasting_view, receiver);
 }
 
 static void test_line_breaks_in_names_are_removed_from_notices(void **state)
@@ -390,7 +394,7 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
         buffer_print(&notice->text, "\u00f6"); /* These characters form one overlong word. */
     }
     buffer_print(&notice->text, "\nend\n");
-    notice_mail(notice, &text);
+    notice_write_mail(notice, &text);
     body = strstr(bytes, "\r\n\r\n");
     assert_non_null(body);
     assert_memory_equal(body + 4, "Now\r\n\r\n  w\u00f6rd-000 w", 20);
@@ -399,7 +403,7 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
         unsigned n = 0;
         for (const char *at = line; *at != '\r'; n++) {
             uint32_t code;
-            at += utf8_take(at, &code);
+            at += utf8_decode_char(at, &code);
             assert_int_not_equal(code, UTF8_INVALID);
             if (code == '-') {
                 words++;
@@ -442,7 +446,7 @@ static void test_mail_subject_is_encoded_as_ascii(void **state)
 
         snprintf(notice->title, sizeof notice->title, "%s", cases[i][0]);
         snprintf(expected, sizeof expected, "\r\nSubject: %s\r\nDate: ", cases[i][1]);
-        notice_mail(notice, &text);
+        notice_write_mail(notice, &text);
         if (strstr(bytes, expected) == NULL) {
             fail_msg("%s: %.300s", cases[i][0], bytes);
         }
@@ -466,7 +470,7 @@ static void test_resolved_alert_is_dated_before_its_event(void **state)
     table->history[(table->n_history - 1) % HISTORY_MAX].at_ms = 1699999990000;
     struct notice *notice = compose_test_notice(table, &receiver); /* The time is 1700000000000 ms. */
     assert_non_null(notice);
-    notice_json(notice, true, &text);
+    notice_write_json(notice, true, &text);
     assert_non_null(strstr(bytes, "VipdNodeDown"));
     assert_non_null(strstr(
         bytes, "\"startsAt\": \"2023-11-14T22:12:10.000Z\", \"endsAt\": \"2023-11-14T22:12:10.000Z\""));
@@ -497,7 +501,7 @@ static void test_largest_json_message_is_not_truncated(void **state)
     }
     memset(notice->text.bytes, '"', notice->text.size - 1);
     notice->unheld = 1;
-    notice_json(notice, false, &text);
+    notice_write_json(notice, false, &text);
     assert_true(text.used > 65536);
     assert_string_equal(text.bytes + text.used - 3, "]}\n");
     free(text.bytes);
@@ -520,31 +524,31 @@ static void test_long_message_reaches_chat_untruncated(void **state)
         buffer_print(&notice->text, "line %d\n", i);
     }
     buffer_print(&notice->text, "the end");
-    notice_json(notice, false, &json);
+    notice_write_json(notice, false, &json);
     assert_non_null(strstr(bytes, "the end```\""));
     free(notice);
     free(table);
 }
 
-static bool parse_delivery_request(const char *text, struct order *ret)
+static bool parse_delivery_request(const char *text, struct delivery_request *ret)
 {
     static char bytes[1024];
     size_t len = strlen(text);
 
     memcpy(bytes, text, len + 1);
-    return order_parse(bytes, len, ret);
+    return delivery_request_parse(bytes, len, ret);
 }
 
 static void test_incomplete_delivery_request_is_rejected(void **state)
 {
-    struct order order;
+    struct delivery_request order;
 
     (void)state;
     assert_true(parse_delivery_request("url smtp://[::1]:25\nfrom a@b\nto c\nto d\n\nhello\n", &order));
     assert_true(order.n_to == 2 && strcmp(order.to[1], "d") == 0 && order.message_len == 6 &&
-                order_is_mail(&order) && order_is_local(&order));
+                delivery_is_mail(&order) && delivery_is_to_localhost(&order));
     assert_true(parse_delivery_request("proxy http://p:1\nurl https://host/x\n\n{}", &order));
-    assert_true(order.message_len == 2 && !order_is_mail(&order) && !order_is_local(&order));
+    assert_true(order.message_len == 2 && !delivery_is_mail(&order) && !delivery_is_to_localhost(&order));
     assert_false(parse_delivery_request("", &order));
     assert_false(parse_delivery_request("url https://host/x", &order));
     assert_false(parse_delivery_request("url https://host/x\n", &order));
@@ -562,7 +566,7 @@ static void test_only_loopback_hosts_count_as_local(void **state)
     static const char *const others[] = {"localhost.example.com", "localhost2:25", "127.0.0.1.example.com",
                                          "127.example.com",       "[::10]",        "[::1:2]",
                                          "localhost@example.com", "example.com"};
-    struct order order;
+    struct delivery_request order;
     char text[128];
 
     (void)state;
@@ -573,7 +577,7 @@ static void test_only_loopback_hosts_count_as_local(void **state)
         snprintf(text, sizeof text, "url smtp://%s\nfrom a@b\nto c\nca /etc/ca.pem\n\nx", host);
         assert_true(parse_delivery_request(text, &order));
         assert_string_equal(order.ca, "/etc/ca.pem");
-        if (order_is_local(&order) != is_local) {
+        if (delivery_is_to_localhost(&order) != is_local) {
             fail_msg("%s", host);
         }
     }
@@ -587,7 +591,7 @@ static void test_smtp_greeting_uses_fully_qualified_host_name(void **state)
         {"smtp://mail/b.example.com", "a.example.com", "smtp://mail/b.example.com"},
         {"smtp://mail", "a", "smtp://mail"},
     };
-    struct order order;
+    struct delivery_request order;
     char text[128];
     char url[40];
 
@@ -595,11 +599,11 @@ static void test_smtp_greeting_uses_fully_qualified_host_name(void **state)
     for (size_t i = 0; i < LENGTH(cases); i++) {
         snprintf(text, sizeof text, "url %s\nfrom a@b\nto c\n\nx", cases[i][0]);
         assert_true(parse_delivery_request(text, &order));
-        assert_string_equal(order_greeting(&order, cases[i][1], url, sizeof url), cases[i][2]);
+        assert_string_equal(delivery_add_ehlo_name_to_url(&order, cases[i][1], url, sizeof url), cases[i][2]);
     }
     assert_true(parse_delivery_request("url smtp://mail\nfrom a@b\nto c\n\nx", &order));
     /* A host name that does not fit into the buffer is left out, not truncated. */
-    assert_string_equal(order_greeting(&order, "a.example.com", url, 24), "smtp://mail");
+    assert_string_equal(delivery_add_ehlo_name_to_url(&order, "a.example.com", url, 24), "smtp://mail");
 }
 
 static void test_passwords_are_sent_only_over_tls_or_loopback(void **state)
@@ -616,12 +620,12 @@ static void test_passwords_are_sent_only_over_tls_or_loopback(void **state)
         {"url http://127.0.0.1:8065/x\nproxy http://proxy:3128\n\n{}", false},
         {"url smtp://mail.example.com\nfrom a@b\nto c\n\nx", true}, /* A remote mail server must offer TLS. */
     };
-    struct order order;
+    struct delivery_request order;
 
     (void)state;
     for (size_t i = 0; i < LENGTH(cases); i++) {
         assert_true(parse_delivery_request(cases[i].text, &order));
-        if (order_hides_password(&order) != cases[i].hides) {
+        if (delivery_may_send_password(&order) != cases[i].hides) {
             fail_msg("%s", cases[i].text);
         }
     }
@@ -638,7 +642,7 @@ static void test_webhook_url_is_masked_in_server_responses(void **state)
         {"no_service", "no_service"},
         {"", ""},
     };
-    struct order order;
+    struct delivery_request order;
 
     (void)state;
     assert_true(parse_delivery_request("url http://chat.example.com/services/T00/B00/sesame\n\n{}", &order));
@@ -646,7 +650,7 @@ static void test_webhook_url_is_masked_in_server_responses(void **state)
         char answer[120];
 
         snprintf(answer, sizeof answer, "%s", cases[i][0]);
-        order_cover(&order, answer);
+        delivery_redact_url_in_response(&order, answer);
         assert_string_equal(answer, cases[i][1]);
     }
 }

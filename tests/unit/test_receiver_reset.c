@@ -17,11 +17,11 @@ static void test_reset_list_loses_its_old_items(void **state)
     for (size_t i = 0; i < sizeof LISTS / sizeof LISTS[0]; i++) {
         struct receiver receiver;
 
-        receiver_default(&receiver);
-        assert_null(receiver_read(&receiver, LISTS[i], "old"));
-        receiver_empty(&receiver, LISTS[i]);
-        assert_null(receiver_read(&receiver, LISTS[i], "new"));
-        assert_string_equal(receiver_value(&receiver, LISTS[i]), "new");
+        receiver_init_defaults(&receiver);
+        assert_null(receiver_parse_attribute(&receiver, LISTS[i], "old"));
+        receiver_reset_attribute(&receiver, LISTS[i]);
+        assert_null(receiver_parse_attribute(&receiver, LISTS[i], "new"));
+        assert_string_equal(receiver_get_attribute(&receiver, LISTS[i]), "new");
     }
 }
 
@@ -29,9 +29,10 @@ static void test_change_from_webhook_to_mail_drops_the_url(void **state)
 {
     struct receiver receiver;
 
-    receiver_default(&receiver);
-    assert_null(receiver_read(&receiver, RECEIVER_KEY_WEBHOOK, "https://chat.example.com/hooks/abc"));
-    assert_null(receiver_read(&receiver, RECEIVER_KEY_MAIL, "ops@example.com"));
+    receiver_init_defaults(&receiver);
+    assert_null(
+        receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, "https://chat.example.com/hooks/abc"));
+    assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_MAIL, "ops@example.com"));
     assert_string_equal(receiver.target, "ops@example.com");
 }
 

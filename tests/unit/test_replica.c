@@ -34,19 +34,20 @@ static void test_node_is_caught_up_at_end_of_startup_log(void **state)
     (void)state;
 
     table->cluster_id = 1;
-    assert_false(replica_arrives(&replica, table));
+    assert_false(replica_has_just_caught_up(&replica, table));
     replica_start(&replica, &disk, &(struct timing){0});
-    assert_false(replica_arrives(&replica, table));
-    replica_disk(&replica, 2, 12); /* Entries written since the start do not raise the target. */
-    assert_false(replica_arrives(&replica, table));
-    replica_disk(&replica, 3, 8);
-    assert_true(replica_arrives(&replica, table));
+    assert_false(replica_has_just_caught_up(&replica, table));
+    replica_record_disk_progress(&replica, 2,
+                                 12); /* Entries written since the start do not raise the target. */
+    assert_false(replica_has_just_caught_up(&replica, table));
+    replica_record_disk_progress(&replica, 3, 8);
+    assert_true(replica_has_just_caught_up(&replica, table));
     table->cluster_id = 0; /* The cluster has not been bootstrapped. */
-    assert_false(replica_arrives(&replica, table));
+    assert_false(replica_has_just_caught_up(&replica, table));
     table->cluster_id = 1;
     replica.caught_up = true;
-    assert_false(replica_arrives(&replica, table));
-    struct event event = replica_disk_event(&replica);
+    assert_false(replica_has_just_caught_up(&replica, table));
+    struct event event = replica_make_disk_event(&replica);
     assert_int_equal(event.type, EV_DISK);
     assert_int_equal(event.disk.last_term, 3);
     assert_int_equal(event.disk.target, 8);
@@ -75,10 +76,10 @@ static void test_snapshot_with_wrong_index_is_rejected(void **state)
     (void)state;
 
     table->format = FORMAT_LAST;
-    assert_int_equal(replica_snapshot(table, &data, &len), 0);
-    assert_int_equal(replica_restore(6, data, len, read), -EBADMSG);
+    assert_int_equal(replica_encode_snapshot(table, &data, &len), 0);
+    assert_int_equal(replica_restore_snapshot(6, data, len, read), -EBADMSG);
     table_init(read);
-    assert_int_equal(replica_restore(7, data, len, read), 0);
+    assert_int_equal(replica_restore_snapshot(7, data, len, read), 0);
     assert_int_equal(read->applied, 7);
     free(data);
     free(read);

@@ -66,13 +66,13 @@ static int close_requester_and_loop(void **state)
 static void test_request_in_time_returns_result_and_argument(void **state)
 {
     int value = 7;
-    requester_set_patience(requester, 60000);
-    assert_int_equal(requester_ask(requester, increment_argument, &value, sizeof value), 8);
+    requester_set_timeout(requester, 60000);
+    assert_int_equal(requester_run_request(requester, increment_argument, &value, sizeof value), 8);
     assert_int_equal(value, 8);
-    assert_false(requester_is_late(requester));
+    assert_false(requester_has_late_request(requester));
 
     /* Without a requester, the request runs in the calling thread. */
-    assert_int_equal(requester_ask(NULL, increment_argument, &value, sizeof value), 9);
+    assert_int_equal(requester_run_request(NULL, increment_argument, &value, sizeof value), 9);
     assert_int_equal(n_idle_calls, 0);
 }
 
@@ -81,30 +81,33 @@ static void test_late_request_blocks_others_until_it_completes(void **state)
     int value = 7;
     int other = 1;
 
-    requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_set_timeout(requester, 1);
+    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+                     REQUESTER_LATE);
     requester_set_late_callback(requester, on_late_result, &n_late_results);
-    assert_true(requester_is_late(requester));
-    assert_int_equal(requester_ask(requester, increment_argument, &other, sizeof other), REQUESTER_BUSY);
+    assert_true(requester_has_late_request(requester));
+    assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other),
+                     REQUESTER_BUSY);
     assert_int_equal(other, 1);
     uv_sem_post(&rtnl_lock);
     while (n_idle_calls == 0) {
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
     assert_int_equal(n_late_results, 1);
-    assert_false(requester_is_late(requester));
-    requester_set_patience(requester, -1);
-    assert_int_equal(requester_ask(requester, increment_argument, &other, sizeof other), 2);
+    assert_false(requester_has_late_request(requester));
+    requester_set_timeout(requester, -1);
+    assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other), 2);
 }
 
 static void test_waiting_for_idle_completes_a_late_request(void **state)
 {
     int value = 7;
-    requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_set_timeout(requester, 1);
+    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+                     REQUESTER_LATE);
     requester_set_late_callback(requester, on_late_result, &n_late_results);
     uv_sem_post(&rtnl_lock);
-    requester_settle(requester);
+    requester_wait_until_idle(requester);
     assert_int_equal(n_late_results, 1);
     assert_int_equal(n_idle_calls, 1);
 }
@@ -112,10 +115,11 @@ static void test_waiting_for_idle_completes_a_late_request(void **state)
 static void test_late_request_leaves_callers_argument_unchanged(void **state)
 {
     int value = 7;
-    requester_set_patience(requester, 1);
-    assert_int_equal(requester_ask(requester, increment_after_lock, &value, sizeof value), REQUESTER_LATE);
+    requester_set_timeout(requester, 1);
+    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+                     REQUESTER_LATE);
     uv_sem_post(&rtnl_lock);
-    requester_settle(requester);
+    requester_wait_until_idle(requester);
     assert_int_equal(value, 7);
 }
 

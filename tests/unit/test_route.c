@@ -20,7 +20,7 @@ static void assert_parse_error(bool is_rule, const char *text, const char *word,
 {
     struct route_error error = {.expected = NULL};
 
-    assert_false(vip_path_is(is_rule, text, &error));
+    assert_false(vip_route_or_rule_is_valid(is_rule, text, &error));
     assert_non_null(error.expected);
     assert_string_equal(error.word, word);
     if (strstr(error.expected, expected) == NULL) {
@@ -52,14 +52,14 @@ static void test_invalid_routes_and_rules_are_rejected(void **state)
     assert_parse_error(true, "prohibit", "", "which packets");
     assert_parse_error(true, "from 10.0.0.50 table 100 dport 90-80", "90-80", "a port");
     assert_parse_error(true, "fwmark 0x1/zz table 1", "0x1/zz", "a mark");
-    assert_false(vip_path_is(false, "", NULL));
-    assert_false(vip_path_is(false, "default via 10.0.0.1,default via 10.0.0.2", NULL));
-    assert_true(vip_routes_are("default via 10.0.0.1,192.0.2.0/24 dev eth1", 4));
-    assert_false(vip_routes_are("default via 10.0.0.1", 6));
-    assert_false(vip_routes_are("default via 10.0.0.1,", 4));
-    assert_false(vip_routes_are("default via 10.0.0.1,192.0.2.0/24 via fd00::1", 0));
-    assert_true(vip_rules_are("fwmark 1 table 100", 6));
-    assert_false(vip_rules_are("from 10.0.0.50 table 100", 6));
+    assert_false(vip_route_or_rule_is_valid(false, "", NULL));
+    assert_false(vip_route_or_rule_is_valid(false, "default via 10.0.0.1,default via 10.0.0.2", NULL));
+    assert_true(vip_route_list_is_valid("default via 10.0.0.1,192.0.2.0/24 dev eth1", 4));
+    assert_false(vip_route_list_is_valid("default via 10.0.0.1", 6));
+    assert_false(vip_route_list_is_valid("default via 10.0.0.1,", 4));
+    assert_false(vip_route_list_is_valid("default via 10.0.0.1,192.0.2.0/24 via fd00::1", 0));
+    assert_true(vip_rule_list_is_valid("fwmark 1 table 100", 6));
+    assert_false(vip_rule_list_is_valid("from 10.0.0.50 table 100", 6));
 }
 
 /* ------------------------------------------------------------------ in the kernel */
@@ -70,7 +70,7 @@ static struct gateway parse_gateway_route(const char *text, uint8_t family)
 
     memset(&gateway, 0, sizeof gateway);
     gateway.family = family;
-    assert_true(vip_route_next(&text, &gateway.route, NULL));
+    assert_true(vip_route_parse_next(&text, &gateway.route, NULL));
     for (int i = 0; i < gateway.route.n_hops; i++) {
         gateway.ifindex[i] =
             (int32_t)if_nametoindex(gateway.route.hops[i].dev[0] != '\0' ? gateway.route.hops[i].dev : "v0");
@@ -89,16 +89,16 @@ static void test_route_in_missing_vrf_is_not_added(void **state)
     assert_string_equal(gateway.route.vrf, "blue");
     close(netns_new());
     sh("ip link add blue type veth peer name red");
-    assert_int_equal(vrf_table("blue", &table), -ENODEV);
-    assert_int_equal(gateway_set(&gateway, true, NULL), -ENODEV);
-    assert_int_equal(gateway_set(&gateway, false, NULL), 0);
+    assert_int_equal(route_find_vrf_table("blue", &table), -ENODEV);
+    assert_int_equal(gateway_set_route(&gateway, true, NULL), -ENODEV);
+    assert_int_equal(gateway_set_route(&gateway, false, NULL), 0);
 }
 
 static struct vip_rule parse_policy_rule(const char *text)
 {
     struct vip_rule rule;
 
-    assert_true(vip_rule_next(&text, &rule, NULL));
+    assert_true(vip_rule_parse_next(&text, &rule, NULL));
     return rule;
 }
 
@@ -179,12 +179,12 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
     for (size_t i = 0; i < LENGTH(ROUTES); i++) {
         struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
         for (int attempt = 0; attempt < 2; attempt++) {
-            int err = gateway_set(&gateway, true, NULL);
+            int err = gateway_set_route(&gateway, true, NULL);
             if (err != (attempt ? GATEWAY_EXISTS : 0) || !says(SHOW_ROUTES_AND_RULES, ROUTES[i].shown)) {
                 fail_msg("%s: %d\n%s", ROUTES[i].text, err, output(SHOW_ROUTES_AND_RULES));
             }
         }
-        assert_int_equal(gateway_set(&gateway, false, NULL), 0);
+        assert_int_equal(gateway_set_route(&gateway, false, NULL), 0);
         char *after = output(SHOW_ROUTES_AND_RULES);
         assert_string_equal(after, before);
         free(after);
@@ -209,8 +209,9 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
  * subnet. The kernel replies through the first, so a strict rp_filter drops what arrives on the second. */
 static int look_up_incoming_packet(const char *dev)
 {
-    return route_follow(&(struct route_packet){
-        .from = address("10.0.0.5"), .to = address("10.0.0.8"), .comes_by = (int)if_nametoindex(dev)});
+    return route_look_up_next_hop(&(struct route_packet){.from = address("10.0.0.5"),
+                                                         .to = address("10.0.0.8"),
+                                                         .incoming_ifindex = (int)if_nametoindex(dev)});
 }
 
 static void test_route_lookup_detects_strict_rp_filter(void **state)
@@ -229,7 +230,7 @@ static void test_route_lookup_detects_strict_rp_filter(void **state)
     assert_int_equal(look_up_incoming_packet("v1"), 0);
 }
 
-/* gateway_flush() removes what a killed daemon has left, and keeps the host's own identical routes
+/* gateway_flush_marked() removes what a killed daemon has left, and keeps the host's own identical routes
  * and rules. */
 static void test_flush_removes_only_marked_routes_and_rules(void **state)
 {
@@ -245,7 +246,8 @@ static void test_flush_removes_only_marked_routes_and_rules(void **state)
 
     for (size_t i = 0; i < LENGTH(ROUTES); i++) {
         struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
-        assert_true(gateway_set(&gateway, true, NULL) >= 0); /* The host may already have the same route. */
+        assert_true(gateway_set_route(&gateway, true, NULL) >=
+                    0); /* The host may already have the same route. */
     }
     for (size_t i = 0; i < LENGTH(RULES); i++) {
         struct vip_rule rule = parse_policy_rule(RULES[i].text);
@@ -254,7 +256,7 @@ static void test_flush_removes_only_marked_routes_and_rules(void **state)
     struct vip_rule same = parse_policy_rule("from 10.0.0.50 table 100");
     assert_int_equal(gateway_set_rule(&same, 4, false, NULL), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
-    assert_int_equal(gateway_flush(GATEWAY_MARK), 0);
+    assert_int_equal(gateway_flush_marked(GATEWAY_MARK), 0);
     char *after = output(SHOW_ROUTES_AND_RULES);
     assert_string_equal(after, before);
     free(after);

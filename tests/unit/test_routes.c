@@ -83,14 +83,15 @@ static void test_route_of_lost_subnet_is_deleted_once_requester_is_free(void **s
     assert_true(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
 
     vip_routes_set_lost_subnets(routes, &lost, 0);
-    requester_set_patience(requester, 0);
-    assert_int_equal(requester_ask(requester, wait_for_rtnl_lock, &unused, sizeof unused), REQUESTER_LATE);
+    requester_set_timeout(requester, 0);
+    assert_int_equal(requester_run_request(requester, wait_for_rtnl_lock, &unused, sizeof unused),
+                     REQUESTER_LATE);
     vip_routes_reconcile(routes);
     assert_true(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
 
     uv_sem_post(&rtnl_lock);
     assert_true(run_for(&bed->loop, is_late_request_done, NULL, NETNS_DEADLINE_MS) >= 0);
-    requester_set_patience(requester, -1);
+    requester_set_timeout(requester, -1);
     vip_routes_reconcile(routes);
     assert_false(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
     close_bed_with_netlink(bed);

@@ -32,9 +32,13 @@ static void test_backends_of_new_service_are_used_before_first_check(void **stat
     struct service service = make_service(3);
     bool all_failed = true;
 
-    assert_int_equal(service_used(&service, &(struct service_health){.fresh = true}, &all_failed), 7);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, &all_failed),
+        7);
     assert_false(all_failed);
-    assert_int_equal(service_used(&service, &(struct service_health){.fresh = true, .failing = 2}, NULL), 5);
+    assert_int_equal(service_select_backends_for_new_flows(
+                         &service, &(struct service_health){.fresh = true, .failing = 2}, NULL),
+                     5);
 }
 
 static void test_backend_added_later_waits_for_first_passed_check(void **state)
@@ -42,8 +46,11 @@ static void test_backend_added_later_waits_for_first_passed_check(void **state)
     struct service service = make_service(3);
 
     service.backends[1].added = 9;
-    assert_int_equal(service_used(&service, &(struct service_health){.fresh = true}, NULL), 5);
-    assert_int_equal(service_used(&service, &(struct service_health){.fresh = true, .passing = 2}, NULL), 7);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, NULL), 5);
+    assert_int_equal(service_select_backends_for_new_flows(
+                         &service, &(struct service_health){.fresh = true, .passing = 2}, NULL),
+                     7);
 }
 
 static void test_after_restart_all_backends_are_used_until_one_passes(void **state)
@@ -51,9 +58,11 @@ static void test_after_restart_all_backends_are_used_until_one_passes(void **sta
     struct service service = make_service(3);
     bool all_failed = true;
 
-    assert_int_equal(service_used(&service, &(struct service_health){0}, &all_failed), 7);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){0}, &all_failed), 7);
     assert_false(all_failed);
-    assert_int_equal(service_used(&service, &(struct service_health){.passing = 4}, NULL), 4);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){.passing = 4}, NULL), 4);
 }
 
 static void test_all_backends_are_used_and_reported_if_all_fail(void **state)
@@ -62,11 +71,11 @@ static void test_all_backends_are_used_and_reported_if_all_fail(void **state)
     struct service_health health = {.failing = 7, .fresh = true};
     bool all_failed = false;
 
-    assert_int_equal(service_used(&service, &health, &all_failed), 7);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, &all_failed), 7);
     assert_true(all_failed);
-    assert_int_equal(service_kept(&service, &health), 7);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 7);
     service.backends[0].draining = true;
-    assert_int_equal(service_used(&service, &health, &all_failed), 6);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, &all_failed), 6);
     assert_true(all_failed);
 }
 
@@ -76,12 +85,12 @@ static void test_draining_backend_keeps_flows_but_gets_no_new_ones(void **state)
     struct service_health health = {.passing = UINT32_MAX, .fresh = true};
 
     service.backends[31].draining = true;
-    assert_int_equal(service_used(&service, &health, NULL), UINT32_MAX >> 1);
-    assert_int_equal(service_kept(&service, &health), UINT32_MAX);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, NULL), UINT32_MAX >> 1);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), UINT32_MAX);
     health = (struct service_health){.passing = ~1u, .failing = 1};
-    assert_int_equal(service_kept(&service, &health), ~1u);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), ~1u);
     service.keep = true;
-    assert_int_equal(service_kept(&service, &health), UINT32_MAX);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), UINT32_MAX);
 }
 
 /* A UDP client may never pause, so a drain cannot wait for its flow to end. */
@@ -91,15 +100,15 @@ static void test_draining_udp_backend_loses_its_flows(void **state)
     struct service_health health = {.passing = 7};
 
     service.protocol = SERVICE_UDP;
-    assert_int_equal(service_kept(&service, &health), 7);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 7);
     service.backends[0].draining = true;
-    assert_int_equal(service_kept(&service, &health), 6);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 6);
     service.keep = true;
-    assert_int_equal(service_kept(&service, &health), 7);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 7);
     service.keep = false;
     service.backends[1].draining = service.backends[2].draining = true;
     /* All backends are draining, so the flows have nowhere to go. */
-    assert_int_equal(service_kept(&service, &health), 7);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 7);
 }
 
 /* With HTTP/2 and HTTP/3, or SIP over TCP and UDP, a client's session must stay on one server, in whatever
@@ -122,15 +131,15 @@ static void test_sticky_services_with_same_backends_hash_alike(void **state)
             (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(2 - i)}}, .port = 8443};
         first->backends[i].place = second->backends[i].place = (uint8_t)i;
     }
-    assert_ptr_equal(service_chooser(&table, first), first);
-    assert_ptr_equal(service_chooser(&table, second), first);
-    assert_int_equal(service_place(first, &second->backends[0]), 1);
-    assert_int_equal(service_place(first, &second->backends[1]), 0);
+    assert_ptr_equal(service_find_shared_hash_source(&table, first), first);
+    assert_ptr_equal(service_find_shared_hash_source(&table, second), first);
+    assert_int_equal(service_get_backend_position(first, &second->backends[0]), 1);
+    assert_int_equal(service_get_backend_position(first, &second->backends[1]), 0);
     second->backends[0].at.addr.bytes[3] = 9;
-    assert_ptr_equal(service_chooser(&table, second), second);
-    assert_int_equal(service_place(second, &second->backends[0]), 0);
+    assert_ptr_equal(service_find_shared_hash_source(&table, second), second);
+    assert_int_equal(service_get_backend_position(second, &second->backends[0]), 0);
     second->sticky = false;
-    assert_ptr_equal(service_chooser(&table, second), second);
+    assert_ptr_equal(service_find_shared_hash_source(&table, second), second);
 }
 
 /* Clients cannot use backends of the other address family, so each family falls back separately. */
@@ -143,15 +152,16 @@ static void test_backends_are_selected_per_address_family(void **state)
     for (int i = 0; i < 4; i++) {
         service.backends[i].at.addr.family = i < 2 ? 4 : 6;
     }
-    assert_int_equal(service_used(&service, &health, &all_failed), 15);
-    assert_true(all_failed && service_all_failed(&service, &health, 6) &&
-                !service_all_failed(&service, &health, 4));
-    assert_int_equal(service_kept(&service, &health), 15);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, &all_failed), 15);
+    assert_true(all_failed && service_all_backends_failed(&service, &health, 6) &&
+                !service_all_backends_failed(&service, &health, 4));
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 15);
     health = (struct service_health){.passing = 11, .failing = 4};
-    assert_int_equal(service_used(&service, &health, &all_failed), 11);
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, &all_failed), 11);
     assert_false(all_failed);
     service.backends[0].draining = service.backends[1].draining = true;
-    assert_int_equal(service_used(&service, &health, NULL), 8); /* No backend is left for IPv4 clients. */
+    assert_int_equal(service_select_backends_for_new_flows(&service, &health, NULL),
+                     8); /* No backend is left for IPv4 clients. */
 }
 
 static void test_no_backend_is_used_if_all_are_draining(void **state)
@@ -160,7 +170,9 @@ static void test_no_backend_is_used_if_all_are_draining(void **state)
     bool all_failed = true;
 
     service.backends[0].draining = true;
-    assert_int_equal(service_used(&service, &(struct service_health){.failing = 1}, &all_failed), 0);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){.failing = 1}, &all_failed),
+        0);
     assert_false(all_failed);
 }
 
@@ -227,13 +239,13 @@ static void test_attributes_are_parsed_and_formatted_canonically(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service;
 
-        service_default(&service);
-        const char *err = service_read(&service, cases[i].attribute, cases[i].text);
+        service_init_defaults(&service);
+        const char *err = service_parse_attribute(&service, cases[i].attribute, cases[i].text);
         if ((err == NULL) != (cases[i].written != NULL)) {
             fail_msg("%s: %s", cases[i].text, err != NULL ? err : "was taken");
         }
         if (err == NULL) {
-            service_write(&service, cases[i].attribute, text);
+            service_format_attribute(&service, cases[i].attribute, text);
             assert_string_equal(text, cases[i].written);
         }
     }
@@ -258,8 +270,9 @@ static void test_error_points_to_invalid_list_item(void **state)
         struct service service;
         const char *item;
 
-        service_default(&service);
-        assert_non_null(service_read_item(&service, cases[i].attribute, cases[i].text, &item));
+        service_init_defaults(&service);
+        assert_non_null(
+            service_parse_attribute_locating_error(&service, cases[i].attribute, cases[i].text, &item));
         assert_string_equal(item, cases[i].item);
         assert_ptr_equal(item, cases[i].text + strlen(cases[i].text) - strlen(cases[i].item));
     }
@@ -270,14 +283,16 @@ static void test_lists_reject_items_beyond_their_limit(void **state)
     struct service service;
     char text[16];
 
-    service_default(&service);
+    service_init_defaults(&service);
     for (int i = 0; i < BACKENDS_MAX + 1; i++) {
         snprintf(text, sizeof text, "10.0.0.%d", 200 - i);
-        assert_true((service_read(&service, SERVICE_TO, text) == NULL) == (i < BACKENDS_MAX));
+        assert_true((service_parse_attribute(&service, SERVICE_TO, text) == NULL) == (i < BACKENDS_MAX));
         snprintf(text, sizeof text, "%d", 100 - i);
-        assert_true((service_read(&service, SERVICE_PORTS, text) == NULL) == (i < SERVICE_PORTS_MAX));
+        assert_true((service_parse_attribute(&service, SERVICE_PORTS, text) == NULL) ==
+                    (i < SERVICE_PORTS_MAX));
         snprintf(text, sizeof text, "10.%d.0.0/16", i);
-        assert_true((service_read(&service, SERVICE_ALLOW, text) == NULL) == (i < SERVICE_ALLOW_MAX));
+        assert_true((service_parse_attribute(&service, SERVICE_ALLOW, text) == NULL) ==
+                    (i < SERVICE_ALLOW_MAX));
     }
     assert_int_equal(service.backends[0].at.addr.bytes[3], 200 - BACKENDS_MAX + 1);
     assert_int_equal(service.ports[SERVICE_PORTS_MAX - 1], 100);
@@ -307,8 +322,8 @@ static void test_ipv6_port_without_brackets_is_detected(void **state)
         struct endpoint meant;
         char text[ENDPOINT_TEXT_MAX] = "";
 
-        assert_null(service_read(&service, SERVICE_TO, cases[i].backend));
-        if (service_hides_port(&service, &service.backends[0], &meant)) {
+        assert_null(service_parse_attribute(&service, SERVICE_TO, cases[i].backend));
+        if (service_backend_lacks_ipv6_brackets(&service, &service.backends[0], &meant)) {
             (void)endpoint_format(&meant, text);
         }
         assert_string_equal(text, cases[i].meant);

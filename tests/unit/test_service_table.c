@@ -57,11 +57,11 @@ static struct command make_service_command(const char *name, uint16_t vip, const
     struct command command = {.type = COMMAND_SERVICE_SET, .format = 2};
     struct service *service = &command.service.spec;
 
-    service_default(service);
+    service_init_defaults(service);
     strcpy(service->name, name);
     service->vips[service->n_vips++] = vip;
-    assert_null(service_read(service, SERVICE_PORTS, ports));
-    assert_null(service_read(service, SERVICE_TO, to));
+    assert_null(service_parse_attribute(service, SERVICE_PORTS, ports));
+    assert_null(service_parse_attribute(service, SERVICE_TO, to));
     return command;
 }
 
@@ -102,7 +102,7 @@ static void test_invalid_service_is_rejected_with_reason(void **state)
         assert_int_equal(outcome.code, cases[i].code);
     }
     command = make_service_command("other", 0, "80", "10.0.0.11");
-    assert_null(service_read(&command.service.spec, SERVICE_ALLOW, "2001:db8::/32"));
+    assert_null(service_parse_attribute(&command.service.spec, SERVICE_ALLOW, "2001:db8::/32"));
     assert_string_equal(apply_command(table, &command).detail,
                         "no client of VIP v4 is allowed: the networks are of another address family");
     /* UDP port 443 does not conflict with TCP port 443. */
@@ -208,21 +208,24 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     set_service_backends(table, "10.0.0.11,10.0.0.12");
     uint64_t digest = table_digest(table);
     set_service_backends(table, "10.0.0.12");
-    assert_true(web->n_backends == 1 && service_n_known(web) == 2 && table_digest(table) != digest);
-    assert_true(service_used(web, &health, NULL) == 1 && service_kept(web, &health) == 3);
+    assert_true(web->n_backends == 1 && service_count_backends_including_removed(web) == 2 &&
+                table_digest(table) != digest);
+    assert_true(service_select_backends_for_new_flows(web, &health, NULL) == 1 &&
+                service_select_backends_keeping_flows(web, &health) == 3);
     /* When the removed backend fails its check, its flows are no longer kept. */
     health = (struct service_health){.passing = 1, .failing = 2};
-    assert_int_equal(service_kept(web, &health), 1);
-    service_write(web, SERVICE_TO, text);
+    assert_int_equal(service_select_backends_keeping_flows(web, &health), 1);
+    service_format_attribute(web, SERVICE_TO, text);
     assert_string_equal(text, "{10.0.0.12: {}}");
     set_service_backends(table, "10.0.0.11,10.0.0.12"); /* The re-added backend is an ordinary one again. */
-    assert_true(web->n_backends == 2 && service_n_known(web) == 2 && !web->backends[0].draining);
+    assert_true(web->n_backends == 2 && service_count_backends_including_removed(web) == 2 &&
+                !web->backends[0].draining);
     /* The service remembers the most recently removed backends, as far as it has capacity. */
     set_service_backends(table, format_backend_range(100, 30, text));
-    assert_int_equal(service_n_known(web), 32);
+    assert_int_equal(service_count_backends_including_removed(web), 32);
     set_service_backends(table, format_backend_range(150, 31, text));
-    assert_true(service_n_known(web) == 32 && web->backends[31].at.addr.bytes[3] == 100 &&
-                web->backends[31].weight == 0);
+    assert_true(service_count_backends_including_removed(web) == 32 &&
+                web->backends[31].at.addr.bytes[3] == 100 && web->backends[31].weight == 0);
     free(table);
 }
 
@@ -269,35 +272,37 @@ static void test_service_report_survives_encoding_and_parsing(void **state)
 {
     struct table *table = make_table_with_two_vips();
     struct command command = make_service_command("web", 0, "443", "10.0.0.11,10.0.0.12:8443");
-    struct api_service sent = {.fresh = true, .n = 2};
-    struct api_service parsed;
+    struct api_service_report sent = {.fresh = true, .n = 2};
+    struct api_service_report parsed;
     struct value_arena arena;
 
     (void)state;
     assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
     sent.created = sent.changed = table->applied;
-    sent.backends[0] = (struct api_backend){.at = table->services[0].backends[1].at,
-                                            .verdict = API_VERDICT_FAILS,
-                                            .open = 7,
-                                            .rate = UINT32_MAX,
-                                            .why = "refused"};
+    sent.backends[0] = (struct api_backend_report){.at = table->services[0].backends[1].at,
+                                                   .verdict = API_BACKEND_FAILS,
+                                                   .open = 7,
+                                                   .rate = UINT32_MAX,
+                                                   .why = "refused"};
     sent.backends[1] =
-        (struct api_backend){.at = table->services[0].backends[0].at, .verdict = API_VERDICT_PASSES};
+        (struct api_backend_report){.at = table->services[0].backends[0].at, .verdict = API_BACKEND_PASSES};
     value_arena_init(&arena, 1 << 16);
-    struct control_request request = {.op = "service.report", .args = api_report_args(&arena, "web", &sent)};
-    assert_int_equal(api_report_read(table, &request, &parsed), 0);
+    struct control_request request = {.op = "service.report",
+                                      .args = api_encode_service_report(&arena, "web", &sent)};
+    assert_int_equal(api_parse_service_report(table, &request, &parsed), 0);
     assert_true(parsed.fresh && parsed.n == 2 && parsed.changed == sent.changed);
-    struct service_health health = api_service_health(&table->services[0], &parsed);
+    struct service_health health = api_get_service_health(&table->services[0], &parsed);
     /* The health bits follow the order of the backends in the table, not their order in the report. */
     assert_true(health.fresh && health.passing == 1 && health.failing == 2);
-    const struct api_backend *second = api_backend_of(&parsed, &table->services[0].backends[1].at);
+    const struct api_backend_report *second =
+        api_find_backend_report(&parsed, &table->services[0].backends[1].at);
     assert_true(second->open == 7 && second->rate == UINT32_MAX && strcmp(second->why, "refused") == 0);
     /* A report on a deleted service is ignored, even if a new service has the same name. */
     sent.created--;
-    request.args = api_report_args(&arena, "web", &sent);
-    assert_int_equal(api_report_read(table, &request, &parsed), SLOT_NONE);
+    request.args = api_encode_service_report(&arena, "web", &sent);
+    assert_int_equal(api_parse_service_report(table, &request, &parsed), SLOT_NONE);
     request.args = NULL;
-    assert_int_equal(api_report_read(table, &request, &parsed), SLOT_NONE);
+    assert_int_equal(api_parse_service_report(table, &request, &parsed), SLOT_NONE);
     assert_false(value_failed(&arena));
     value_arena_close(&arena);
     free(table);

@@ -38,7 +38,7 @@ static double measure_max_overload_percent(const struct slots_backend *backends,
     uint8_t slots[SLOTS_N];
     unsigned counts[SLOTS_BACKENDS_MAX];
     unsigned max_count = 0;
-    slots_fill(backends, n, slots);
+    slots_assign_all(backends, n, slots);
     count_slots_per_backend(slots, counts, n);
     for (unsigned i = 0; i < n; i++) {
         max_count = MAX(max_count, counts[i]);
@@ -88,7 +88,7 @@ static void test_shares_are_proportional_to_weights(void **state)
     make_backends(backends, 3, 100);
     backends[1].weight = 50;
     backends[2].weight = 1000;
-    slots_fill(backends, 3, slots);
+    slots_assign_all(backends, 3, slots);
     count_slots_per_backend(slots, counts, 3);
     for (int i = 0; i < 3; i++) {
         double share = (double)counts[i] / SLOTS_N;
@@ -106,7 +106,7 @@ static void test_only_clients_of_removed_backend_move(void **state)
     make_backends(backends, 10, 100);
     backends[3].weight = 7;
     backends[4].weight = 1000;
-    slots_fill(backends, 10, before);
+    slots_assign_all(backends, 10, before);
     for (unsigned gone = 0; gone < 10; gone++) {
         unsigned n = 0;
         for (int i = 9; i >= 0; i--) {
@@ -114,7 +114,7 @@ static void test_only_clients_of_removed_backend_move(void **state)
                 rest[n++] = backends[i];
             }
         }
-        slots_fill(rest, n, after);
+        slots_assign_all(rest, n, after);
         for (unsigned slot = 0; slot < SLOTS_N; slot++) {
             if (before[slot] != gone) {
                 assert_memory_equal(&rest[after[slot]].at, &backends[before[slot]].at,
@@ -129,9 +129,9 @@ static void test_higher_weight_only_attracts_clients(void **state)
     struct slots_backend backends[5];
     uint8_t before[SLOTS_N], after[SLOTS_N];
     make_backends(backends, 5, 100);
-    slots_fill(backends, 5, before);
+    slots_assign_all(backends, 5, before);
     backends[2].weight = 150;
-    slots_fill(backends, 5, after);
+    slots_assign_all(backends, 5, after);
     for (unsigned slot = 0; slot < SLOTS_N; slot++) {
         assert_true(after[slot] == before[slot] || after[slot] == 2);
     }
@@ -142,9 +142,9 @@ static void test_single_slot_lookup_matches_full_table(void **state)
     struct slots_backend backends[7];
     uint8_t slots[SLOTS_N];
     make_backends(backends, 7, 3);
-    slots_fill(backends, 7, slots);
+    slots_assign_all(backends, 7, slots);
     for (unsigned slot = 0; slot < SLOTS_N; slot += 31) {
-        assert_int_equal(slots_find(backends, 7, slot), slots[slot]);
+        assert_int_equal(slots_find_backend(backends, 7, slot), slots[slot]);
     }
 }
 
@@ -156,17 +156,18 @@ static void test_clients_are_spread_over_all_slots(void **state)
     struct addr client = {.family = 4, .bytes = {192, 0, 2, 7}};
     for (int i = 4 * 65536 - 1; i >= 0; i--) {
         client.bytes[3] = (uint8_t)(7 + i / 65536);
-        unsigned slot = slot_of(&client, (uint16_t)i, 7);
+        unsigned slot = slots_hash_client(&client, (uint16_t)i, 7);
         assert_true(slot < SLOTS_N);
         hits[slot]++;
     }
     for (unsigned i = 0; i < SLOTS_N; i++) {
         assert_in_range(hits[i], 1, 45); /* The average is 16 hits for each slot. */
     }
-    assert_int_equal(slot_of(&client, 50000, 7), 0x144d);
-    assert_int_equal(slot_of(&client, 0, 7), 0x15c0);
-    assert_int_equal(slot_of(&(struct addr){.family = 6, .bytes = {0x20, 1, 0xd, 0xb8, [15] = 9}}, 443, 1),
-                     0x4d1);
+    assert_int_equal(slots_hash_client(&client, 50000, 7), 0x144d);
+    assert_int_equal(slots_hash_client(&client, 0, 7), 0x15c0);
+    assert_int_equal(
+        slots_hash_client(&(struct addr){.family = 6, .bytes = {0x20, 1, 0xd, 0xb8, [15] = 9}}, 443, 1),
+        0x4d1);
 }
 
 /* The checksum comes from an early release. Nodes of different versions must assign slots identically. */
@@ -176,7 +177,7 @@ static void test_slot_assignment_is_stable_across_versions(void **state)
     uint8_t slots[SLOTS_N];
     make_backends(backends, 4, 100);
     backends[1].weight = 50;
-    slots_fill(backends, 4, slots);
+    slots_assign_all(backends, 4, slots);
     assert_int_equal(fnv32_hash(slots, sizeof slots), 0x4bd1d07a);
 }
 

@@ -402,15 +402,15 @@ static void random_receiver(struct command *command)
     struct receiver *receiver = &command->notify.spec;
     int slot = (int)below(6);
 
-    receiver_default(receiver);
+    receiver_init_defaults(receiver);
     snprintf(receiver->name, NAME_SIZE, "r%u", below(6));
     if (table.receivers[slot].name[0] != '\0' && below(3)) {
         memcpy(command->notify.name, table.receivers[slot].name, NAME_SIZE);
         command->notify.changed = below(8) ? table.receivers[slot].changed : 0;
     }
-    assert_null(receiver_read(receiver, (int)below(3) ? RECEIVER_KEY_MAIL : RECEIVER_KEY_EXEC, "ops"));
+    assert_null(receiver_parse_attribute(receiver, (int)below(3) ? RECEIVER_KEY_MAIL : RECEIVER_KEY_EXEC, "ops"));
     if (below(2)) {
-        assert_null(receiver_read(receiver, RECEIVER_KEY_VIPS, below(2) ? "web-*" : "a,b"));
+        assert_null(receiver_parse_attribute(receiver, RECEIVER_KEY_VIPS, below(2) ? "web-*" : "a,b"));
     }
 }
 
@@ -438,7 +438,7 @@ static void random_service(struct command *command)
     int slot = (int)below(4);
     char text[64];
 
-    service_default(service);
+    service_init_defaults(service);
     snprintf(service->name, NAME_SIZE, "s%u", below(6));
     if (slot < table.services_end && below(3)) {
         memcpy(command->service.name, table.services[slot].name, NAME_SIZE);
@@ -447,9 +447,9 @@ static void random_service(struct command *command)
     service->n_vips = table.format >= 2;
     service->vips[0] = (uint16_t)below(25);
     snprintf(text, sizeof text, "%u%s", 1 + below(3), below(2) ? "/udp" : "");
-    assert_null(service_read(service, SERVICE_PORTS, text));
+    assert_null(service_parse_attribute(service, SERVICE_PORTS, text));
     snprintf(text, sizeof text, "10.1.0.%u,10.2.0.%u:80=%u", 1 + below(3), 1 + below(3), 1 + below(1000));
-    assert_null(service_read(service, SERVICE_TO, text));
+    assert_null(service_parse_attribute(service, SERVICE_TO, text));
 }
 
 static void random_drain(struct command *command)
@@ -624,7 +624,7 @@ static void random_command(struct command *command, struct move *moves, struct v
         break;
     case COMMAND_TUNE:
         command->tune.index = below(3) ? table.timing_change.index : below(100);
-        command->tune.timing = *timing_step((int)below(TIMING_STEPS_N));
+        command->tune.timing = *timing_get_step((int)below(TIMING_STEPS_N));
         command->tune.tuned = (struct tuned){{below(1000), (uint8_t)below(DELAY_NETWORK + 1), (int8_t)below(NODES_MAX), 0}, below(100000)};
         break;
     case COMMAND_RESTART:
@@ -711,7 +711,7 @@ static void largest_services(void)
     for (int i = 0; i < SERVICES_MAX; i++) {
         struct service *service = &table.services[i];
 
-        service_default(service);
+        service_init_defaults(service);
         fill(service->name, NAME_SIZE, i);
         fill(service->check.target, SERVICE_TARGET_SIZE, i);
         service->check.target[0] = '/';
@@ -811,7 +811,7 @@ static void the_largest_table(void **state)
     }
     table.n_events = table.n_history_names = UINT64_MAX;
     memset(table.history_names, 'n', sizeof table.history_names);
-    assert_true(history_judge(&table)); /* it numbers them */
+    assert_true(history_validate_and_renumber(&table)); /* it numbers them */
     for (int i = 0; i < DEDUP_MAX; i++) {
         table.dedup[i] = (struct dedup){.request = UINT64_MAX, .code = OUTCOME_FAILED, .index = UINT64_MAX};
     }
@@ -916,7 +916,7 @@ static void set_check(const char *program)
 static void set_receiver(const char *program)
 {
     table.format = 2;
-    receiver_default(&table.receivers[0]);
+    receiver_init_defaults(&table.receivers[0]);
     strcpy(table.receivers[0].name, "ops");
     table.receivers[0].way = RECEIVER_EXEC;
     strcpy(table.receivers[0].target, program);
@@ -970,8 +970,8 @@ static void what_does_not_hang_together(void **state)
     REFUSED(strcpy(table.vips[2].name, "a b"));
     REFUSED(strcpy(table.vips[2].name, "\033[2J"));
     REFUSED(strcpy(table.vips[2].settings.dev, "a/b"));
-    REFUSED(table.format = 2; table_set_vip_texts(&table, 2, &(struct vip_texts){.route = "via nowhere"}, VIP_SET_ROUTE));
-    REFUSED(table.format = 2; table_set_vip_texts(&table, 2, &(struct vip_texts){.rule = "from"}, VIP_SET_RULE));
+    REFUSED(table.format = 2; table_set_vip_strings(&table, 2, &(struct vip_texts){.route = "via nowhere"}, VIP_SET_ROUTE));
+    REFUSED(table.format = 2; table_set_vip_strings(&table, 2, &(struct vip_texts){.rule = "from"}, VIP_SET_RULE));
     REFUSED(assert_int_equal(prefix_parse("224.0.0.5/24", &table.vips[2].address, NULL), 0));
     REFUSED(table.vips[2].address.addr = table.nodes[1].at.addr);
     REFUSED(table.vips[2].address.len = 0);
@@ -1010,14 +1010,14 @@ static void sessions_come_back(void **state)
     table.applied = 1;
     for (uint64_t i = 1; i <= SESSIONS_MAX + 5; i++) {
         memset(answer, (int)i, sizeof answer);
-        sessions_remember(&table.sessions, i << 16 | 7, OUTCOME_DONE, i, i, answer, i % 1000 == 0 ? sizeof answer : 0);
+        sessions_record_result(&table.sessions, i << 16 | 7, OUTCOME_DONE, i, i, answer, i % 1000 == 0 ? sizeof answer : 0);
     }
     assert_round_trip();
     assert_true(decoded.sessions.forgotten == 5 && decoded.sessions.n == SESSIONS_MAX);
-    assert_int_equal(sessions_find(&decoded.sessions, 16000 << 16 | 7, &session), SESSION_SAME);
-    assert_true(sessions_answer(&decoded.sessions, session, answer) && answer[0] == (uint8_t)16000 && answer[sizeof answer - 1] == (uint8_t)16000);
-    assert_int_equal(sessions_find(&decoded.sessions, 1000 << 16 | 7, &session), SESSION_SAME);
-    assert_false(sessions_answer(&decoded.sessions, session, answer));
+    assert_int_equal(sessions_find_request(&decoded.sessions, 16000 << 16 | 7, &session), SESSION_DUPLICATE);
+    assert_true(sessions_copy_response(&decoded.sessions, session, answer) && answer[0] == (uint8_t)16000 && answer[sizeof answer - 1] == (uint8_t)16000);
+    assert_int_equal(sessions_find_request(&decoded.sessions, 1000 << 16 | 7, &session), SESSION_DUPLICATE);
+    assert_false(sessions_copy_response(&decoded.sessions, session, answer));
 }
 
 int main(void)

@@ -44,12 +44,12 @@ static void test_unsupported_files_are_rejected(void **state)
 
 static void test_cluster_documents_are_not_taken_for_foreign_configs(void **state)
 {
-    assert_true(import_reads("vrrp_instance VI_1 {\n}\n"));
-    assert_true(import_reads("10.0.0.50/24 eth0\n"));
-    assert_false(import_reads("vips:\n  web: {address: 10.0.0.50/24}\n"));
-    assert_false(import_reads("<html>\n"));
-    assert_false(import_reads("settings: {failback: never}\n"));
-    assert_false(import_reads(""));
+    assert_true(import_recognizes_config("vrrp_instance VI_1 {\n}\n"));
+    assert_true(import_recognizes_config("10.0.0.50/24 eth0\n"));
+    assert_false(import_recognizes_config("vips:\n  web: {address: 10.0.0.50/24}\n"));
+    assert_false(import_recognizes_config("<html>\n"));
+    assert_false(import_recognizes_config("settings: {failback: never}\n"));
+    assert_false(import_recognizes_config(""));
 }
 
 int main(void)

@@ -121,7 +121,7 @@ static void test_an_interface_that_no_node_has(void **state)
     struct bed *bed = *state;
     int vip = bed_vip(bed, 0);
 
-    table_set_vip_texts(bed->table, vip, &(struct vip_texts){.track = "nix"}, VIP_SET_TRACK);
+    table_set_vip_strings(bed->table, vip, &(struct vip_texts){.track = "nix"}, VIP_SET_TRACK);
     assert_int_equal(state_of(bed, vip), VIP_UNHELD);
     assert_null(strstr(why, "nix")); /* no node has told yet */
     for (int node = 0; node < NODES_MAX; node++) {

@@ -27,7 +27,7 @@ static void test_one_slow_sync_is_repeated_and_does_not_count(void **state)
     struct sync_meter meter = make_meter_with_equal_samples(2);
 
     sync_meter_record(&meter, 900000, 0, START_MS);
-    assert_int_equal(sync_meter_sync_ms(&meter), 2);
+    assert_int_equal(sync_meter_get_sync_ms(&meter), 2);
     assert_false(sync_meter_is_due(&meter, START_MS + 900));
     assert_true(sync_meter_is_due(&meter, START_MS + 2000));
 
@@ -39,9 +39,9 @@ static void test_one_fast_sync_ends_a_slow_period(void **state)
 {
     struct sync_meter meter = make_meter_with_equal_samples(300);
 
-    assert_int_equal(sync_meter_sync_ms(&meter), 300);
+    assert_int_equal(sync_meter_get_sync_ms(&meter), 300);
     sync_meter_record(&meter, 1000, 0, START_MS);
-    assert_int_equal(sync_meter_sync_ms(&meter), 1);
+    assert_int_equal(sync_meter_get_sync_ms(&meter), 1);
 }
 
 static void test_a_slow_disk_is_tested_less_often_but_within_a_minute(void **state)
@@ -61,7 +61,7 @@ static void test_a_failed_write_is_repeated_and_is_no_sample(void **state)
 
     sync_meter_record(&meter, 10, EROFS, START_MS);
     assert_int_equal(meter.error, EROFS);
-    assert_int_equal(sync_meter_sync_ms(&meter), 300);
+    assert_int_equal(sync_meter_get_sync_ms(&meter), 300);
     assert_true(sync_meter_is_due(&meter, START_MS));
 }
 

@@ -297,8 +297,8 @@ static void a_request_is_done_once_for_each_client(void **state)
     assert_int_equal(apply(&command), OUTCOME_DONE);
     assert_true(outcome.index == first && table.n_vips == 1 && table.sessions.forgotten == 0);
     const struct session *session;
-    assert_int_equal(sessions_find(&table.sessions, own, &session), SESSION_SAME);
-    assert_true(session->answer_size == sizeof answer && sessions_answer(&table.sessions, session, answer));
+    assert_int_equal(sessions_find_request(&table.sessions, own, &session), SESSION_DUPLICATE);
+    assert_true(session->answer_size == sizeof answer && sessions_copy_response(&table.sessions, session, answer));
     assert_string_equal(answer, "changes");
     command.request = own - 1; /* overtaken: nobody waits for it */
     assert_int_equal(apply(&command), OUTCOME_FAILED);
@@ -311,7 +311,7 @@ static void a_request_is_done_once_for_each_client(void **state)
     for (uint64_t i = 0; i < SESSIONS_MAX; i++) {
         assert_int_equal(ask((900000 + i) * SERIALS), OUTCOME_DONE);
     }
-    assert_int_equal(sessions_find(&table.sessions, own + 1, &session), SESSION_NEW);
+    assert_int_equal(sessions_find_request(&table.sessions, own + 1, &session), SESSION_NEW);
     assert_true(table.sessions.forgotten > first && table.sessions.forgotten <= table.applied);
 }
 

@@ -10,10 +10,10 @@ static void a_virtual_mac_address_is_one_vips(void **state)
 {
     struct vip_spec web = spec_of("10.1.0.50/24"), other = spec_of("10.1.1.50/24"), six = spec_of("fd00::32/64"), zero = spec_of("10.1.1.0/16");
 
-    web.settings.vmac = VMAC_OF_ADDRESS;
+    web.settings.vmac = VMAC_FROM_ADDRESS;
     other.settings.vmac = 50;
     six.settings.vmac = 50;
-    zero.settings.vmac = VMAC_OF_ADDRESS;
+    zero.settings.vmac = VMAC_FROM_ADDRESS;
     assert_int_equal(add_spec(&web), OUTCOME_DONE);
     assert_int_equal(add_spec(&other), OUTCOME_CONFLICT);
     strcpy(other.settings.dev, "eth1"); /* the first one may be there, too */
@@ -30,7 +30,7 @@ static void a_virtual_mac_address_has_many_spellings(void **state)
     {
         const char *text;
         int vmac; /* -1: refused */
-    } cases[] = {{"yes", VMAC_OF_ADDRESS}, {"true", VMAC_OF_ADDRESS}, {"no", 0}, {"none", 0}, {"", 0}, {"51", 51}, {"255", 255}, {"0", -1}, {"256", -1},
+    } cases[] = {{"yes", VMAC_FROM_ADDRESS}, {"true", VMAC_FROM_ADDRESS}, {"no", 0}, {"none", 0}, {"", 0}, {"51", 51}, {"255", 255}, {"0", -1}, {"256", -1},
                  {"00:00:5e:00:01:33", 51}, {"00:00:5E:00:02:ff", 255}, {"00:00:5e:00:01:", -1}, {"00:00:5e:00:01:333", -1}, {"02:00:00:00:00:01", -1},
                  {"-1", -1}, {"5x", -1}};
 
@@ -434,7 +434,7 @@ static void attributes_are_distinct(void **state)
             assert_string_not_equal(VIP_ATTRIBUTES[i].name, VIP_ATTRIBUTES[j].name);
         }
     }
-    assert_int_equal(bits, attributes_of_format(FORMAT_LAST));
+    assert_int_equal(bits, attribute_get_bits_in_format(FORMAT_LAST));
 }
 
 int main(void)

@@ -541,12 +541,12 @@ static void an_invitation_cannot_be_changed(void **state)
 static void a_library_without_algorithms(void **state)
 {
     (void)state;
-    assert_null(openssl_lacks());
+    assert_null(openssl_find_missing_algorithm());
     assert_int_equal(EVP_default_properties_enable_fips(NULL, 1), 1);
-    const char *lacking = openssl_lacks();
+    const char *lacking = openssl_find_missing_algorithm();
     assert_int_equal(EVP_default_properties_enable_fips(NULL, 0), 1);
     assert_string_equal(lacking, "HKDF with SHA-384");
-    assert_null(openssl_lacks());
+    assert_null(openssl_find_missing_algorithm());
 }
 
 int main(void)

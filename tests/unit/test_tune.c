@@ -36,7 +36,7 @@ static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, 
 static struct tune_input make_tune_input(const char *profile)
 {
     return (struct tune_input){.range = timing_range_default(),
-                               .timing = *timing_profile(profile),
+                               .timing = *timing_find_profile(profile),
                                .timing_age_ms = TUNE_STEP_MIN_MS};
 }
 
@@ -91,8 +91,9 @@ static void test_timing_does_not_oscillate_with_periodic_stalls(void **state)
     (void)state;
     for (uint64_t s = 1; s < 86400; s++) {
         bool hiccup = s % 120 < 30; /* A stall is remembered for 30 seconds. */
-        uint32_t faster = timing_bears_ms(timing_step(timing_step_of(input.timing.interval_ms) - 1));
-        if (s % 120 == 0 && timing_bears_ms(&input.timing) < 200) {
+        uint32_t faster = timing_get_safe_delay_ms(
+            timing_get_step(timing_find_step_for_interval(input.timing.interval_ms) - 1));
+        if (s % 120 == 0 && timing_get_safe_delay_ms(&input.timing) < 200) {
             late++;
         }
         calm = hiccup && faster < 200 ? s : calm;
@@ -132,7 +133,7 @@ static struct delay get_longest_delay(struct bed *bed)
 {
     struct delay delay;
 
-    core_delay(bed->core, bed->now, &delay);
+    core_get_longest_delay(bed->core, bed->now, &delay);
     return delay;
 }
 
@@ -199,16 +200,16 @@ static void test_a_single_pause_is_remembered_for_days(void **state)
     enable_auto_timing(bed);
     stall_event_loop(bed, 30000 * MS);
     assert_in_range(get_longest_delay(bed).ms, 30000, 30020);
-    assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_LOOP);
+    assert_int_equal(core_get_longest_pause(bed->core, bed->now).cause, DELAY_LOOP);
     assert_true(bed->core->delays.pause_until > bed->now + 2 * 86400000ull * MS);
 
     run_timer_steps(bed, 4000);
     assert_in_range(get_longest_delay(bed).ms, 0, 100);
-    assert_in_range(core_pause(bed->core, bed->now).ms, 30000, 30020);
+    assert_in_range(core_get_longest_pause(bed->core, bed->now).ms, 30000, 30020);
 
     bed->core->delays.pause_until = bed->now;
     run_timer_steps(bed, 20);
-    assert_int_equal(core_pause(bed->core, bed->now).cause, DELAY_NONE);
+    assert_int_equal(core_get_longest_pause(bed->core, bed->now).cause, DELAY_NONE);
 }
 
 static void test_a_remembered_pause_slows_the_timing(void **state)
@@ -254,7 +255,7 @@ static void test_leader_changes_the_timing_only_while_it_is_auto(void **state)
 
     struct command hand = {.type = COMMAND_SETTINGS, .format = 2, .settings = bed->table->settings};
     hand.settings.range = (struct timing_range){0, 0};
-    hand.settings.timing = *timing_profile("default");
+    hand.settings.timing = *timing_find_profile("default");
     bed_commit(bed, &hand);
     tune.tune.index = bed->table->timing_change.index;
     /* The leader may not change a timing that an administrator has set. */
@@ -306,20 +307,20 @@ static void test_timing_steps_are_valid_ordered_and_named(void **state)
 
     (void)state;
     for (int i = 0; i < TIMING_STEPS_N; i++) {
-        const struct timing *step = timing_step(i);
-        assert_true(timing_is_possible(step, why));
-        assert_int_equal(timing_step_named(timing_step_name(step->interval_ms)), step->interval_ms);
-        assert_true(i == 0 || timing_bears_ms(step) > timing_bears_ms(timing_step(i - 1)));
-        assert_non_null(strstr(TIMING_STEP_NAMES, timing_step_name(step->interval_ms)));
+        const struct timing *step = timing_get_step(i);
+        assert_true(timing_is_valid(step, why));
+        assert_int_equal(timing_parse_step_name(timing_get_step_name(step->interval_ms)), step->interval_ms);
+        assert_true(i == 0 ||
+                    timing_get_safe_delay_ms(step) > timing_get_safe_delay_ms(timing_get_step(i - 1)));
+        assert_non_null(strstr(TIMING_STEP_NAMES, timing_get_step_name(step->interval_ms)));
     }
-    assert_int_equal(timing_step_named("20ms"), FAST_INTERVAL_MS);
-    assert_int_equal(timing_step_named("30ms"), 0);
-    assert_false(
-        timing_range_is_possible(&(struct timing_range){DEFAULT_INTERVAL_MS, FAST_INTERVAL_MS}, why));
+    assert_int_equal(timing_parse_step_name("20ms"), FAST_INTERVAL_MS);
+    assert_int_equal(timing_parse_step_name("30ms"), 0);
+    assert_false(timing_range_is_valid(&(struct timing_range){DEFAULT_INTERVAL_MS, FAST_INTERVAL_MS}, why));
     assert_non_null(strstr(why, "fastest is default"));
-    assert_false(timing_range_is_possible(&(struct timing_range){0, FAST_INTERVAL_MS}, why));
-    assert_false(timing_range_is_possible(&(struct timing_range){21, WAN_INTERVAL_MS}, why));
-    assert_true(timing_range_is_possible(&(struct timing_range){FAST_INTERVAL_MS, FAST_INTERVAL_MS}, why));
+    assert_false(timing_range_is_valid(&(struct timing_range){0, FAST_INTERVAL_MS}, why));
+    assert_false(timing_range_is_valid(&(struct timing_range){21, WAN_INTERVAL_MS}, why));
+    assert_true(timing_range_is_valid(&(struct timing_range){FAST_INTERVAL_MS, FAST_INTERVAL_MS}, why));
 }
 
 static int set_up_three_voters(void **state)

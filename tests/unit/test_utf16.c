@@ -30,11 +30,11 @@ static void test_utf16_is_detected_by_its_mark_or_a_nul_byte(void **state)
     assert_false(utf16_has_byte_order_mark("\xff\xfe", 1));
     assert_false(utf16_has_byte_order_mark("x\0", 2));
 
-    assert_true(utf16_is("\xff\xfe", 2));
-    assert_true(utf16_is("x\0", 2));
-    assert_true(utf16_is("\0x", 2));
-    assert_false(utf16_is("xy", 2));
-    assert_false(utf16_is("\0\0", 2));
+    assert_true(utf16_is_detected("\xff\xfe", 2));
+    assert_true(utf16_is_detected("x\0", 2));
+    assert_true(utf16_is_detected("\0x", 2));
+    assert_false(utf16_is_detected("xy", 2));
+    assert_false(utf16_is_detected("\0\0", 2));
 }
 
 static void test_both_byte_orders_convert_to_the_same_utf8(void **state)

@@ -42,7 +42,7 @@ static void test_only_control_characters_and_invalid_bytes_are_replaced(void **s
         char text[64];
 
         snprintf(text, sizeof text, "%s", cases[i].text);
-        utf8_clean(text, ' ');
+        utf8_replace_controls(text, ' ');
         assert_string_equal(text, cases[i].cleaned);
     }
 }
@@ -92,10 +92,10 @@ static void test_invisible_and_lookalike_characters_are_shown_as_code_points(voi
     char shown[64];
 
     for (size_t i = 0; i < LENGTH(cases); i++) {
-        assert_string_equal(utf8_reveal(cases[i].text, shown, sizeof shown), cases[i].shown);
+        assert_string_equal(utf8_escape_misleading(cases[i].text, shown, sizeof shown), cases[i].shown);
     }
-    assert_string_equal(utf8_reveal("abc\xc3\xa5", shown, 5), "abc");
-    assert_string_equal(utf8_reveal("abc\xc2\xa0", shown, 11), "abc");
+    assert_string_equal(utf8_escape_misleading("abc\xc3\xa5", shown, 5), "abc");
+    assert_string_equal(utf8_escape_misleading("abc\xc2\xa0", shown, 11), "abc");
 }
 
 int main(void)

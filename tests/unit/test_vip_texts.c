@@ -30,7 +30,7 @@ static int free_table(void **state)
 
 static const char *get_vip_string(const struct table *source, int slot, uint32_t bit)
 {
-    return table_vip_text(source, &source->vips[slot], bit);
+    return table_get_vip_string(source, &source->vips[slot], bit);
 }
 
 static void test_each_string_attribute_is_set_independently(void **state)
@@ -41,20 +41,20 @@ static void test_each_string_attribute_is_set_independently(void **state)
     const struct vip elsewhere = {.used = true};
 
     assert_string_equal(get_vip_string(table, 7, VIP_SET_ROUTE), "");
-    assert_string_equal(table_vip_text(table, &elsewhere, VIP_SET_ROUTE), "");
-    assert_false(table_set_vip_texts(table, 7, &none, UINT32_MAX));
-    assert_true(table_set_vip_texts(table, 7, &first, VIP_SET_ROUTE | VIP_SET_TRACK));
-    assert_false(table_set_vip_texts(table, 7, &first, UINT32_MAX));
-    assert_true(table_set_vip_texts(table, 7, &rule, VIP_SET_RULE));
+    assert_string_equal(table_get_vip_string(table, &elsewhere, VIP_SET_ROUTE), "");
+    assert_false(table_set_vip_strings(table, 7, &none, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 7, &first, VIP_SET_ROUTE | VIP_SET_TRACK));
+    assert_false(table_set_vip_strings(table, 7, &first, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 7, &rule, VIP_SET_RULE));
     assert_string_equal(get_vip_string(table, 7, VIP_SET_ROUTE), "default via 10.0.0.1");
     assert_string_equal(get_vip_string(table, 7, VIP_SET_RULE), "from 10.0.0.50 table 100");
     assert_string_equal(get_vip_string(table, 7, VIP_SET_TRACK), "eth1");
     assert_string_equal(get_vip_string(table, 8, VIP_SET_TRACK), "");
-    assert_true(table_set_vip_texts(table, 7, &none, VIP_SET_ROUTE));
-    struct vip_texts left = table_vip_texts(table, 7);
+    assert_true(table_set_vip_strings(table, 7, &none, VIP_SET_ROUTE));
+    struct vip_texts left = table_get_vip_strings(table, 7);
     assert_true(left.route[0] == '\0' && strcmp(left.rule, rule.rule) == 0 &&
                 strcmp(left.track, "eth1") == 0);
-    assert_true(table_set_vip_texts(table, 7, &none, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 7, &none, UINT32_MAX));
     assert_int_equal(table->texts.at[7], 0);
 }
 
@@ -78,13 +78,13 @@ static void test_store_fits_longest_strings_of_all_vips(void **state)
         for (int slot = 0; slot < VIPS_MAX; slot++) {
             const struct vip_texts texts = make_longest_strings(slot, round);
 
-            assert_true(table_set_vip_texts(table, slot, &texts, UINT32_MAX));
+            assert_true(table_set_vip_strings(table, slot, &texts, UINT32_MAX));
         }
         assert_true(table->texts.end <= sizeof table->texts.bytes);
     }
     for (int slot = 0; slot < VIPS_MAX; slot++) {
         const struct vip_texts wanted = make_longest_strings(slot, 2);
-        const struct vip_texts got = table_vip_texts(table, slot);
+        const struct vip_texts got = table_get_vip_strings(table, slot);
 
         assert_memory_equal(&wanted, &got, sizeof got);
     }
@@ -95,10 +95,10 @@ static void test_replaced_strings_are_reclaimed(void **state)
 {
     struct vip_texts texts = {.track = "eth0"};
 
-    assert_true(table_set_vip_texts(table, 1, &texts, VIP_SET_TRACK));
+    assert_true(table_set_vip_strings(table, 1, &texts, VIP_SET_TRACK));
     for (int i = 0; i < 100000; i++) {
         snprintf(texts.route, sizeof texts.route, "default via 10.0.0.%d", i % 250);
-        assert_true(table_set_vip_texts(table, 2, &texts, VIP_SET_ROUTE));
+        assert_true(table_set_vip_strings(table, 2, &texts, VIP_SET_ROUTE));
     }
     assert_true(table->texts.end < 16384);
     assert_string_equal(get_vip_string(table, 1, VIP_SET_TRACK), "eth0");
@@ -113,11 +113,11 @@ static void test_table_copy_has_independent_strings(void **state)
 
     assert_non_null(copy);
     table->vips_end = 4;
-    assert_true(table_set_vip_texts(table, 3, &texts, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 3, &texts, UINT32_MAX));
     table_copy(copy, table);
-    assert_true(table_set_vip_texts(table, 3, &other, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 3, &other, UINT32_MAX));
     assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "eth0");
-    assert_true(table_set_vip_texts(table, 3, &(struct vip_texts){.route = ""}, UINT32_MAX));
+    assert_true(table_set_vip_strings(table, 3, &(struct vip_texts){.route = ""}, UINT32_MAX));
     /* The copy overwrites older contents, as happens when a plan is computed again. */
     table_copy_vip_strings(copy, table);
     assert_string_equal(get_vip_string(copy, 3, VIP_SET_TRACK), "");

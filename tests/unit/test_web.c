@@ -57,7 +57,7 @@ static void test_listen_addresses_are_parsed(void **state)
 
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct endpoint endpoint;
-        bool is_valid = settings_listen(cases[i].text, &endpoint);
+        bool is_valid = settings_parse_listen_address(cases[i].text, &endpoint);
         if (is_valid != (cases[i].expected != NULL) ||
             (is_valid && strcmp(endpoint_format(&endpoint, buf), cases[i].expected) != 0)) {
             fail_msg("%s: %s", cases[i].text, is_valid ? buf : "refused");
@@ -72,9 +72,9 @@ static void test_public_address_requires_tls_and_passwords(void **state)
     struct settings_error fault;
     (void)state;
 
-    assert_true(settings_listen("127.0.0.1:80", &settings.listen));
+    assert_true(settings_parse_listen_address("127.0.0.1:80", &settings.listen));
     assert_true(settings_validate(&settings, &fault));
-    assert_true(settings_listen("10.0.0.1:80", &settings.listen));
+    assert_true(settings_parse_listen_address("10.0.0.1:80", &settings.listen));
     assert_false(settings_validate(&settings, &fault));
     assert_non_null(strstr(fault.error, "a certificate and a password file"));
     assert_non_null(strstr(fault.hint, "--behind-proxy"));
@@ -99,13 +99,13 @@ static void test_api_paths_map_to_commands(void **state)
 
     assert_true(route_find("/api/vips", &route));
     assert_string_equal(route.command, "vip list");
-    assert_true(route_option(&route, "state", "held"));
-    assert_false(route_option(&route, "stat", "held"));
-    assert_false(route_option(&route, "state group", "held"));
-    assert_false(route_option(&route, "", "held"));
+    assert_true(route_add_option(&route, "state", "held"));
+    assert_false(route_add_option(&route, "stat", "held"));
+    assert_false(route_add_option(&route, "state group", "held"));
+    assert_false(route_add_option(&route, "", "held"));
     assert_true(route_find("/api/vips", &other));
     assert_false(route_equal(&route, &other));
-    assert_true(route_option(&other, "state", "held"));
+    assert_true(route_add_option(&other, "state", "held"));
     assert_true(route_equal(&route, &other));
     assert_true(route_find("/api/metrics", &route));
     other = (struct route){.command = "metrics", .options = ROUTE_PLAIN_TEXT};
@@ -189,12 +189,12 @@ static void test_host_header_must_be_localhost_or_an_address(void **state)
                                       ":80"};
     (void)state;
 
-    assert_true(access_host(NULL));
+    assert_true(access_allows_host_header(NULL));
     for (size_t i = 0; i < LENGTH(good); i++) {
-        assert_true(access_host(good[i]));
+        assert_true(access_allows_host_header(good[i]));
     }
     for (size_t i = 0; i < LENGTH(bad); i++) {
-        if (access_host(bad[i])) {
+        if (access_allows_host_header(bad[i])) {
             fail_msg("%s is let in", bad[i]);
         }
     }
@@ -209,18 +209,18 @@ static void test_password_file_is_parsed_and_enforced(void **state)
     const uint64_t now = 10000000;
     (void)state;
 
-    assert_int_equal(users_read("", &users), 1);
-    assert_int_equal(users_read("# nobody\n", &users), 2);
-    assert_int_equal(users_read("ops:" HASH "\nplain:secret\n", &users), 2);
-    assert_int_equal(users_read("ops\n", &users), 1);
-    assert_int_equal(users_read("# us\n\nops:" HASH "\r\nroot:" HASH ":1:2\n", &users), 0);
+    assert_int_equal(users_parse_file("", &users), 1);
+    assert_int_equal(users_parse_file("# nobody\n", &users), 2);
+    assert_int_equal(users_parse_file("ops:" HASH "\nplain:secret\n", &users), 2);
+    assert_int_equal(users_parse_file("ops\n", &users), 1);
+    assert_int_equal(users_parse_file("# us\n\nops:" HASH "\r\nroot:" HASH ":1:2\n", &users), 0);
     assert_int_equal(users.n, 2);
     assert_string_equal(users.user[0].hash, HASH);
-    assert_int_equal(users_read("  \n ops:" HASH " \t\n\n", &users), 0);
+    assert_int_equal(users_parse_file("  \n ops:" HASH " \t\n\n", &users), 0);
     assert_int_equal(users.n, 1);
     assert_string_equal(users.user[0].name, "ops");
     assert_string_equal(users.user[0].hash, HASH);
-    assert_int_equal(users_read("# us\n\nops:" HASH "\r\nroot:" HASH ":1:2\n", &users), 0);
+    assert_int_equal(users_parse_file("# us\n\nops:" HASH "\r\nroot:" HASH ":1:2\n", &users), 0);
     assert_int_equal(users_authenticate(&users, 1, NULL, NULL, NULL, now), ACCESS_DENIED);
     assert_int_equal(users_authenticate(&users, 1, "Basic A", "ops", "wrong", now), ACCESS_DENIED);
     assert_int_equal(users_authenticate(&users, 1, "Basic B", "ops", "secret", now + 1), ACCESS_LOCKED_OUT);
@@ -241,7 +241,7 @@ static void test_all_clients_are_locked_out_when_many_guess_passwords(void **sta
     const uint64_t now = 10000000;
     (void)state;
 
-    assert_int_equal(users_read("ops:" HASH "\n", &users), 0);
+    assert_int_equal(users_parse_file("ops:" HASH "\n", &users), 0);
     for (unsigned client = 1; client <= ACCESS_LOCKOUT_SLOTS; client++) {
         assert_int_equal(users_authenticate(&users, client, "Basic A", "ops", "wrong", now + client),
                          ACCESS_DENIED);
@@ -256,21 +256,21 @@ static void test_fingerprint_ignores_times_and_counters(void **state)
     char one[FINGERPRINT_SIZE], other[FINGERPRINT_SIZE];
     (void)state;
 
-    fingerprint_of("{\"nodes\": [{\"lease_ms\": 10, \"vips\": 1}], \"counters\": {\"a\": 1}}", one);
-    fingerprint_of("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 1}], \"counters\": {\"a\": 2}}", other);
+    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 10, \"vips\": 1}], \"counters\": {\"a\": 1}}", one);
+    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 1}], \"counters\": {\"a\": 2}}", other);
     assert_string_equal(one, other);
-    fingerprint_of("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 2}], \"counters\": {\"a\": 2}}", other);
+    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 2}], \"counters\": {\"a\": 2}}", other);
     assert_string_not_equal(one, other);
-    fingerprint_of("{\"text\": \"node b2 is down since 08:04:50 (not heard for 3s)\", \"since_ms\": 17}",
-                   one);
-    fingerprint_of("{\"text\": \"node b2 is down since 08:04:50 (not heard for 12s)\", \"since_ms\": 18}",
-                   other);
+    fingerprint_compute("{\"text\": \"node b2 is down since 08:04:50 (not heard for 3s)\", \"since_ms\": 17}",
+                        one);
+    fingerprint_compute(
+        "{\"text\": \"node b2 is down since 08:04:50 (not heard for 12s)\", \"since_ms\": 18}", other);
     assert_string_equal(one, other);
-    fingerprint_of("{\"owner\": \"b2\"}", one);
-    fingerprint_of("{\"owner\": \"b3\"}", other);
+    fingerprint_compute("{\"owner\": \"b2\"}", one);
+    fingerprint_compute("{\"owner\": \"b3\"}", other);
     assert_string_not_equal(one, other);
-    fingerprint_of("{\"lease_ms\": ", one);
-    fingerprint_of("", one);
+    fingerprint_compute("{\"lease_ms\": ", one);
+    fingerprint_compute("", one);
 }
 
 static void test_page_is_self_contained_and_has_a_security_policy(void **state)
@@ -280,7 +280,7 @@ static void test_page_is_self_contained_and_has_a_security_policy(void **state)
     assert_null(strstr(page_html, "{{"));
     assert_null(strstr(page_html, "innerHTML"));
     assert_null(strstr(page_html, "https://"));
-    assert_non_null(strstr(page_policy(), "default-src 'none'; style-src 'sha256-"));
+    assert_non_null(strstr(page_get_security_policy(), "default-src 'none'; style-src 'sha256-"));
 }
 
 #define RESPONSE_TIMEOUT_S 10
@@ -311,7 +311,7 @@ static bool is_served_despite_idle_connections(bool behind_proxy, size_t n_silen
     int silent[CONNECTIONS_WEB_MAX];
     char answer[16];
 
-    assert_true(settings_listen("127.0.0.1", &settings.listen));
+    assert_true(settings_parse_listen_address("127.0.0.1", &settings.listen));
     assert_int_equal(bind(resources.listen_fd, (const struct sockaddr *)&at, sizeof at), 0);
     assert_int_equal(getsockname(resources.listen_fd, (struct sockaddr *)&at, &len), 0);
     assert_int_equal(listen(resources.listen_fd, CONNECTIONS_WEB_MAX), 0);

@@ -53,12 +53,12 @@ static void test_sentences_need_quotes_only_in_flow_context(void **state)
 static void test_quotes_and_backslashes_are_escaped(void **state)
 {
     char bytes[YAML_QUOTED_SIZE(2)];
-    struct buffer out = buffer_of(bytes, sizeof bytes);
+    struct buffer out = buffer_from_array(bytes, sizeof bytes);
 
     yaml_append_scalar(&out, "\"\\");
     assert_string_equal(bytes, "\"\\\"\\\\\"");
 
-    out = buffer_of(bytes, sizeof bytes);
+    out = buffer_from_array(bytes, sizeof bytes);
     yaml_append_scalar(&out, "db");
     assert_string_equal(bytes, "db");
 }

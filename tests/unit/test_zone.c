@@ -10,7 +10,7 @@ static struct vip_spec make_link_local_spec(const char *dev)
 
     TEXT_COPY(spec.settings.dev, dev);
     spec.address.addr = addr_with_zone(&spec.address.addr, zone_of_interface(dev));
-    zone_default_name(&spec.address.addr, dev, spec.name);
+    zone_make_default_vip_name(&spec.address.addr, dev, spec.name);
     return spec;
 }
 

@@ -134,7 +134,7 @@ struct value *api_plan_maintenance(const struct api_call *call)
         }
     }
     table_copy(&call->scratch->sandbox, call->table);
-    core_fitness(call->core, call->now, &input);
+    core_fill_plan_fitness(call->core, call->now, &input);
     for (int i = 0; i < planned; i++) {
         value_push(call->arena, rows, plan_node(call, &input, turns.nodes[i], &room));
     }

@@ -24,18 +24,18 @@ static void count_node_fencing(struct api_metrics *metrics, const struct table *
     metrics->fences[node].n++;
 }
 
-void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
-                         int self, bool proposed_here)
+void api_count_history_events(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
+                              int self, bool proposed_here)
 {
     struct history_event event;
-    struct history_walk walk;
+    struct history_iterator walk;
 
-    if (first_event >= history_end(table)) {
+    if (first_event >= history_get_next_event_number(table)) {
         return;
     }
 
-    history_go(&walk, table, first_event);
-    while (history_next(&walk, &event)) {
+    history_seek_event(&walk, table, first_event);
+    while (history_read_next_event(&walk, &event)) {
         const struct history *entry = &table->history[event.entry % HISTORY_MAX];
         int counting_node = event.to != SLOT_NONE ? event.to : event.from;
         if (entry->kind == HISTORY_MOVE && self != SLOT_NONE && counting_node == self) {
@@ -46,13 +46,14 @@ void api_metrics_history(struct api_metrics *metrics, const struct table *table,
     }
 }
 
-struct api_check_count *api_metrics_check(struct api_metrics *metrics, const struct table *table, int check)
+struct api_check_counters *api_get_check_counters(struct api_metrics *metrics, const struct table *table,
+                                                  int check)
 {
-    struct api_check_count *count = &metrics->checks[check];
+    struct api_check_counters *count = &metrics->checks[check];
     const char *name = table->checks[check].spec.name;
 
     if (!streq(count->name, name)) {
-        *count = (struct api_check_count){.name = ""};
+        *count = (struct api_check_counters){.name = ""};
         memcpy(count->name, name, sizeof count->name);
     }
     return count;
@@ -139,7 +140,7 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
     add_single_metric(writer, "leases_lost_total", "counter",
                       "Times that this node lost the right to hold VIPs.", metrics->leases_lost);
     add_histogram(writer, "outage_seconds", "How long the VIPs that this node took had been held by none.",
-                  core_outages(writer->call->core));
+                  core_get_outage_histogram(writer->call->core));
     add_histogram(writer, "loop_delay_seconds", "How late the event loop got to what was due.",
                   &metrics->delays);
     add_histogram(writer, "loop_work_seconds",
@@ -180,7 +181,7 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
     for (unsigned k = 0; k < LENGTH(FAMILIES); k++) {
         bool has_begun = false;
         for (int i = 0; i < CHECKS_MAX; i++) {
-            const struct api_check_count *count = &metrics->checks[i];
+            const struct api_check_counters *count = &metrics->checks[i];
             const char *name = view->table->checks[i].spec.name;
             if (!view->daemon->checks[i].runs || !streq(name, count->name)) {
                 continue;
@@ -250,7 +251,7 @@ static void add_backend_samples(struct metrics_writer *writer, int slot, enum ba
     }
     FOR_FIRST(backend, service->backends, service->n_backends) {
         const struct endpoint endpoint = {.addr = backend->at.addr,
-                                          .port = service_port_of(service, backend)};
+                                          .port = service_get_backend_port(service, backend)};
         uint64_t value;
 
         if (read_backend_counter(services, slot, &backend->at, counter, &value)) {

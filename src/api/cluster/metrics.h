@@ -27,7 +27,7 @@ enum api_drop
 };
 
 /* The counters of one health check on this node. */
-struct api_check_count
+struct api_check_counters
 {
     char name[NAME_SIZE]; /* the check's name, which reveals when another check reuses the slot */
     uint64_t runs;
@@ -51,7 +51,7 @@ struct api_metrics
     uint64_t leases_lost;
     uint64_t announcements; /* gratuitous ARP packets and neighbour advertisements for VIPs */
     uint64_t announcements_failed;
-    struct api_check_count checks[CHECKS_MAX];
+    struct api_check_counters checks[CHECKS_MAX];
 
     struct histogram delays; /* lateness of the event loop's timers */
     struct histogram work;   /* CPU time of each iteration of the event loop */
@@ -73,11 +73,12 @@ struct api_metrics
 
 /* Counts the VIP moves and node fencings that the history has from event number `first_event` on. `self` is
  * this node's slot. `proposed_here` is true if this node proposed the events as the leader. */
-void api_metrics_history(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
-                         int self, bool proposed_here);
+void api_count_history_events(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
+                              int self, bool proposed_here);
 
 /* Returns the counters of the health check in slot `check`. They are reset if another check had the slot. */
-struct api_check_count *api_metrics_check(struct api_metrics *metrics, const struct table *table, int check);
+struct api_check_counters *api_get_check_counters(struct api_metrics *metrics, const struct table *table,
+                                                  int check);
 
 /* Handles "metrics". Returns {families}, which the client prints in the format of Prometheus. */
 struct value *api_show_metrics(const struct api_call *call);

@@ -41,7 +41,7 @@ struct value *api_show_settings(const struct api_call *call)
     FOR_FIRST(row, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
         if (row->type == ATTRIBUTE_SECTION) {
             section = value_map(call->arena);
-            value_put(call->arena, result, attribute_key(row, key), section);
+            value_put(call->arena, result, attribute_format_json_key(row, key), section);
         } else if (row->type != ATTRIBUTE_TIMING) {
             api_put_attribute(call, strchr(row->name, '.') != NULL ? section : result, row, &call->table->settings);
         }

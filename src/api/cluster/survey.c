@@ -21,7 +21,7 @@ static bool is_current(const struct api_view *view, const struct api_survey *sur
         return false;
     }
     for (int node = 0; node < survey->next; node++) {
-        if (view->table->nodes[node].used && survey->lost_with[node] != standing_lost_with(view->core, 1ull << node, view->now)) {
+        if (view->table->nodes[node].used && survey->lost_with[node] != standing_find_lost_nodes(view->core, 1ull << node, view->now)) {
             return false;
         }
     }
@@ -40,11 +40,11 @@ static void look_at(const struct api_view *view, struct api_survey *survey, int 
 {
     uint64_t *lost = view->scratch->taken;
 
-    survey->lost_with[node] = standing_lost_with(view->core, 1ull << node, view->now);
+    survey->lost_with[node] = standing_find_lost_nodes(view->core, 1ull << node, view->now);
     uint32_t n_lost = standing_find_lost_vips(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
     uint32_t n_named = 0;
     for (int slot = 0; slot < view->table->vips_end && n_named < MIN(n_lost, API_SURVEY_NAMED); slot++) {
-        if (bits_have(lost, slot)) {
+        if (bitset_test(lost, slot)) {
             survey->named[node][n_named++] = (uint16_t)slot;
         }
     }

@@ -35,7 +35,7 @@ static const char *describe_delay(const struct api_call *call, const struct dela
  * otherwise the delay for which the leader slowed the timing down. */
 static struct delay get_limiting_delay(const struct api_call *call)
 {
-    struct delay pause = core_pause(call->core, call->now);
+    struct delay pause = core_get_longest_pause(call->core, call->now);
 
     if (pause.cause != DELAY_NONE && call->table->tuned.delay.cause != DELAY_NONE) {
         return pause;
@@ -50,8 +50,8 @@ static const char *explain_automatic_timing(const struct api_call *call)
     const struct tuned *tuned = &table->tuned;
     struct delay delay;
 
-    core_delay(call->core, call->now, &delay);
-    struct delay pause = core_pause(call->core, call->now);
+    core_get_longest_delay(call->core, call->now, &delay);
+    struct delay pause = core_get_longest_pause(call->core, call->now);
     if (pause.cause != DELAY_NONE && tuned->delay.cause != DELAY_NONE) {
         return describe_delay(call, &pause,
                               api_format(call, ", for which it stays slow for %d days", PAUSE_MEMORY_DAYS));
@@ -68,7 +68,8 @@ static const char *explain_automatic_timing(const struct api_call *call)
             delay.ms);
     }
     if (delay.cause != DELAY_NONE &&
-        delay.ms > timing_bears_ms(timing_step(timing_step_of(table->timing.interval_ms) - 1))) {
+        delay.ms > timing_get_safe_delay_ms(
+                       timing_get_step(timing_find_step_for_interval(table->timing.interval_ms) - 1))) {
         return describe_delay(call, &delay, ", too long for a faster one");
     }
     return "no delay speaks against a faster one, which follows when that has lasted";
@@ -103,11 +104,11 @@ void api_add_timing_finding(const struct api_call *call)
     struct delay delay;
     char timing[TIMING_TEXT_SIZE];
 
-    core_delay(call->core, call->now, &delay);
-    timing_text(&table->timing, timing);
+    core_get_longest_delay(call->core, call->now, &delay);
+    timing_format(&table->timing, timing);
 
     /* The delays may have been counted under a faster timing, so they are compared with the current limit. */
-    bool too_long = delay.ms > timing_limit_ms(&table->timing);
+    bool too_long = delay.ms > timing_get_max_delay_ms(&table->timing);
     bool can_slow_down = is_auto && table->timing.interval_ms < table->settings.range.slowest_ms;
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
         api_add_problem(call, "timing",
@@ -127,7 +128,7 @@ void api_add_timing_finding(const struct api_call *call)
  * node knows the new timing. */
 static void put_timing_change(const struct api_call *call, struct value *result)
 {
-    uint64_t unaware_nodes = core_timing_awaits(call->core);
+    uint64_t unaware_nodes = core_get_nodes_on_old_timing(call->core);
     const char *why = "every node uses it; leases that began before it still end";
 
     if (unaware_nodes != 0) {
@@ -148,15 +149,15 @@ void api_put_timing(const struct api_call *call, struct value *result)
     struct value *timing = value_map(call->arena);
     char name[TIMING_TEXT_SIZE];
 
-    timing_text(&table->timing, name);
-    if (timing_profile(name) != NULL) {
+    timing_format(&table->timing, name);
+    if (timing_find_profile(name) != NULL) {
         value_fill(call->arena, timing, "profile %s", name);
     }
     if (timing_is_auto(&table->settings)) {
         value_fill(call->arena, timing, "mode %s, now %s, fastest %s, slowest %s, limited_by %s?, why %s",
-                   "auto", timing_step_name(table->timing.interval_ms),
-                   timing_step_name(table->settings.range.fastest_ms),
-                   timing_step_name(table->settings.range.slowest_ms), get_limiting_node_name(call),
+                   "auto", timing_get_step_name(table->timing.interval_ms),
+                   timing_get_step_name(table->settings.range.fastest_ms),
+                   timing_get_step_name(table->settings.range.slowest_ms), get_limiting_node_name(call),
                    explain_automatic_timing(call));
     }
     FOR_ALL(attribute, TIMING_ATTRIBUTES) {

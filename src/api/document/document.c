@@ -62,7 +62,7 @@ static bool keep(const struct api_call *call, struct command *command)
     if (fits) {
         memcpy(scratch->kept, text.bytes, size);
     } else if (call->table->format >= 2) {
-        kept = size <= DOCUMENT_SIZE_MAX && deflated_write(text.bytes, size, scratch->kept, sizeof scratch->kept, &kept_size) >= 0;
+        kept = size <= DOCUMENT_SIZE_MAX && deflated_compress_text(text.bytes, size, scratch->kept, sizeof scratch->kept, &kept_size) >= 0;
     }
     free(text.bytes);
     if (kept && (fits || call->table->format >= 2)) {

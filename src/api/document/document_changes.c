@@ -27,7 +27,7 @@ static struct value *list_changed_attributes(const struct api_call *call, const 
         }
         cluster_value(call->table, NULL, &rows[i], now, from);
         cluster_value(call->table, document, &rows[i], wanted, to);
-        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !streq(receiver_value(now, i), receiver_value(wanted, i));
+        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !streq(receiver_get_attribute(now, i), receiver_get_attribute(wanted, i));
         if (hidden || !streq(from, to)) {
             value_push(call->arena, attributes,
                        value_row(call->arena, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));
@@ -149,11 +149,11 @@ void api_restore_saved_result(const struct api_call *call)
     const struct session *session = NULL;
     const struct value *both;
 
-    if (sessions_find(&call->table->sessions, call->request->id, &session) != SESSION_SAME || session->answer_size == 0) {
+    if (sessions_find_request(&call->table->sessions, call->request->id, &session) != SESSION_DUPLICATE || session->answer_size == 0) {
         return;
     }
     uint8_t *bytes = malloc(session->answer_size);
-    if (bytes != NULL && sessions_answer(&call->table->sessions, session, bytes) &&
+    if (bytes != NULL && sessions_copy_response(&call->table->sessions, session, bytes) &&
         value_decode(note->arena, bytes, session->answer_size, &both) == 0) {
         note->changes = (struct value *)value_get(both, "changes");
         note->wait = (struct value *)value_get(both, "wait");

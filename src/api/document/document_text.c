@@ -35,9 +35,9 @@ static char *join(const struct api_call *call, size_t *ret_len)
         api_reject(call, CONTROL_FAILED, NULL, "out of memory");
         return NULL;
     }
-    struct buffer joined = buffer_of(text, len + 1);
+    struct buffer joined = buffer_from_array(text, len + 1);
     FOR_ITEMS(piece, pieces) {
-        buffer_put(&joined, value_as_string(piece, ""));
+        buffer_append(&joined, value_as_string(piece, ""));
     }
     *ret_len = len;
     return text;
@@ -69,7 +69,7 @@ static char *kept_text(const struct api_call *call, size_t *ret_len)
                    revision);
         return NULL;
     }
-    int r = deflated_read(kept->text, kept->size, DOCUMENT_SIZE_MAX, &text, ret_len);
+    int r = deflated_extract_text(kept->text, kept->size, DOCUMENT_SIZE_MAX, &text, ret_len);
     if (r < 0) {
         api_reject(call, CONTROL_FAILED, "vipctl revisions lists the others", "the document of revision %ju cannot be read: %s",
                    revision, strerror(-r));
@@ -114,7 +114,7 @@ static bool has_secrets(const struct table *table)
     bool has = false;
 
     for (int i = 0; i < RECEIVERS_MAX && !has; i++) {
-        has = !streq(receiver_public(&table->receivers[i], shown), table->receivers[i].target);
+        has = !streq(receiver_redact_target(&table->receivers[i], shown), table->receivers[i].target);
     }
     return has;
 }
@@ -160,7 +160,7 @@ struct value *api_list_revisions(const struct api_call *call)
     for (uint64_t i = table->n_kept > KEPT_MAX ? table->n_kept - KEPT_MAX : 0; i < table->n_kept; i++) {
         const struct kept_document *kept = &table->kept[i % KEPT_MAX];
 
-        value_push(call->arena, rows, value_row(call->arena, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_len(kept->text, kept->size)));
+        value_push(call->arena, rows, value_row(call->arena, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_get_text_len(kept->text, kept->size)));
     }
     value_push(call->arena, rows, value_row(call->arena, "revision %ju, current %d", table->revision, true));
     return value_row(call->arena, "rows %p", rows);

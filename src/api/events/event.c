@@ -300,7 +300,7 @@ void api_write_changed_attributes(const struct history *entry, const char *separ
 
     FOR_BITS(position, entry->set) {
         uint32_t bit = 1u << position;
-        const struct attribute *attribute = attribute_by_bit(bit);
+        const struct attribute *attribute = attribute_find_by_bit(bit);
         const char *name;
 
         if (attribute == NULL) {
@@ -311,7 +311,7 @@ void api_write_changed_attributes(const struct history *entry, const char *separ
         } else if (bit == VIP_SET_LEN) {
             name = "length";
         } else {
-            name = attribute_key(attribute, key);
+            name = attribute_format_json_key(attribute, key);
         }
         buffer_print(out, "%s%s", out->used > start ? separator : "", name);
     }
@@ -331,20 +331,20 @@ static void describe_vip_change(const struct table *table, const struct history 
         buffer_print(out, ", which was %s", old_name);
     }
     if (entry->set == 0) {
-        buffer_put(out, " was changed");
+        buffer_append(out, " was changed");
         return;
     }
 
-    buffer_put(out, ": ");
+    buffer_append(out, ": ");
     if (!api_is_pin_event(entry)) {
         api_write_changed_attributes(entry, ", ", out);
         if ((entry->set & VIP_SET_ENABLED) == 0) {
-            buffer_put(out, " changed");
+            buffer_append(out, " changed");
         }
     } else if (entry->to >= 0) {
         buffer_print(out, "pinned to %s", api_get_node_name_at_index(table, entry->to, entry->index));
     } else {
-        buffer_put(out, "unpinned");
+        buffer_append(out, "unpinned");
     }
 }
 
@@ -383,7 +383,7 @@ static void describe_outage(const struct history *entry, struct buffer *out)
     } else {
         buffer_print(out, "%u VIPs were", entry->missed);
     }
-    buffer_put(out, " held by nobody");
+    buffer_append(out, " held by nobody");
     if (!entry->no_majority) {
         buffer_print(out, " from %s to %s", from, until);
     }
@@ -419,19 +419,19 @@ static void expand_message_template(const char *template, const struct history *
     for (const char *c = template; *c != '\0'; c++) {
         switch (*c) {
         case '$':
-            buffer_put(out, entry->subject);
+            buffer_append(out, entry->subject);
             break;
         case '@':
-            buffer_put(out, node);
+            buffer_append(out, node);
             break;
         case '^':
-            buffer_put(out, detail);
+            buffer_append(out, detail);
             break;
         case '#':
-            buffer_put(out, mac_format(entry->mac, mac));
+            buffer_append(out, mac_format(entry->mac, mac));
             break;
         default:
-            buffer_add(out, c, 1);
+            buffer_append_bytes(out, c, 1);
             break;
         }
     }
@@ -444,7 +444,7 @@ void api_describe_event(const struct table *table, const struct history *entry, 
     int vip = entry->kind == HISTORY_REFUSED || entry->kind == HISTORY_ACCEPTED
                   ? table_vip_by_name(table, entry->subject)
                   : SLOT_NONE;
-    struct buffer out = buffer_of(ret, API_EVENT_MESSAGE_SIZE);
+    struct buffer out = buffer_from_array(ret, API_EVENT_MESSAGE_SIZE);
 
     if (entry->kind == HISTORY_MOVE) {
         describe_vip_move(table, entry, &out);

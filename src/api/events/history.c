@@ -22,7 +22,7 @@
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
 {
     char list[ATTRIBUTES_MAX * ATTRIBUTE_KEY_SIZE];
-    struct buffer to = buffer_of(list, sizeof list);
+    struct buffer to = buffer_from_array(list, sizeof list);
 
     api_write_changed_attributes(entry, ",", &to);
     return api_split_comma_list(call, list);
@@ -60,7 +60,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
     struct history said = *entry;
     char text[API_EVENT_MESSAGE_SIZE];
 
-    (void)notice_judge(table, event->entry, &news);
+    (void)notice_classify_event(table, event->entry, &news);
     said.from = event->from;
     said.to = event->to;
     memcpy(said.subject, event->subject, sizeof said.subject);
@@ -122,7 +122,7 @@ struct filter
  * One entry may swap names: what else it says under the old name is about the other VIP. */
 static void find_names(const struct table *table, struct filter *filter, uint64_t entry)
 {
-    uint64_t oldest = history_first_entry(table), end = MAX(entry, oldest);
+    uint64_t oldest = history_get_oldest_entry_number(table), end = MAX(entry, oldest);
 
     while (filter->looked > end) {
         uint64_t at = --filter->looked;
@@ -202,12 +202,12 @@ static bool history_matches(const struct table *table, const struct history_even
 }
 
 /* Back to an entry that may tell of the VIP: those of one to which little happens are far back. */
-static void pass_others(struct history_walk *walk, struct filter *filter)
+static void pass_others(struct history_iterator *walk, struct filter *filter)
 {
-    while (filter->n > 0 && walk->nth == 0 && walk->entry > history_first_entry(walk->table)) {
+    while (filter->n > 0 && walk->nth == 0 && walk->entry > history_get_oldest_entry_number(walk->table)) {
         const char *name = name_in(walk->table, filter, walk->entry - 1);
 
-        if (is_of_all(&walk->table->history[(walk->entry - 1) % HISTORY_MAX]) || (name != NULL && history_may_name(walk->table, walk->entry - 1, name))) {
+        if (is_of_all(&walk->table->history[(walk->entry - 1) % HISTORY_MAX]) || (name != NULL && history_entry_may_mention_name(walk->table, walk->entry - 1, name))) {
             return;
         }
         walk->entry--;
@@ -219,15 +219,15 @@ static struct value *history_rows(const struct api_call *call, struct filter *fi
                                   uint32_t max, uint64_t *ret_next)
 {
     struct value *rows = value_array(call->arena), *newer = NULL;
-    struct history_walk walk;
+    struct history_iterator walk;
     struct history_event event;
     uint32_t n = 0;
 
-    history_go(&walk, call->table, before);
+    history_seek_event(&walk, call->table, before);
     *ret_next = 0;
     while (n < max) {
         pass_others(&walk, filter);
-        if (!history_previous(&walk, &event)) {
+        if (!history_read_previous_event(&walk, &event)) {
             *ret_next = 0;
             break;
         }
@@ -247,7 +247,7 @@ static struct value *history_rows(const struct api_call *call, struct filter *fi
         row->next = NULL;
         value_push(call->arena, rows, row);
     }
-    *ret_next = *ret_next > history_oldest(call->table) ? *ret_next : 0;
+    *ret_next = *ret_next > history_get_oldest_event_number(call->table) ? *ret_next : 0;
     return rows;
 }
 
@@ -285,9 +285,9 @@ struct value *api_list_vip_history(const struct api_call *call, const char *vip,
 /* When the oldest event happened that is still there. */
 static int64_t oldest_ms(const struct table *table)
 {
-    struct history_walk walk;
+    struct history_iterator walk;
 
-    history_go(&walk, table, 0);
+    history_seek_event(&walk, table, 0);
     return table->history[walk.entry % HISTORY_MAX].at_ms;
 }
 
@@ -302,8 +302,8 @@ struct value *api_list_history(const struct api_call *call)
                history_rows(call, &filter, value_as_uint(api_get_arg(call, "before"), UINT64_MAX), api_get_row_limit(call), &next));
     if (next > 0) {
         value_fill(call->arena, result, "next %p", value_row(call->arena, "before %ju", next));
-    } else if (history_oldest(call->table) > 0 && filter.since_ms < oldest_ms(call->table)) {
-        value_fill(call->arena, result, "missed %ju", history_oldest(call->table));
+    } else if (history_get_oldest_event_number(call->table) > 0 && filter.since_ms < oldest_ms(call->table)) {
+        value_fill(call->arena, result, "missed %ju", history_get_oldest_event_number(call->table));
     }
     return result;
 }
@@ -333,7 +333,7 @@ static uint64_t recovered_at(const struct table *table, uint64_t otherwise)
 static bool rest_of(const struct table *table, const struct value *position, struct rest *ret)
 {
     uint64_t cluster = value_get_uint(position, "cluster", 0);
-    uint64_t oldest = history_oldest(table);
+    uint64_t oldest = history_get_oldest_event_number(table);
 
     if (!value_is(position, VALUE_MAP)) {
         return false;
@@ -354,15 +354,15 @@ bool api_events_due(const struct api_view *view, const struct control_request *r
 {
     const struct api_call call = api_make_call(view, request, NULL, NULL);
     struct filter filter = filter_of(&call);
-    struct history_walk walk;
+    struct history_iterator walk;
     struct history_event event;
     struct rest rest;
 
     if (!rest_of(view->table, api_get_arg(&call, "position"), &rest) || rest.missed > 0) {
         return true;
     }
-    history_go(&walk, view->table, rest.from);
-    while (history_next(&walk, &event)) {
+    history_seek_event(&walk, view->table, rest.from);
+    while (history_read_next_event(&walk, &event)) {
         if (history_matches(view->table, &event, &filter)) {
             return true;
         }
@@ -375,11 +375,11 @@ static struct value *rows_from(const struct api_call *call, struct filter *filte
 {
     struct value *rows = value_array(call->arena);
     uint32_t n = 0, max = api_get_row_limit(call);
-    struct history_walk walk;
+    struct history_iterator walk;
     struct history_event event;
 
-    history_go(&walk, call->table, *at);
-    while (n < max && history_next(&walk, &event)) {
+    history_seek_event(&walk, call->table, *at);
+    while (n < max && history_read_next_event(&walk, &event)) {
         *at = event.number + 1;
         if (history_matches(call->table, &event, filter)) {
             value_push(call->arena, rows, history_row(call, &event));
@@ -395,7 +395,7 @@ struct value *api_list_events(const struct api_call *call)
     struct filter filter = filter_of(call);
     struct value *result = value_map(call->arena), *position = value_map(call->arena);
     struct rest rest;
-    uint64_t at = history_end(call->table), next;
+    uint64_t at = history_get_next_event_number(call->table), next;
 
     if (rest_of(call->table, api_get_arg(call, "position"), &rest)) {
         at = rest.from;

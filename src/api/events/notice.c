@@ -72,7 +72,7 @@ static void describe_move_item(const struct table *table, struct notice_item *it
         api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why);
 
     memcpy(names, item->text, sizeof names);
-    struct buffer text = buffer_of(item->text, sizeof item->text);
+    struct buffer text = buffer_from_array(item->text, sizeof item->text);
     if (item->n == 1) {
         buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, reason);
         return;
@@ -134,7 +134,7 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
         }
     }
     if (!is_first) {
-        buffer_put(text, "\n");
+        buffer_append(text, "\n");
     }
 }
 
@@ -168,7 +168,7 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
     value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
     const struct value *row = value_first(api_list_problems(&call, notice->receiver));
     if (row == NULL) {
-        buffer_put(text, "  Nothing is wrong\n");
+        buffer_append(text, "  Nothing is wrong\n");
     }
     for (; row != NULL; row = row->next) {
         write_problem(row, text);
@@ -181,7 +181,7 @@ static void write_current_state(struct notice *notice, struct buffer *text)
     buffer_print(text, "\nNow\n");
     if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
         if (notice->held == 1) {
-            buffer_put(text, "  Its VIP is held\n");
+            buffer_append(text, "  Its VIP is held\n");
         } else {
             buffer_print(text, "  All %u VIPs are held\n", notice->held);
         }
@@ -202,11 +202,12 @@ static void write_event_list(const struct notice *notice, struct buffer *text)
     if (notice->n_more > 0) {
         buffer_print(text, "  ... and %u more events: vipctl history\n", notice->n_more);
     }
-    if (notice->receiver->told < notice_first(notice->view->table, notice->receiver)) {
+    if (notice->receiver->told < notice_get_first_unsent_entry(notice->view->table, notice->receiver)) {
         buffer_print(text, "  ... and what was before, which the history no longer has\n");
     }
     if (notice->n_items == 0) {
-        buffer_put(text, notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
+        buffer_append(text,
+                      notice->unheld > 0 ? "  VIPs are held by nobody\n" : "  Every VIP is held again\n");
     }
 }
 
@@ -333,9 +334,10 @@ static void collect_notice_items(struct notice *notice)
     struct notice_event event;
     struct notice_walk walk;
 
-    notice_start_walk(&walk, table, notice_first(table, notice->receiver), notice->receiver->end);
+    notice_start_walk(&walk, table, notice_get_first_unsent_entry(table, notice->receiver),
+                      notice->receiver->end);
     while (notice_get_next_event(&walk, &event)) {
-        if (notice_wants(table, notice->receiver, &event)) {
+        if (notice_filter_matches_event(table, notice->receiver, &event)) {
             add_event_to_notice(notice, &event);
         }
     }
@@ -346,11 +348,11 @@ static void collect_notice_items(struct notice *notice)
             api_describe_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
         }
         /* A document's name may contain any bytes, but the subject of a mail must stay on one line. */
-        utf8_clean(item->text, ' ');
+        utf8_replace_controls(item->text, ' ');
     }
 }
 
-struct notice *notice_make(const struct api_view *view, const struct receiver *receiver)
+struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = calloc(1, sizeof *notice + NOTICE_BODY_SIZE);
 
@@ -372,6 +374,6 @@ struct notice *notice_make(const struct api_view *view, const struct receiver *r
                  view->daemon->node, view->table->cluster, CLOCK_TEXT(view->wall_ms, "%F %T %Z"),
                  view->daemon->node, receiver->name);
     write_notice_title(notice);
-    utf8_clean(notice->title, ' '); /* The title may have been truncated within a character. */
+    utf8_replace_controls(notice->title, ' '); /* The title may have been truncated within a character. */
     return notice;
 }

@@ -56,7 +56,7 @@ static void downgrade_planned_node_event(const struct table *table, struct notic
     }
 }
 
-bool notice_judge(const struct table *table, uint64_t number, struct notice_event *ret)
+bool notice_classify_event(const struct table *table, uint64_t number, struct notice_event *ret)
 {
     const struct history *entry = history_entry(table, number);
     const struct event_kind *kind = &EVENT_KINDS[entry->kind];
@@ -86,8 +86,8 @@ bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
 {
     struct history_event event;
 
-    while (walk->at.entry < walk->end && history_next(&walk->at, &event)) {
-        if (notice_judge(walk->at.table, event.entry, ret)) {
+    while (walk->at.entry < walk->end && history_read_next_event(&walk->at, &event)) {
+        if (notice_classify_event(walk->at.table, event.entry, ret)) {
             walk->event = *ret->entry;
             walk->event.from = event.from;
             walk->event.to = event.to;
@@ -99,12 +99,13 @@ bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret)
     return false;
 }
 
-uint64_t notice_first(const struct table *table, const struct receiver *receiver)
+uint64_t notice_get_first_unsent_entry(const struct table *table, const struct receiver *receiver)
 {
-    struct history_walk oldest;
+    struct history_iterator oldest;
 
-    /* An entry about many VIPs can outlive their names. history_go() skips such incomplete entries. */
-    history_go(&oldest, table, 0);
+    /* An entry about many VIPs can outlive their names. history_seek_event() skips such incomplete entries.
+     */
+    history_seek_event(&oldest, table, 0);
     return MAX(receiver->told, oldest.entry);
 }
 
@@ -113,7 +114,7 @@ static bool node_filter_matches(const struct table *table, const struct receiver
     if (receiver->nodes[0] == '\0') {
         return true;
     }
-    return node >= 0 && receiver_filter_has(receiver->nodes, table->nodes[node].name);
+    return node >= 0 && receiver_filter_matches(receiver->nodes, table->nodes[node].name);
 }
 
 static const char *get_vip_group_name(const struct table *table, int vip)
@@ -124,8 +125,8 @@ static const char *get_vip_group_name(const struct table *table, int vip)
     return table->groups[table->vips[vip].group].name;
 }
 
-bool notice_wants(const struct table *table, const struct receiver *receiver,
-                  const struct notice_event *event)
+bool notice_filter_matches_event(const struct table *table, const struct receiver *receiver,
+                                 const struct notice_event *event)
 {
     const struct history *entry = event->entry;
     bool is_about_vip = (EVENT_KINDS[entry->kind].flags & EVENT_OF_VIP) != 0;
@@ -142,12 +143,12 @@ bool notice_wants(const struct table *table, const struct receiver *receiver,
     if (!is_about_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0')) {
         return false;
     }
-    if (receiver->vips[0] != '\0' && !receiver_filter_has(receiver->vips, entry->subject)) {
+    if (receiver->vips[0] != '\0' && !receiver_filter_matches(receiver->vips, entry->subject)) {
         return false;
     }
     if (receiver->groups[0] != '\0') {
         const char *group = get_vip_group_name(table, table_vip_by_name(table, entry->subject));
-        if (!receiver_filter_has(receiver->groups, group)) {
+        if (!receiver_filter_matches(receiver->groups, group)) {
             return false;
         }
     }
@@ -162,11 +163,11 @@ bool notice_filter_matches_vip(const struct table *table, const struct receiver 
     if (!vip_is_there(vip)) {
         return false;
     }
-    if (receiver->vips[0] != '\0' && !receiver_filter_has(receiver->vips, vip->name)) {
+    if (receiver->vips[0] != '\0' && !receiver_filter_matches(receiver->vips, vip->name)) {
         return false;
     }
     if (receiver->groups[0] != '\0' &&
-        !receiver_filter_has(receiver->groups, get_vip_group_name(table, slot))) {
+        !receiver_filter_matches(receiver->groups, get_vip_group_name(table, slot))) {
         return false;
     }
     return node_filter_matches(table, receiver, vip->owner) ||
@@ -197,8 +198,8 @@ static bool is_deferred_loss_event(const struct receiver *receiver, const struct
            (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
 }
 
-void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end,
-                struct notice_due *ret)
+void notice_check_pending(const struct api_view *view, const struct receiver *receiver, uint64_t end,
+                          struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
@@ -206,9 +207,9 @@ void notice_due(const struct api_view *view, const struct receiver *receiver, ui
     /* A message is due when more VIPs are unheld, whatever the cause, and when all are held again. */
     ret->unheld = count_unheld_vips(view, receiver);
     ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
-    notice_start_walk(&walk, view->table, notice_first(view->table, receiver), end);
+    notice_start_walk(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver), end);
     while (notice_get_next_event(&walk, &event)) {
-        if (!notice_wants(view->table, receiver, &event)) {
+        if (!notice_filter_matches_event(view->table, receiver, &event)) {
             continue;
         }
 
@@ -223,7 +224,8 @@ void notice_due(const struct api_view *view, const struct receiver *receiver, ui
     }
 }
 
-bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end)
+bool notice_has_test_event(const struct table *table, const struct receiver *receiver, uint64_t from,
+                           uint64_t end)
 {
     if (end <= from) {
         return false;

@@ -68,7 +68,7 @@ static void write_subject_header(struct buffer *out, const char *title)
     buffer_print(out, "Subject: =?utf-8?Q?");
     while (*title != '\0') {
         uint32_t code;
-        size_t n_bytes = utf8_take(title, &code);
+        size_t n_bytes = utf8_decode_char(title, &code);
         bool is_plain =
             (code >= '0' && code <= '9') || (code >= 'A' && code <= 'Z') || (code >= 'a' && code <= 'z');
         size_t encoded_len = is_plain ? 1 : strlen("=XX") * n_bytes;
@@ -103,7 +103,7 @@ static size_t find_line_break(const char *line, size_t len, size_t columns)
         if (column == columns) {
             return last_space > 0 ? last_space : offset;
         }
-        offset += utf8_take(line + offset, &code);
+        offset += utf8_decode_char(line + offset, &code);
     }
     return len;
 }
@@ -123,7 +123,7 @@ static void write_wrapped_line(struct buffer *out, const char *line, size_t len)
     } while (line < end);
 }
 
-void notice_mail(const struct notice *notice, struct buffer *out)
+void notice_write_mail(const struct notice *notice, struct buffer *out)
 {
     const char *address = notice->receiver->target;
 
@@ -302,7 +302,7 @@ static struct value *make_webhook_body(const struct api_call *call, const struct
     return value_fill(call->arena, body, "externalURL %s, alerts %p", "", make_alert_list(call, notice, 0));
 }
 
-void notice_json(const struct notice *notice, bool alerts_only, struct buffer *out)
+void notice_write_json(const struct notice *notice, bool alerts_only, struct buffer *out)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
@@ -314,7 +314,7 @@ void notice_json(const struct notice *notice, bool alerts_only, struct buffer *o
         value_json(make_webhook_body(&call, notice), out);
     }
 
-    buffer_put(out, "\n");
+    buffer_append(out, "\n");
 
     /* Slack would interpret the characters <, > and & as markup for links. */
     for (char *c = strpbrk(json, "<>&"); c != NULL; c = strpbrk(c, "<>&")) {

@@ -14,7 +14,7 @@
 #include "table/history.h"
 
 /* The state of the leader's attempts to deliver the current message to one receiver. */
-struct api_notice_state
+struct api_delivery_state
 {
     uint32_t tries;  /* failed attempts to deliver the current message */
     int64_t next_ms; /* Unix time of the next attempt to deliver */
@@ -28,7 +28,7 @@ struct api_notices
 
     /* Stores the delivery state of the receiver in `slot` in `*ret`. Returns false if this node does not
      * deliver notifications. */
-    bool (*state)(const void *ud, int slot, struct api_notice_state *ret);
+    bool (*state)(const void *ud, int slot, struct api_delivery_state *ret);
 };
 
 /* An event of the history, classified for notifications. */
@@ -42,12 +42,12 @@ struct notice_event
 
 /* Classifies the history entry `number` into `*ret`. Returns false, and leaves `*ret` unchanged, if
  * notifications never report this kind of event. */
-bool notice_judge(const struct table *table, uint64_t number, struct notice_event *ret);
+bool notice_classify_event(const struct table *table, uint64_t number, struct notice_event *ret);
 
 /* An iterator over the events that notifications report, including those that share a history entry. */
 struct notice_walk
 {
-    struct history_walk at;
+    struct history_iterator at;
     uint64_t end;         /* the number of the first history entry after the range */
     struct history event; /* the current event, expanded to an entry of its own */
 };
@@ -60,11 +60,11 @@ void notice_start_walk(struct notice_walk *walk, const struct table *table, uint
 bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret);
 
 /* Returns the number of the oldest history entry that is still complete and was not sent to `receiver`. */
-uint64_t notice_first(const struct table *table, const struct receiver *receiver);
+uint64_t notice_get_first_unsent_entry(const struct table *table, const struct receiver *receiver);
 
 /* Returns whether `event` passes the receiver's filters for severity, VIPs, groups and nodes. */
-bool notice_wants(const struct table *table, const struct receiver *receiver,
-                  const struct notice_event *event);
+bool notice_filter_matches_event(const struct table *table, const struct receiver *receiver,
+                                 const struct notice_event *event);
 
 /* Returns whether the VIP in `slot` exists and passes the receiver's filters for VIPs, groups and nodes. */
 bool notice_filter_matches_vip(const struct table *table, const struct receiver *receiver, int slot);
@@ -77,12 +77,13 @@ struct notice_due
 };
 
 /* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */
-void notice_due(const struct api_view *view, const struct receiver *receiver, uint64_t end,
-                struct notice_due *ret);
+void notice_check_pending(const struct api_view *view, const struct receiver *receiver, uint64_t end,
+                          struct notice_due *ret);
 
 /* Returns whether the history entries from `from` up to `end` contain a test of `receiver`. The daemon sends
  * a test without delay. */
-bool notice_has_test(const struct table *table, const struct receiver *receiver, uint64_t from, uint64_t end);
+bool notice_has_test_event(const struct table *table, const struct receiver *receiver, uint64_t from,
+                           uint64_t end);
 
 #define NOTICE_ID_SIZE 160
 #define NOTICE_TITLE_SIZE 256
@@ -126,14 +127,14 @@ struct notice
 
 /* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
  * frees the message, which points to `view` and `receiver`. */
-struct notice *notice_make(const struct api_view *view, const struct receiver *receiver);
+struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);
 
 /* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
-void notice_mail(const struct notice *notice, struct buffer *out);
+void notice_write_mail(const struct notice *notice, struct buffer *out);
 
 /* Appends `notice` to `out` as JSON. If `alerts_only` is true, the JSON is the array that Alertmanager
  * accepts at /api/v2/alerts. Otherwise it is an object for Slack, Mattermost and receivers of Alertmanager's
  * webhooks. */
-void notice_json(const struct notice *notice, bool alerts_only, struct buffer *out);
+void notice_write_json(const struct notice *notice, bool alerts_only, struct buffer *out);
 
 #endif

@@ -24,7 +24,7 @@
 
 /* Stores the delivery state of the receiver in `slot` in `*ret`. Returns false if this node does not know
  * it. */
-static bool get_delivery_state(const struct api_view *view, int slot, struct api_notice_state *ret)
+static bool get_delivery_state(const struct api_view *view, int slot, struct api_delivery_state *ret)
 {
     const struct api_notices *notices = view->daemon->notices;
 
@@ -38,7 +38,7 @@ static bool get_delivery_state(const struct api_view *view, int slot, struct api
 static void put_delivery_state(const struct api_call *call, struct value *row, int slot)
 {
     const struct receiver *receiver = &call->table->receivers[slot];
-    struct api_notice_state state = {.why = ""};
+    struct api_delivery_state state = {.why = ""};
     bool known = get_delivery_state(call->view, slot, &state);
 
     const char *state_name = "idle";
@@ -67,9 +67,10 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
     const struct receiver *receiver = &call->table->receivers[slot];
     char target[RECEIVER_TARGET_SIZE];
 
-    struct value *row = value_row(call->arena, "name %s, way %s, to %s, severity %s", receiver->name,
-                                  RECEIVER_ATTRIBUTES[receiver->way].name, receiver_public(receiver, target),
-                                  severity_text(receiver->severity));
+    struct value *row =
+        value_row(call->arena, "name %s, way %s, to %s, severity %s", receiver->name,
+                  RECEIVER_ATTRIBUTES[receiver->way].name, receiver_redact_target(receiver, target),
+                  severity_text(receiver->severity));
     value_fill(call->arena, row, "vips %p, groups %p, nodes %p", api_split_comma_list(call, receiver->vips),
                api_split_comma_list(call, receiver->groups), api_split_comma_list(call, receiver->nodes));
     put_delivery_state(call, row, slot);
@@ -81,13 +82,13 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
 static bool validate_filter_names(const struct api_call *call, const struct receiver *receiver, int key,
                                   enum api_object_type type)
 {
-    const char *filter = receiver_value(receiver, key);
+    const char *filter = receiver_get_attribute(receiver, key);
     char name[NAME_SIZE];
 
     if (value_get(api_get_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) == NULL) {
         return true;
     }
-    while (*filter != '\0' && receiver_next(&filter, name)) {
+    while (*filter != '\0' && receiver_read_list_item(&filter, name)) {
         if (strchr(name, '*') == NULL && api_resolve_name(call, type, name) == SLOT_NONE) {
             return false;
         }
@@ -110,7 +111,7 @@ static bool validate_receiver_filters(const struct api_call *call, const struct 
 bool api_validate_receiver_command(const struct api_call *call, struct command *command)
 {
     const struct receiver *receiver = &command->notify.spec;
-    const char *error = receiver_wrong(receiver);
+    const char *error = receiver_validate(receiver);
 
     if (!call->request->force && !validate_receiver_filters(call, receiver)) {
         return false;
@@ -173,7 +174,7 @@ void api_add_notification_findings(const struct api_call *call)
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         const struct receiver *receiver = &call->table->receivers[slot];
-        struct api_notice_state state;
+        struct api_delivery_state state;
 
         if (receiver->name[0] == '\0') {
             continue;

@@ -82,7 +82,7 @@ static void find_node(const struct api_call *call, int slot)
 /* Returns whether the node runs, and no problem about its connection to the whole cluster has been listed. */
 static bool is_in_contact(const struct api_call *call, int slot)
 {
-    return standing_of_node(call->core, slot, call->now).as_voter != IMPAIRMENT_ABSENT &&
+    return standing_get_impairments(call->core, slot, call->now).as_voter != IMPAIRMENT_ABSENT &&
            api_get_node_state(call->view, slot) != NODE_STATE_FENCED && !api_node_lacks_lease(call->view, slot);
 }
 

@@ -134,7 +134,7 @@ const char *api_join_node_names(const struct api_call *call, uint64_t nodes, uns
     const char *names = "";
 
     for (unsigned i = 0; i < n_shown; i++) {
-        int node = bits_take(&nodes);
+        int node = bits_pop_lowest(&nodes);
         const char *separator = ", ";
 
         if (i == 0) {

@@ -49,7 +49,7 @@ static void diagnose_lost_quorum(const struct api_call *call)
 {
     const struct api_daemon *daemon = call->daemon;
     int self = table_node_by_name(call->table, daemon->node);
-    int64_t since_ms = call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now);
+    int64_t since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now);
     bool has_wrong_address =
         diagnose_listen_address_mismatch(call, table_node_by_id(call->table, daemon->id));
     uint64_t others = 0;
@@ -244,7 +244,7 @@ static void diagnose_interfaces(const struct api_call *call)
 {
     const struct report *report = core_report(call->core);
 
-    if (node_faults_have_fence(&report->faults)) {
+    if (node_faults_include_packet_fence(&report->faults)) {
         return; /* Without the packet fence, every interface is reported as down. */
     }
     diagnose_configured_links(call, report);

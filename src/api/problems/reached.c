@@ -74,7 +74,7 @@ enum reached api_get_vip_reachability(const struct api_call *call, int slot, enu
     }
 
     enum reach cause = REACH_UNKNOWN;
-    enum reached reached = core_reached(call->core, slot, &cause);
+    enum reached reached = core_get_vip_reachability(call->core, slot, &cause);
     if (reached == REACHED_NO) {
         const struct vip *vip = &call->table->vips[slot];
         const struct link *link = table_link_for(call->table, vip->owner, vip);
@@ -89,7 +89,7 @@ enum reached api_get_vip_reachability(const struct api_call *call, int slot, enu
  * for a VIP that is not held, because the probe results of a failed owner's VIPs are stale. */
 static uint64_t get_nodes_not_reaching_vip(const struct api_call *call, int slot)
 {
-    uint64_t nodes = core_reached_but_by(call->core, slot);
+    uint64_t nodes = core_get_failing_probers(call->core, slot);
     char why[API_EXPLANATION_SIZE];
 
     if (nodes == 0 || api_get_vip_state(call->view, slot, why) != VIP_HELD) {
@@ -243,7 +243,7 @@ void api_add_reachability_findings(const struct api_call *call)
 struct value *api_explain_reachability(const struct api_call *call, int slot)
 {
     bool is_routed = call->table->vips[slot].settings.bgp;
-    uint64_t probers = reach_askers(call->table, slot);
+    uint64_t probers = reach_select_probers(call->table, slot);
     uint64_t failing_probers = get_nodes_not_reaching_vip(call, slot);
     char why[API_EXPLANATION_SIZE];
     enum vip_state state = api_get_vip_state(call->view, slot, why);

@@ -91,14 +91,14 @@ static struct value *make_attribute_value(const struct api_call *call, const str
 {
     struct value_arena *arena = call->arena;
     const char *field = (const char *)object + attribute->offset;
-    uint64_t number = attribute_number(attribute, object);
+    uint64_t number = attribute_get_number(attribute, object);
     uint8_t n_items = *((const uint8_t *)object + attribute->n_offset);
     char failback[CLUSTER_SETTING_SIZE];
 
     switch (attribute->type) {
     case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NOT:
-        return value_bool(arena, attribute_says(attribute, object));
+    case ATTRIBUTE_NEGATED_BOOL:
+        return value_bool(arena, attribute_get_bool(attribute, object));
     case ATTRIBUTE_WORD:
         return value_string(arena, attribute->words[number]);
     case ATTRIBUTE_FAILBACK:
@@ -107,7 +107,7 @@ static struct value *make_attribute_value(const struct api_call *call, const str
             return value_string(arena, "");
         }
         return value_string(arena, cluster_failback((uint32_t)number - 1, failback));
-    case ATTRIBUTE_FAILBACK_OF_ALL:
+    case ATTRIBUTE_CLUSTER_FAILBACK:
         return value_row(call->arena, "mode %s", cluster_failback((uint32_t)number, failback));
     case ATTRIBUTE_PINNED:
         return value_string(arena, api_get_node_name(call->table, (int8_t)number));
@@ -157,5 +157,6 @@ void api_put_attribute(const struct api_call *call, struct value *row, const str
 {
     char key[ATTRIBUTE_KEY_SIZE];
 
-    value_put(call->arena, row, attribute_key(attribute, key), make_attribute_value(call, attribute, object));
+    value_put(call->arena, row, attribute_format_json_key(attribute, key),
+              make_attribute_value(call, attribute, object));
 }

@@ -82,7 +82,7 @@ static bool keeps_a_place(const struct api_call *call, const struct command *com
         return true;
     }
     vip_settings_assign(&spec.settings, &command->vip_set.spec.settings, command->vip_set.set);
-    if (vip_settings_differ(&spec.settings, &vip->settings) == 0) {
+    if (vip_settings_find_differences(&spec.settings, &vip->settings) == 0) {
         return true; /* what changes nothing takes it off no network */
     }
     return api_require_node_for_vip(call, &spec);
@@ -161,8 +161,8 @@ bool api_delete_vips(const struct api_call *call, struct command *command)
                        "VIP %s is used by service %s", call->table->vips[slot].name, service->name);
             return false;
         }
-        if (!bits_have(scratch->taken, slot)) {
-            bits_put(scratch->taken, slot, true);
+        if (!bitset_test(scratch->taken, slot)) {
+            bitset_assign(scratch->taken, slot, true);
             scratch->moves[n++] =
                 (struct move){ .vip = (uint16_t)slot, .to = SLOT_NONE, .reason = REASON_DELETED, .moved = call->table->vips[slot].moved };
         }

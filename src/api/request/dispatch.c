@@ -71,7 +71,7 @@ static bool reply_if_repeated_request(const struct api_call *call)
 {
     struct outcome outcome = {.code = OUTCOME_DONE};
 
-    if (table_done_before(call->table, call->request->id, &outcome)) {
+    if (table_find_request_result(call->table, call->request->id, &outcome)) {
         if (outcome.code == OUTCOME_DONE && call->view->note != NULL) {
             api_restore_saved_result(call);
         }

@@ -410,10 +410,10 @@ static void set_default_spec(struct command *command, enum api_object_type type)
         command->check.spec = check_spec_default();
         break;
     case OBJECT_SERVICE:
-        service_default(&command->service.spec);
+        service_init_defaults(&command->service.spec);
         break;
     case OBJECT_NOTIFICATION:
-        receiver_default(&command->notify.spec);
+        receiver_init_defaults(&command->notify.spec);
         break;
     case OBJECT_VIP:
     case OBJECT_NODE:

@@ -82,7 +82,7 @@ bool api_node_has_link_up(const struct node *node)
 
 bool api_node_has_all_links_down(const struct node *node)
 {
-    return node->used && !node->witness && node->version[0] != '\0' && !api_node_has_link_up(node) && !node_faults_have_fence(&node->faults);
+    return node->used && !node->witness && node->version[0] != '\0' && !api_node_has_link_up(node) && !node_faults_include_packet_fence(&node->faults);
 }
 
 int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum vip_state state)
@@ -92,12 +92,12 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
 
     switch (state) {
     case VIP_UNKNOWN:
-        return call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now);
+        return call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now);
     case VIP_HELD:
         return MAX(vip->held_ms, since_ms);
     case VIP_UNHELD:
-        if (core_missing_ms(call->core, slot) != 0) {
-            return core_missing_ms(call->core, slot);
+        if (core_get_unheld_since_ms(call->core, slot) != 0) {
+            return core_get_unheld_since_ms(call->core, slot);
         }
         if (vip->conflict.kind != CONFLICT_NONE) {
             return vip->conflict.at_ms;
@@ -169,8 +169,8 @@ void api_diagnose_node(const struct api_call *call, int slot, struct node_diagno
         ret->why = describe_drain(call, slot);
     } else if (api_node_lacks_lease(call->view, slot)) {
         ret->why = "heard, but hears no majority itself";
-    } else if (node_faults_have_fence(&node->faults) && !node->witness) {
-        ret->why = impairment_text(IMPAIRMENT_FENCE);
+    } else if (node_faults_include_packet_fence(&node->faults) && !node->witness) {
+        ret->why = impairment_to_string(IMPAIRMENT_FENCE);
     } else if (api_node_has_all_links_down(node)) {
         ret->why = "none of its interfaces for VIPs is up";
     } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
@@ -197,8 +197,8 @@ static void put_foreign(const struct api_call *call, struct value *row, int slot
 static void put_attributes(const struct api_call *call, struct value *row, const struct vip *vip)
 {
     const struct table *table = call->table;
-    const struct vip_texts texts = table_vip_texts(table, (int)(vip - table->vips));
-    uint32_t given = vip_given(&vip->settings, &texts) & ~(uint32_t)(VIP_SET_ENABLED | VIP_SET_DEV | VIP_SET_VMAC);
+    const struct vip_texts texts = table_get_vip_strings(table, (int)(vip - table->vips));
+    uint32_t given = vip_find_non_default_attributes(&vip->settings, &texts) & ~(uint32_t)(VIP_SET_ENABLED | VIP_SET_DEV | VIP_SET_VMAC);
     uint64_t failing = api_get_failing_checks(table, vip, vip->owner);
     struct hook hooks[HOOK_POINTS_N];
     char mac[VMAC_TEXT_SIZE];
@@ -208,7 +208,7 @@ static void put_attributes(const struct api_call *call, struct value *row, const
     }
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if ((given & attribute->bit) != 0) {
-            api_put_attribute(call, row, attribute, attribute_is_text(attribute) ? (const void *)&texts : &vip->settings);
+            api_put_attribute(call, row, attribute, attribute_is_vip_string(attribute) ? (const void *)&texts : &vip->settings);
         }
     }
     if (vip->settings.vmac != 0) {
@@ -247,7 +247,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
     if ((reached == REACHED_NO || (state != VIP_HELD && state != VIP_DISABLED)) && why[0] != '\0') {
         value_fill(call->arena, row, "why %s", why);
     } else if (state == VIP_HELD && vip_is_everywhere(vip)) {
-        value_fill(call->arena, row, "why %s", api_format(call, "announced by %s", api_join_node_names(call, bgp_announcers(table, vip), 4)));
+        value_fill(call->arena, row, "why %s", api_format(call, "announced by %s", api_join_node_names(call, bgp_get_announcing_nodes(table, vip), 4)));
     } else if (state == VIP_HELD && (vip->reason == REASON_CRASH || vip->reason == REASON_HEALTH)) {
         char because[API_MOVE_REASON_SIZE];
         value_fill(call->arena, row, "why %s", api_describe_move_reason(table, vip->reason, vip->prev, vip->name, vip->moved, because));
@@ -299,7 +299,7 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     struct node_diagnosis trouble;
     api_diagnose_node(call, slot, &trouble);
     if (!known) {
-        trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_alone_ms(call->core, call->now), .why = "not heard by this node" };
+        trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now), .why = "not heard by this node" };
     }
     value_fill(call->arena, row, "since_ms %jd, why %s, version %s, reads %s, credential %d",
                trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, node->version,

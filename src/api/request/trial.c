@@ -48,7 +48,7 @@ static struct value *predict_service_effects(const struct api_call *call, const 
     }
     memset(unheld_vips, 0, sizeof call->scratch->taken);
     FOR_FIRST(move, call->scratch->moves, moves->n) {
-        bits_put(unheld_vips, move->vip, move->to == SLOT_NONE);
+        bitset_assign(unheld_vips, move->vip, move->to == SLOT_NONE);
     }
     return api_predict_move_effects_on_services(call, call->scratch->moves, moves->n, unheld_vips, 0);
 }
@@ -77,7 +77,7 @@ static bool guess_link_is_up(const struct node *node, const char *name)
 static void guess_tracked_link_states(struct table *after)
 {
     char names[TRACKED_MAX][DEV_SIZE];
-    unsigned n_names = track_names(after, names);
+    unsigned n_names = track_collect_interface_names(after, names);
 
     if (n_names == 0) {
         return;

@@ -12,18 +12,18 @@
 #define API_BACKEND_WHY_SIZE 128
 
 /* The health of a backend. The numbers are sent in reports. */
-enum api_verdict
+enum api_backend_health
 {
-    API_VERDICT_UNKNOWN = 0, /* The backend has not been checked yet. */
-    API_VERDICT_PASSES,
-    API_VERDICT_FAILS,
+    API_BACKEND_UNCHECKED = 0, /* The backend has not been checked yet. */
+    API_BACKEND_PASSES,
+    API_BACKEND_FAILS,
 };
 
 /* One node's report on one backend. */
-struct api_backend
+struct api_backend_report
 {
     struct endpoint at;
-    enum api_verdict verdict;
+    enum api_backend_health verdict;
     int64_t since_ms;    /* Unix time at which `verdict` last changed, or 0 if unknown */
     bool failing;        /* true if the last check failed, so that `verdict` may change soon */
     uint32_t open;       /* open connections through the reporting node */
@@ -33,14 +33,14 @@ struct api_backend
 };
 
 /* One node's report on one service. */
-struct api_service
+struct api_service_report
 {
     uint64_t created; /* the log index that created the service, which identifies it */
     uint64_t changed; /* the service's `changed` index when the node last counted connections */
     uint64_t checked; /* the service's `changed` index that the node's health checks are based on */
     bool fresh;       /* true if the node saw the service being created; see struct service_health */
     uint8_t n;        /* number of entries in `backends` */
-    struct api_backend backends[BACKENDS_MAX];
+    struct api_backend_report backends[BACKENDS_MAX];
 };
 
 /* The total traffic of clients that this node has forwarded to one backend. */
@@ -66,7 +66,7 @@ struct api_services
     const void *ud;
 
     /* Returns the node's report on the service, or NULL if there is no recent report. */
-    const struct api_service *(*of)(const void *ud, int node, int service);
+    const struct api_service_report *(*of)(const void *ud, int node, int service);
 
     /* Stores the traffic to the backend `at` in `*ret`. Returns false if this node has no counters for it. */
     bool (*traffic)(const void *ud, int service, const struct endpoint *at, struct api_traffic *ret);
@@ -78,19 +78,21 @@ struct api_services
 
 /* Returns the entry of `report` for the backend with the address and port `at`. Returns NULL if `report` is
  * NULL or has no such entry. */
-const struct api_backend *api_backend_of(const struct api_service *report, const struct endpoint *at);
+const struct api_backend_report *api_find_backend_report(const struct api_service_report *report,
+                                                         const struct endpoint *at);
 
 /* Returns which backends pass and fail according to `report`, which may be NULL. The result's bits are
  * indexes into `service->backends`. */
-struct service_health api_service_health(const struct service *service, const struct api_service *report);
+struct service_health api_get_service_health(const struct service *service,
+                                             const struct api_service_report *report);
 
 /* Encodes `report` on the service `name`. Returns the arguments of a "service.report" request, in `arena`. */
-const struct value *api_report_args(struct value_arena *arena, const char *name,
-                                    const struct api_service *report);
+const struct value *api_encode_service_report(struct value_arena *arena, const char *name,
+                                              const struct api_service_report *report);
 
 /* Parses a "service.report" request into `*ret`. Returns the service's slot, or SLOT_NONE if the service no
  * longer exists or the report is malformed. */
-int api_report_read(const struct table *table, const struct control_request *request,
-                    struct api_service *ret);
+int api_parse_service_report(const struct table *table, const struct control_request *request,
+                             struct api_service_report *ret);
 
 #endif

@@ -12,14 +12,14 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-/* service_backend() returns this value if an address without a port matches several backends. */
+/* service_find_backend() returns this value if an address without a port matches several backends. */
 #define BACKEND_AMBIGUOUS (-2)
 
 /* Parses a backend like "10.0.0.11:8443=50", and adds it to `service`. Returns false after rejecting the
  * request. */
 static bool parse_backend(const struct api_call *call, struct service *service, const char *string)
 {
-    const char *error = service_read(service, SERVICE_TO, string);
+    const char *error = service_parse_attribute(service, SERVICE_TO, string);
 
     if (error != NULL) {
         api_reject(call, CONTROL_USAGE, NULL, "add: '%.60s' %s", string, error);
@@ -33,10 +33,10 @@ static bool parse_backend(const struct api_call *call, struct service *service, 
 static int find_backend_by_string(const struct service *service, const char *string,
                                   struct endpoint *ret_endpoint)
 {
-    if (!service_endpoint(string, ret_endpoint)) {
+    if (!service_parse_endpoint(string, ret_endpoint)) {
         return SLOT_NONE;
     }
-    return service_backend(service, ret_endpoint);
+    return service_find_backend(service, ret_endpoint);
 }
 
 /* Rejects a request that names no single backend. `index` is the negative result of
@@ -125,7 +125,7 @@ static bool change_listed_backends(const struct api_call *call, struct service *
         while (true) {
             rest += strspn(rest, " ");
             size_t len = strcspn(rest, ",");
-            if (!change(call, service, PHRASE("%.*s", (int)len, rest))) {
+            if (!change(call, service, FORMAT_TEMP("%.*s", (int)len, rest))) {
                 return false;
             }
             if (rest[len] != ',') {
@@ -184,7 +184,7 @@ void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena
         }
 
         for (int i = 0; i < service->n_backends; i++) {
-            if (service_hides_port(service, &service->backends[i], &intended)) {
+            if (service_backend_lacks_ipv6_brackets(service, &service->backends[i], &intended)) {
                 value_say(
                     arena, warnings,
                     "service %s: backend %s is one address, without a port; with port %u it is written %s",
@@ -213,7 +213,7 @@ static bool has_other_active_backend(const struct service *service, int self, ui
 static bool validate_backend_drain(const struct api_call *call, int slot, int backend, const char *string)
 {
     const struct service *service = &call->table->services[slot];
-    uint32_t failing = api_service_health(service, api_get_primary_service_report(call, slot)).failing;
+    uint32_t failing = api_get_service_health(service, api_get_primary_service_report(call, slot)).failing;
     bool is_last = !has_other_active_backend(service, backend, 0);
     bool is_last_healthy = !has_bit(failing, backend) && !has_other_active_backend(service, backend, failing);
 
@@ -278,7 +278,7 @@ bool api_is_noop_service_command(const struct table *table, const struct command
     }
     const struct service *current = &table->services[slot];
     if (command->type == COMMAND_SERVICE_DRAIN) {
-        int backend = service_backend(current, &command->service_drain.at);
+        int backend = service_find_backend(current, &command->service_drain.at);
         return backend >= 0 && current->backends[backend].draining == command->service_drain.on;
     }
     return command->type == COMMAND_SERVICE_SET && streq(command->service.spec.name, current->name) &&

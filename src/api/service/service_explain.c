@@ -127,7 +127,7 @@ static bool parse_client_arg(const struct api_call *call, const struct service *
     const char *string = api_get_string_arg(call, "client");
 
     *ret = (struct endpoint){.addr = {.family = call->table->vips[service->vips[0]].address.addr.family}};
-    if (string != NULL && !service_endpoint(string, ret)) {
+    if (string != NULL && !service_parse_endpoint(string, ret)) {
         api_reject(call, CONTROL_USAGE, "vipctl explain service web --client 192.0.2.7:50000",
                    "\"%.80s\" is no client: expected ADDRESS or ADDRESS:PORT", string);
         return false;
@@ -154,10 +154,11 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         return NULL;
     }
     resolve_loopback_client(table, service, &client.addr);
-    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t used = service_used(service, &health, NULL);
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
+    uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
     bool allowed = client_arg == NULL || is_client_allowed(service, &client.addr);
-    const struct service *chooser = service_chooser(table, service);
+    const struct service *chooser = service_find_shared_hash_source(table, service);
     struct value *rows = value_array(call->arena);
     for (int i = 0; i < service->n_backends; i++) {
         const struct backend *backend = &service->backends[i];
@@ -166,8 +167,9 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
             continue;
         }
         if (has_bit(used, i)) {
-            pool[n_pool] = (struct slots_backend){
-                .at = backend->at, .weight = backend->weight, .place = service_place(chooser, backend)};
+            pool[n_pool] = (struct slots_backend){.at = backend->at,
+                                                  .weight = backend->weight,
+                                                  .place = service_get_backend_position(chooser, backend)};
             pool_to_index[n_pool] = i;
             n_pool++;
         }
@@ -177,7 +179,7 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         }
         value_push(call->arena, rows,
                    value_row(call->arena, "address %s, port %u, used %d, because %s",
-                             ADDR_TEXT(&backend->at.addr), service_port_of(service, backend),
+                             ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
                              has_bit(used, i), reason));
     }
     const char *why = explain_missing_backend(table, service, &client.addr, allowed, n_pool);
@@ -190,9 +192,12 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         any_backend, rows, why);
     if (why == NULL && !any_backend) {
         uint16_t hashed_port = service->sticky ? 0 : client.port;
-        unsigned hash_slot = is_client_vague ? 0 : slot_of(&client.addr, hashed_port, chooser->seed);
-        const struct backend *chosen = &service->backends[pool_to_index[slots_find(pool, n_pool, hash_slot)]];
-        const struct endpoint to = {.addr = chosen->at.addr, .port = service_port_of(service, chosen)};
+        unsigned hash_slot =
+            is_client_vague ? 0 : slots_hash_client(&client.addr, hashed_port, chooser->seed);
+        const struct backend *chosen =
+            &service->backends[pool_to_index[slots_find_backend(pool, n_pool, hash_slot)]];
+        const struct endpoint to = {.addr = chosen->at.addr,
+                                    .port = service_get_backend_port(service, chosen)};
         value_fill(call->arena, result, "backend %s, slot %u", endpoint_format(&to, backend_string),
                    hash_slot);
     } else {

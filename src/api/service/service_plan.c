@@ -22,7 +22,7 @@ static uint64_t count_service_connections(const struct api_call *call, int slot)
 {
     uint64_t n_open = 0;
 
-    for (int i = 0; i < service_n_known(&call->table->services[slot]); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(&call->table->services[slot]); i++) {
         n_open += api_sum_backend_load(call, slot, i).open;
     }
     return n_open;
@@ -69,7 +69,7 @@ static void assign_hash_slots(const struct service *service, uint32_t used, unsi
         }
     }
     if (ret->n_backends > 0) {
-        slots_fill(ret->backends, ret->n_backends, ret->slots);
+        slots_assign_all(ret->backends, ret->n_backends, ret->slots);
     }
 }
 
@@ -132,7 +132,7 @@ static struct move_impact assess_move_impact(const struct table *table, const st
         if (move != NULL && move->to != SLOT_NONE) {
             impact.new_owner = api_get_node_name(table, move->to);
         }
-        if (bits_have(unheld_vips, *vip)) {
+        if (bitset_test(unheld_vips, *vip)) {
             impact.unheld_vip = table->vips[*vip].name;
         }
     }
@@ -169,14 +169,15 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
     char endpoint[ENDPOINT_TEXT_MAX];
     const char *lost = "failed backends";
     if (__builtin_popcount(impact->lost_backends) == 1) {
-        lost = service_endpoint_text(&service->backends[__builtin_ctz(impact->lost_backends)].at, endpoint);
+        lost = service_format_endpoint(&service->backends[__builtin_ctz(impact->lost_backends)].at, endpoint);
     }
     uint64_t n_ended = 0;
     FOR_BITS(backend, impact->lost_backends) {
         n_ended += api_sum_backend_load(call, slot, backend).open;
     }
-    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t used = service_used(service, &health, NULL);
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
+    uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
     unsigned percent = compute_moved_percent(service, used, service, used & ~impact->lost_backends);
     add_effect_row(call, rows, slot, n_ended, percent,
                    value_format(call->arena, "%s to %s would end, %s would go on%s%s",
@@ -211,7 +212,7 @@ struct value *api_predict_move_effects_on_services(const struct api_call *call, 
  * connections as long as the service has capacity to remember it. */
 static bool service_remembers_backend(const struct service *service, const struct endpoint *at)
 {
-    FOR_FIRST(backend, service->backends, service_n_known(service)) {
+    FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         if (service_compare_endpoints(&backend->at, at) == 0) {
             return true;
         }
@@ -275,11 +276,12 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
                                     const struct service *after)
 {
     const struct service *before = &call->table->services[slot];
-    const struct api_service *report = api_get_primary_service_report(call, slot);
-    struct service_health health_before = api_service_health(before, report);
-    struct service_health health_after = api_service_health(after, report);
-    unsigned percent = compute_moved_percent(before, service_used(before, &health_before, NULL), after,
-                                             service_used(after, &health_after, NULL));
+    const struct api_service_report *report = api_get_primary_service_report(call, slot);
+    struct service_health health_before = api_get_service_health(before, report);
+    struct service_health health_after = api_get_service_health(after, report);
+    unsigned percent =
+        compute_moved_percent(before, service_select_backends_for_new_flows(before, &health_before, NULL),
+                              after, service_select_backends_for_new_flows(after, &health_after, NULL));
     uint64_t n_open = count_service_connections(call, slot);
 
     switch (classify_kept_vips_and_ports(before, after)) {
@@ -300,7 +302,7 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
     }
 
     uint64_t n_ended = 0;
-    for (int i = 0; i < service_n_known(before); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(before); i++) {
         if (!service_remembers_backend(after, &before->backends[i].at)) {
             n_ended += api_sum_backend_load(call, slot, i).open;
         }

@@ -7,7 +7,7 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-const struct api_service *api_get_service_report(const struct api_call *call, int node, int slot)
+const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot)
 {
     const struct api_services *services = call->daemon->services;
 
@@ -18,7 +18,8 @@ const struct api_service *api_get_service_report(const struct api_call *call, in
     return services->of(services->ud, node, slot);
 }
 
-const struct api_backend *api_backend_of(const struct api_service *report, const struct endpoint *at)
+const struct api_backend_report *api_find_backend_report(const struct api_service_report *report,
+                                                         const struct endpoint *at)
 {
     if (report == NULL) {
         return NULL;
@@ -32,30 +33,31 @@ const struct api_backend *api_backend_of(const struct api_service *report, const
     return NULL;
 }
 
-struct service_health api_service_health(const struct service *service, const struct api_service *report)
+struct service_health api_get_service_health(const struct service *service,
+                                             const struct api_service_report *report)
 {
     struct service_health health = {.fresh = report != NULL && report->fresh};
 
     for (int i = 0; i < service->n_backends; i++) {
-        const struct api_backend *backend = api_backend_of(report, &service->backends[i].at);
-        enum api_verdict verdict = backend != NULL ? backend->verdict : API_VERDICT_UNKNOWN;
+        const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
+        enum api_backend_health verdict = backend != NULL ? backend->verdict : API_BACKEND_UNCHECKED;
 
         switch (verdict) {
-        case API_VERDICT_PASSES:
+        case API_BACKEND_PASSES:
             health.passing |= 1u << i;
             break;
-        case API_VERDICT_FAILS:
+        case API_BACKEND_FAILS:
             health.failing |= 1u << i;
             break;
-        case API_VERDICT_UNKNOWN:
+        case API_BACKEND_UNCHECKED:
             break;
         }
     }
     return health;
 }
 
-const struct value *api_report_args(struct value_arena *arena, const char *name,
-                                    const struct api_service *report)
+const struct value *api_encode_service_report(struct value_arena *arena, const char *name,
+                                              const struct api_service_report *report)
 {
     struct value *rows = value_array(arena);
     char endpoint[ENDPOINT_TEXT_MAX];
@@ -67,7 +69,7 @@ const struct value *api_report_args(struct value_arena *arena, const char *name,
             arena, rows,
             value_row(arena,
                       "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, why %s",
-                      service_endpoint_text(&backend->at, endpoint), backend->verdict, backend->since_ms,
+                      service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
                       backend->failing, backend->open, backend->rate, backend->unanswered, backend->why));
     }
     value_put(arena, args, "backends", rows);
@@ -82,24 +84,25 @@ static uint32_t get_saturated_uint32(const struct value *row, const char *key)
 }
 
 /* Parses one backend of a report into `*ret`. Returns false if the backend's address is malformed. */
-static bool parse_backend_report(const struct value *row, struct api_backend *ret)
+static bool parse_backend_report(const struct value *row, struct api_backend_report *ret)
 {
     const char *why = value_get_string(row, "why", "");
     size_t len = strlen(why);
     uint32_t verdict = get_saturated_uint32(row, "verdict");
 
     memset(ret, 0, sizeof *ret);
-    ret->verdict = verdict <= API_VERDICT_FAILS ? (enum api_verdict)verdict : API_VERDICT_UNKNOWN;
+    ret->verdict = verdict <= API_BACKEND_FAILS ? (enum api_backend_health)verdict : API_BACKEND_UNCHECKED;
     ret->since_ms = value_get_int(row, "since_ms", 0);
     ret->failing = value_get_bool(row, "failing", false);
     ret->open = get_saturated_uint32(row, "open");
     ret->rate = get_saturated_uint32(row, "rate");
     ret->unanswered = get_saturated_uint32(row, "unanswered");
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
-    return service_endpoint(value_get_string(row, "at", ""), &ret->at);
+    return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);
 }
 
-int api_report_read(const struct table *table, const struct control_request *request, struct api_service *ret)
+int api_parse_service_report(const struct table *table, const struct control_request *request,
+                             struct api_service_report *ret)
 {
     const struct value *args = request->args;
     int slot = table_service_by_name(table, value_get_string(args, "name", ""));
@@ -141,6 +144,7 @@ bool api_is_backend_node_unready(const struct api_call *call, int slot, const st
     if (node == SLOT_NONE || !node_may_own_service_vip(call->table, node, &call->table->services[slot])) {
         return false;
     }
-    const struct api_backend *report = api_backend_of(api_get_service_report(call, node, slot), &backend->at);
-    return report == NULL || report->verdict == API_VERDICT_UNKNOWN;
+    const struct api_backend_report *report =
+        api_find_backend_report(api_get_service_report(call, node, slot), &backend->at);
+    return report == NULL || report->verdict == API_BACKEND_UNCHECKED;
 }

@@ -7,7 +7,7 @@
 
 /* Returns the report of `node` on the service in `slot`. Returns NULL if `node` is SLOT_NONE or has sent no
  * recent report. */
-const struct api_service *api_get_service_report(const struct api_call *call, int node, int slot);
+const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot);
 
 /* Returns whether `backend` runs on a node that may own a VIP of the service in `slot`, and that node has not
  * checked the backend yet. Such a backend receives the clients' packets unchanged, so it works only after its

@@ -41,20 +41,20 @@ int api_get_primary_service_node(const struct api_call *call, const struct servi
     return table_node_by_name(call->table, call->daemon->node);
 }
 
-const struct api_service *api_get_primary_service_report(const struct api_call *call, int slot)
+const struct api_service_report *api_get_primary_service_report(const struct api_call *call, int slot)
 {
     return api_get_service_report(call, api_get_primary_service_node(call, &call->table->services[slot]),
                                   slot);
 }
 
-static const char *backend_health_to_string(enum api_verdict verdict)
+static const char *backend_health_to_string(enum api_backend_health verdict)
 {
     switch (verdict) {
-    case API_VERDICT_PASSES:
+    case API_BACKEND_PASSES:
         return "up";
-    case API_VERDICT_FAILS:
+    case API_BACKEND_FAILS:
         return "down";
-    case API_VERDICT_UNKNOWN:
+    case API_BACKEND_UNCHECKED:
         break;
     }
     return "unknown";
@@ -63,7 +63,8 @@ static const char *backend_health_to_string(enum api_verdict verdict)
 /* Puts into `row` the nodes that also check the backend `at` and disagree with the primary node, as a map
  * like {b: "down"}. */
 static void put_disagreeing_nodes(const struct api_call *call, struct value *row, int slot,
-                                  const struct endpoint *at, int primary_node, enum api_verdict verdict)
+                                  const struct endpoint *at, int primary_node,
+                                  enum api_backend_health verdict)
 {
     struct value *others = NULL;
 
@@ -72,13 +73,13 @@ static void put_disagreeing_nodes(const struct api_call *call, struct value *row
             continue;
         }
 
-        const struct api_service *report = api_get_service_report(call, node, slot);
+        const struct api_service_report *report = api_get_service_report(call, node, slot);
         if (report == NULL || report->changed < call->table->services[slot].changed) {
             continue;
         }
 
-        const struct api_backend *other = api_backend_of(report, at);
-        if (other != NULL && other->verdict != API_VERDICT_UNKNOWN && other->verdict != verdict) {
+        const struct api_backend_report *other = api_find_backend_report(report, at);
+        if (other != NULL && other->verdict != API_BACKEND_UNCHECKED && other->verdict != verdict) {
             if (others == NULL) {
                 others = value_map(call->arena);
             }
@@ -95,8 +96,8 @@ struct api_backend_counters api_sum_backend_load(const struct api_call *call, in
     struct api_backend_counters load = {0, 0, 0};
 
     FOR_BITS(node, api_get_service_owners(call->table, service)) {
-        const struct api_backend *report =
-            api_backend_of(api_get_service_report(call, node, slot), &service->backends[backend_index].at);
+        const struct api_backend_report *report = api_find_backend_report(
+            api_get_service_report(call, node, slot), &service->backends[backend_index].at);
 
         if (report != NULL) {
             load.open += report->open;
@@ -114,7 +115,7 @@ static struct value *list_removed_backends_with_connections(const struct api_cal
     const struct service *service = &call->table->services[slot];
     struct value *rows = NULL;
 
-    for (int i = service->n_backends; i < service_n_known(service); i++) {
+    for (int i = service->n_backends; i < service_count_backends_including_removed(service); i++) {
         uint64_t open = api_sum_backend_load(call, slot, i).open;
 
         if (open > 0) {
@@ -124,7 +125,7 @@ static struct value *list_removed_backends_with_connections(const struct api_cal
             value_push(call->arena, rows,
                        value_row(call->arena, "address %s, port %u, connections %ju",
                                  ADDR_TEXT(&service->backends[i].at.addr),
-                                 service_port_of(service, &service->backends[i]), open));
+                                 service_get_backend_port(service, &service->backends[i]), open));
         }
     }
     return rows;
@@ -134,11 +135,11 @@ const char *api_describe_unanswered_connections(const struct api_call *call, int
 {
     const struct service *service = &call->table->services[slot];
     const struct backend *backend = &service->backends[backend_index];
-    const struct api_backend *report =
-        api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
+    const struct api_backend_report *report =
+        api_find_backend_report(api_get_primary_service_report(call, slot), &backend->at);
     uint64_t n_unanswered = api_sum_backend_load(call, slot, backend_index).unanswered;
 
-    if (n_unanswered == 0 || report == NULL || report->verdict != API_VERDICT_PASSES) {
+    if (n_unanswered == 0 || report == NULL || report->verdict != API_BACKEND_PASSES) {
         return NULL;
     }
 
@@ -159,19 +160,19 @@ const char *api_describe_unanswered_connections(const struct api_call *call, int
                       n_unanswered, plural(n_unanswered), source);
 }
 
-enum api_verdict api_get_backend_health(const struct api_call *call, int slot, int backend_index)
+enum api_backend_health api_get_backend_health(const struct api_call *call, int slot, int backend_index)
 {
     const struct service *service = &call->table->services[slot];
     const struct backend *backend = &service->backends[backend_index];
-    const struct api_backend *report =
-        api_backend_of(api_get_primary_service_report(call, slot), &backend->at);
+    const struct api_backend_report *report =
+        api_find_backend_report(api_get_primary_service_report(call, slot), &backend->at);
 
     if (report == NULL) {
-        return API_VERDICT_UNKNOWN;
+        return API_BACKEND_UNCHECKED;
     }
 
-    if (report->verdict == API_VERDICT_PASSES && api_is_backend_node_unready(call, slot, backend)) {
-        return API_VERDICT_UNKNOWN;
+    if (report->verdict == API_BACKEND_PASSES && api_is_backend_node_unready(call, slot, backend)) {
+        return API_BACKEND_UNCHECKED;
     }
 
     return report->verdict;
@@ -180,12 +181,13 @@ enum api_verdict api_get_backend_health(const struct api_call *call, int slot, i
 /* Returns a message that explains the state of a backend, or NULL if nothing is wrong. `report` is the
  * primary node's report on the backend, or NULL. `verdict` is the result of api_get_backend_health(). */
 static const char *explain_backend_state(const struct api_call *call, int slot, int backend_index,
-                                         const struct api_backend *report, enum api_verdict verdict)
+                                         const struct api_backend_report *report,
+                                         enum api_backend_health verdict)
 {
     const struct service *service = &call->table->services[slot];
     const struct backend *backend = &service->backends[backend_index];
 
-    if (report != NULL && report->verdict != API_VERDICT_PASSES && report->why[0] != '\0') {
+    if (report != NULL && report->verdict != API_BACKEND_PASSES && report->why[0] != '\0') {
         return report->why;
     }
     if (backend->draining) {
@@ -198,7 +200,7 @@ static const char *explain_backend_state(const struct api_call *call, int slot, 
     if (report->verdict != verdict) {
         return "its node has not taken up the service yet";
     }
-    if (verdict == API_VERDICT_UNKNOWN) {
+    if (verdict == API_BACKEND_UNCHECKED) {
         return "it has not been checked yet";
     }
     if (report->failing) {
@@ -212,22 +214,22 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     const struct service *service = &call->table->services[slot];
     const struct backend *backend = &service->backends[backend_index];
     int primary_node = api_get_primary_service_node(call, service);
-    const struct api_backend *report =
-        api_backend_of(api_get_service_report(call, primary_node, slot), &backend->at);
-    enum api_verdict verdict = api_get_backend_health(call, slot, backend_index);
+    const struct api_backend_report *report =
+        api_find_backend_report(api_get_service_report(call, primary_node, slot), &backend->at);
+    enum api_backend_health verdict = api_get_backend_health(call, slot, backend_index);
     struct api_backend_counters load = api_sum_backend_load(call, slot, backend_index);
 
     struct value *row =
         value_row(call->arena, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
-                  service_port_of(service, backend), backend->weight,
+                  service_get_backend_port(service, backend), backend->weight,
                   backend->draining ? "draining" : backend_health_to_string(verdict));
-    if (report != NULL && !backend->draining && verdict != API_VERDICT_UNKNOWN && report->since_ms > 0) {
+    if (report != NULL && !backend->draining && verdict != API_BACKEND_UNCHECKED && report->since_ms > 0) {
         value_fill(call->arena, row, "since_ms %jd", report->since_ms);
     }
     value_fill(call->arena, row, "connections %ju, new_per_second %ju, unanswered %ju?", load.open, load.rate,
                load.unanswered);
     const char *why = explain_backend_state(call, slot, backend_index, report, verdict);
-    if (why != NULL && verdict == API_VERDICT_FAILS && service->keep && load.open > 0) {
+    if (why != NULL && verdict == API_BACKEND_FAILS && service->keep && load.open > 0) {
         why = api_format(call, "%s; its connections wait for it (--on-fail keep)", why);
     }
     value_fill(call->arena, row, "why %s", why);
@@ -284,7 +286,8 @@ static const char *protocol_to_string(enum service_protocol protocol)
 struct value *api_make_service_row(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
-    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
     struct value *vips = value_array(call->arena);
     struct value *ports = value_array(call->arena);
     struct value *backends = value_array(call->arena);
@@ -303,7 +306,8 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         value_row(call->arena, "name %s, vips %p, ports %p, protocol %s, mode %s, backends %p", service->name,
                   vips, ports, protocol_to_string(service->protocol),
                   SERVICE_ATTRIBUTES[SERVICE_MODE].words[service->mode], backends);
-    (void)service_used(service, &health, &all_failed); /* Only `all_failed` is needed here. */
+    (void)service_select_backends_for_new_flows(service, &health,
+                                                &all_failed); /* Only `all_failed` is needed here. */
     value_fill(call->arena, row, "all_failed %d, node %s, sticky %s, on_fail %s", all_failed,
                api_get_node_name(call->table, api_get_primary_service_node(call, service)),
                SERVICE_ATTRIBUTES[SERVICE_STICKY].words[service->sticky],
@@ -328,8 +332,9 @@ static int64_t count_remaining_connections(const struct api_call *call, int slot
     int64_t open = 0;
 
     FOR_BITS(node, api_get_service_owners(call->table, service)) {
-        const struct api_service *report = api_get_service_report(call, node, slot);
-        const struct api_backend *backend_report = api_backend_of(report, &service->backends[backend].at);
+        const struct api_service_report *report = api_get_service_report(call, node, slot);
+        const struct api_backend_report *backend_report =
+            api_find_backend_report(report, &service->backends[backend].at);
 
         if (report == NULL || backend_report == NULL || report->changed < index) {
             return -1;
@@ -341,22 +346,23 @@ static int64_t count_remaining_connections(const struct api_call *call, int slot
 
 /* Returns whether an undrained backend passes its check according to one owner's `report`, or has been
  * drained again. If not, `why` has the reason. */
-static bool is_undrain_in_effect(const struct service *service, int backend, const struct api_service *report,
-                                 char *why, size_t size)
+static bool is_undrain_in_effect(const struct service *service, int backend,
+                                 const struct api_service_report *report, char *why, size_t size)
 {
-    const struct api_backend *backend_report = api_backend_of(report, &service->backends[backend].at);
+    const struct api_backend_report *backend_report =
+        api_find_backend_report(report, &service->backends[backend].at);
     const char *output = backend_report != NULL ? backend_report->why : "";
 
     snprintf(why, size, "%s does not pass its check%s%.100s",
              SERVICE_ENDPOINT_TEXT(&service->backends[backend].at), output[0] != '\0' ? ": " : " yet",
              output);
     return service->backends[backend].draining ||
-           (backend_report != NULL && backend_report->verdict == API_VERDICT_PASSES);
+           (backend_report != NULL && backend_report->verdict == API_BACKEND_PASSES);
 }
 
 /* Returns whether the reporting node has checked every backend with the service's current settings. A client
  * that waits for a change can then be warned of failing backends. If not, `why` has the reason. */
-static bool are_all_backends_checked(const struct service *service, const struct api_service *report,
+static bool are_all_backends_checked(const struct service *service, const struct api_service_report *report,
                                      char *why, size_t size)
 {
     if (service->check.timeout_ms > AWAITED_CHECK_TIMEOUT_MAX_MS) {
@@ -366,9 +372,9 @@ static bool are_all_backends_checked(const struct service *service, const struct
         return true; /* Older versions of vipd do not report this index. */
     }
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        const struct api_backend *result = api_backend_of(report, &backend->at);
+        const struct api_backend_report *result = api_find_backend_report(report, &backend->at);
         bool has_result = result != NULL && result->why[0] != '\0' &&
-                          (result->verdict != API_VERDICT_UNKNOWN || result->failing);
+                          (result->verdict != API_BACKEND_UNCHECKED || result->failing);
 
         if (report->checked < service->changed || !has_result) {
             snprintf(why, size, "backend %s has not been checked yet", SERVICE_ENDPOINT_TEXT(&backend->at));
@@ -413,14 +419,14 @@ bool api_is_service_change_in_effect(const struct api_view *view, const struct v
         return true;
     }
     const struct service *service = &view->table->services[slot];
-    if (service_endpoint(value_get_string(args, "backend", ""), &at)) {
-        backend = service_backend(service, &at);
+    if (service_parse_endpoint(value_get_string(args, "backend", ""), &at)) {
+        backend = service_find_backend(service, &at);
     }
     if (backend >= 0 && streq(until, "service.drain")) {
         return is_backend_drain_finished(&call, slot, backend, value_get_uint(args, "index", 0), why, size);
     }
     FOR_BITS(node, api_get_service_owners(view->table, service)) {
-        const struct api_service *report = api_get_service_report(&call, node, slot);
+        const struct api_service_report *report = api_get_service_report(&call, node, slot);
 
         if (report == NULL || (report->changed < service->changed && !streq(until, "service.check"))) {
             snprintf(why, size, "node %.63s has not taken up the service yet", view->table->nodes[node].name);

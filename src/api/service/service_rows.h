@@ -24,13 +24,13 @@ uint64_t api_get_service_owners(const struct table *table, const struct service 
 int api_get_primary_service_node(const struct api_call *call, const struct service *service);
 
 /* Returns the primary node's report on the service in `slot`, or NULL if there is no recent report. */
-const struct api_service *api_get_primary_service_report(const struct api_call *call, int slot);
+const struct api_service_report *api_get_primary_service_report(const struct api_call *call, int slot);
 
 /* Returns the connection counters of one backend of the service in `slot`. */
 struct api_backend_counters api_sum_backend_load(const struct api_call *call, int slot, int backend_index);
 
 /* Returns the health of one backend of the service in `slot`, as the service's primary node reports it. */
-enum api_verdict api_get_backend_health(const struct api_call *call, int slot, int backend_index);
+enum api_backend_health api_get_backend_health(const struct api_call *call, int slot, int backend_index);
 
 /* Returns a message if the backend passes its health check but leaves clients' connections unanswered.
  * Returns NULL otherwise. */

@@ -20,7 +20,7 @@
 static void list_down_backend(const struct api_call *call, struct value *down, const struct service *service,
                               const struct backend *backend)
 {
-    struct endpoint at = {.addr = backend->at.addr, .port = service_port_of(service, backend)};
+    struct endpoint at = {.addr = backend->at.addr, .port = service_get_backend_port(service, backend)};
 
     if (down != NULL && down->n < LISTED_DOWN_BACKENDS_MAX) {
         value_say(call->arena, down, "%s %s", service->name, ENDPOINT_TEXT(&at));
@@ -40,20 +40,20 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
         const struct service *service = &call->table->services[slot];
 
         for (int i = 0; i < service->n_backends; i++) {
-            enum api_verdict verdict = api_get_backend_health(call, slot, i);
+            enum api_backend_health verdict = api_get_backend_health(call, slot, i);
 
             if (service->backends[i].draining) {
                 n_draining++;
                 continue;
             }
             switch (verdict) {
-            case API_VERDICT_PASSES:
+            case API_BACKEND_PASSES:
                 n_up++;
                 break;
-            case API_VERDICT_FAILS:
+            case API_BACKEND_FAILS:
                 list_down_backend(call, down, service, &service->backends[i]);
                 break;
-            case API_VERDICT_UNKNOWN:
+            case API_BACKEND_UNCHECKED:
                 break;
             }
         }
@@ -83,19 +83,20 @@ static void add_service_problem(const struct api_call *call, const struct servic
 static void diagnose_backend_pool(const struct api_call *call, int slot, unsigned family)
 {
     const struct service *service = &call->table->services[slot];
-    struct service_health health = api_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t used = service_used(service, &health, NULL);
-    uint32_t pool = service_of_family(service, family);
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
+    uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
+    uint32_t pool = service_get_backends_of_family(service, family);
     const char *family_name = "";
 
-    if (service_of_family(service, 4) != 0 && service_of_family(service, 6) != 0) {
+    if (service_get_backends_of_family(service, 4) != 0 && service_get_backends_of_family(service, 6) != 0) {
         family_name = family == 4 ? " IPv4" : " IPv6";
     }
     if (pool != 0 && (used & pool) == 0) {
         add_service_problem(
             call, service,
             api_format(call, "every%s backend is drained: new connections get no answer", family_name));
-    } else if (service_all_failed(service, &health, family)) {
+    } else if (service_all_backends_failed(service, &health, family)) {
         add_service_problem(
             call, service, api_format(call, "every%s backend fails its check, so all are used", family_name));
     }
@@ -136,7 +137,7 @@ static void diagnose_flow_table_usage(const struct api_call *call)
             continue;
         }
 
-        for (int i = 0; i < service_n_known(service); i++) {
+        for (int i = 0; i < service_count_backends_including_removed(service); i++) {
             n_open += api_sum_backend_load(call, slot, i).open;
         }
     }

@@ -19,7 +19,7 @@ static void count_announced_vips(const struct table *table, struct announced_cou
 {
     memset(ret, 0, NODES_MAX * sizeof ret[0]);
     FOR_VIPS(slot, vip, table) {
-        FOR_BITS(node, bgp_announcers(table, vip)) {
+        FOR_BITS(node, bgp_get_announcing_nodes(table, vip)) {
             if (vip->address.addr.family == 6) {
                 ret[node].ipv6++;
             } else {

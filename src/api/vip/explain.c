@@ -32,7 +32,7 @@ struct plan_input api_make_plan_input(const struct api_view *view)
         .table = view->table, .usable = api_get_usable_nodes(view), .homes = core_homes(view->core), .rebalance = plan_rebalances(view->table)
     };
 
-    core_fitness(view->core, view->now, &input);
+    core_fill_plan_fitness(view->core, view->now, &input);
     return input;
 }
 
@@ -56,7 +56,7 @@ static struct value *because(const struct api_call *call, int slot, const struct
     }
     char name[DEV_SIZE];
     if ((candidate->step == PLAN_TRACK_DOWN || candidate->step == PLAN_TRACK_UNKNOWN) &&
-        track_fails(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
+        track_find_down_interface(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
         return value_format(call->arena, "%s: %s", plan_step_text(candidate->step), name);
     }
     if (candidate->step == PLAN_NO_ROUTER) {
@@ -151,7 +151,7 @@ static struct value *about_hosts(const struct api_call *call, int slot)
         return value_format(call->arena, "%s", api_describe_routed_vip_in_subnet(call, vip));
     }
     if (vip->settings.bgp) {
-        const char *by = api_join_node_names(call, bgp_announcers(call->table, vip), NODES_MAX);
+        const char *by = api_join_node_names(call, bgp_get_announcing_nodes(call->table, vip), NODES_MAX);
         if (!vip_is_everywhere(vip)) {
             return value_format(call->arena, "routers send its clients to node %s, which announces it", by);
         }
@@ -234,11 +234,11 @@ static void explain_usable(const struct api_call *call, struct value *rows, int 
     uint32_t lease_ms = core_node_lease_ms(call->core, slot, call->now);
     enum node_state state = api_get_node_state(call->view, slot);
     bool usable = api_get_usable_nodes(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
-    enum impairment impairment = standing_of_node(call->core, slot, call->now).as_holder;
+    enum impairment impairment = standing_get_impairments(call->core, slot, call->now).as_holder;
     bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 
     if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT && impairment != IMPAIRMENT_FENCE) {
-        add_requirement(call, rows, false, "it %s", impairment_text(impairment));
+        add_requirement(call, rows, false, "it %s", impairment_to_string(impairment));
     } else if (usable || (has_lease && impairment != IMPAIRMENT_NONE)) {
         add_requirement(call, rows, true, "it is heard, and has a lease for %u ms more", lease_ms);
     } else {
@@ -269,11 +269,11 @@ static void explain_links(const struct api_call *call, struct value *rows, int s
         add_requirement(call, rows, false, "its interfaces are not known now: it is not heard");
         return;
     }
-    if (node_faults_have_fence(&node->faults)) {
+    if (node_faults_include_packet_fence(&node->faults)) {
         add_requirement(call, rows, false, "%s", node->faults.fence);
         return;
     }
-    if (node_faults_have_services(&node->faults)) {
+    if (node_faults_include_services(&node->faults)) {
         add_requirement(call, rows, false, "it is the last choice for VIPs with services: %s", node->faults.services);
     }
     for (unsigned i = 0; i < node->n_tracked; i++) {
@@ -329,7 +329,7 @@ static struct value *explain_node(const struct api_call *call, const char *name)
         add_requirement(call, rows, false, "%s", slows);
     }
     struct value *result = value_row(call->arena, "node %p, can_hold %d", api_make_node_row(call, slot), step == PLAN_CHOSEN && up);
-    if (node_faults_have_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
+    if (node_faults_include_packet_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
         value_fill(call->arena, result, "because %s", plan_step_text(PLAN_NO_FENCE));
     } else if (step != PLAN_CHOSEN || !up) {
         struct node_diagnosis trouble;
@@ -395,7 +395,7 @@ static struct value *stranded(const struct api_call *call, const struct plan_inp
 
     (void)plan_stranded(input, call->scratch->moves, n_moves, set);
     for (int slot = 0; slot < call->table->vips_end && names != NULL && names->n < API_ROWS_MAX; slot++) {
-        if (bits_have(set, slot)) {
+        if (bitset_test(set, slot)) {
             value_say(call->arena, names, "%s", call->table->vips[slot].name);
         }
     }
@@ -415,7 +415,7 @@ struct value *api_preview_moves(const struct api_call *call)
     uint64_t failed = input.excluded;
     struct survivors survivors = standing_find_survivors(call->core, failed, call->now);
     if (failed != 0) {
-        input.excluded = standing_lost_with(call->core, failed, call->now);
+        input.excluded = standing_find_lost_nodes(call->core, failed, call->now);
     }
     uint32_t n = plan_moves(&input, &call->scratch->plan, call->scratch->moves, VIPS_MAX);
     struct value *rows = value_array(call->arena);

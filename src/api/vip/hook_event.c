@@ -10,13 +10,13 @@
 static const char *mover(const struct table *table, const struct hook_event *event)
 {
     const struct vip *vip = &table->vips[event->vip];
-    struct history_walk walk;
+    struct history_iterator walk;
     struct history_event past;
     if (vip->moved == event->moved && vip->prev != SLOT_NONE) {
         return table->nodes[vip->prev].name; /* of thousands that came with one entry, each would be looked for among all */
     }
-    history_go(&walk, table, UINT64_MAX);
-    while (history_previous(&walk, &past)) {
+    history_seek_event(&walk, table, UINT64_MAX);
+    while (history_read_previous_event(&walk, &past)) {
         const struct history *entry = &table->history[past.entry % HISTORY_MAX];
         if (entry->index < event->moved) {
             break;
@@ -74,7 +74,7 @@ static const char *reason_of(const struct hook_event *event)
 void hook_text(const struct hook_event *event, const char *node, const char *cluster, struct hook_text *ret)
 {
     const char *point = hook_point_text(event->point), *reason = reason_of(event), *address = ADDR_TEXT(&event->address.addr);
-    struct buffer env = buffer_of(ret->bytes, sizeof ret->bytes), json = buffer_of(ret->json, sizeof ret->json); /* all has its limit: nothing is cut */
+    struct buffer env = buffer_from_array(ret->bytes, sizeof ret->bytes), json = buffer_from_array(ret->json, sizeof ret->json); /* all has its limit: nothing is cut */
     AUTO_ARENA(arena, 16 * HOOK_TEXT_MAX);
     int n = 0;
 
@@ -92,6 +92,6 @@ void hook_text(const struct hook_event *event, const char *node, const char *clu
                          point, or_null(event->name), address, event->address.len, or_null(event->dev), or_null(event->group), node, cluster, reason,
                          or_null(event->from), or_null(event->to), event->moved, event->stopping),
                &json);
-    buffer_put(&json, "\n");
+    buffer_append(&json, "\n");
     ret->json_len = json.used;
 }

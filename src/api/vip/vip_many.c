@@ -66,14 +66,14 @@ static bool build_bulk_vip_command(const struct api_call *call, const struct val
             return false;
         }
 
-        if (bits_have(scratch->taken, slot)) {
+        if (bitset_test(scratch->taken, slot)) {
             continue; /* The request names this VIP twice. */
         }
 
-        bits_put(scratch->taken, slot, true);
+        bitset_assign(scratch->taken, slot, true);
 
         item.spec.address = vip->address;
-        if ((vip_settings_differ(&vip->settings, &item.spec.settings) & set) != 0) {
+        if ((vip_settings_find_differences(&vip->settings, &item.spec.settings) & set) != 0) {
             scratch->document.items[n_changed++] = item;
         } else {
             value_say(arena, unchanged, "%s", vip->name);

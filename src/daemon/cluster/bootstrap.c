@@ -179,7 +179,7 @@ void bootstrap_leadership_lost(struct bootstrap *bootstrap)
 
 const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret, size_t size)
 {
-    struct buffer text = buffer_of(ret, size);
+    struct buffer text = buffer_from_array(ret, size);
     int voters = founding_voters(bootstrap->context->config);
 
     if (bootstrap->context->config->n_join > 0 && !storage_is_member(bootstrap->deps.storage)) {
@@ -189,9 +189,9 @@ const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret
         buffer_print(&text, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, tells whether they have that address",
                      ENDPOINT_TEXT(&bootstrap->context->config->listen));
     } else if (storage_is_member(bootstrap->deps.storage)) {
-        buffer_put(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
+        buffer_append(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
         if (bootstrap->context->metrics->sync_ms >= API_SLOW_SYNC_MS || storage_writing_since(bootstrap->deps.storage, raft_node_writing_since_ms(bootstrap->deps.raft)) != 0) {
-            buffer_put(&text, "; it is waiting for its disk, which delays an election");
+            buffer_append(&text, "; it is waiting for its disk, which delays an election");
         }
     } else {
         const char *comma = "";

@@ -99,7 +99,7 @@ static int create_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVAT
 {
     size_t len = 0;
 
-    int err = credential_make(key_pair, &len);
+    int err = credential_generate_key(key_pair, &len);
     if (err != 0) {
         return err;
     }

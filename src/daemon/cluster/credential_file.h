@@ -17,7 +17,7 @@
 
 /* Formats the public key in hexadecimal digits. The string lives as long as the caller's block. */
 #define CREDENTIAL_TEXT(credential)                                                                          \
-    hex_format(credential_public(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
+    hex_format(credential_get_public_key(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
 
 /* Reads the credential from its file. If the file is missing or damaged, creates a new credential, and the
  * directory if necessary. Returns 0 or a negative errno. The caller closes `*ret` with credential_close(). */

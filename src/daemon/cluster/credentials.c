@@ -44,7 +44,7 @@ static int create_own_credential(struct credentials *credentials, uint8_t key_pa
 
     int err = credential_file_read(credentials->context->config->data, key_pair, &len, credentials->members);
     if (err == -ENOENT) {
-        err = credential_make(key_pair, &len);
+        err = credential_generate_key(key_pair, &len);
     }
     if (err != 0) {
         return err;
@@ -273,6 +273,6 @@ bool credentials_verify_invitation(const struct credentials *credentials, const 
     }
     size_t n_bytes = encode_signed_invitation(context->table, invitation, &bytes);
     const uint8_t *key =
-        signer->id == context->self ? credential_public(credentials->own) : signer->credential;
-    return credential_signed(key, &bytes, n_bytes, invitation->proof, invitation->proof_len);
+        signer->id == context->self ? credential_get_public_key(credentials->own) : signer->credential;
+    return credential_verify_signature(key, &bytes, n_bytes, invitation->proof, invitation->proof_len);
 }

@@ -136,7 +136,7 @@ static void datagrams_received(void *ud, const struct endpoint *from, const void
     if ((rv && rv != -ENOKEY) || datagram_counters(datagrams->datagram)->dropped - datagrams->drops_told >= DROPS_NEWS) {
         tell_dropped(datagrams);
     }
-    if (!rv && !flows_are(plain, len)) {
+    if (!rv && !flows_is_flow_datagram(plain, len)) {
         take_message(datagrams, id, plain, len);
     } else if (!rv && context_find_node(datagrams->context, id)) {
         datagrams->ops->flows_received(datagrams->ud, table_node_by_id(datagrams->context->table, id), plain, len);

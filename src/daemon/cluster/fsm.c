@@ -127,7 +127,7 @@ static bool is_halted(const struct fsm *fsm)
 static void table_moved(struct fsm *fsm)
 {
     struct consensus *consensus = raft_node_consensus(fsm->raft);
-    int rv = replica_follow_timing(&fsm->replica, fsm->table, consensus);
+    int rv = replica_apply_cluster_timing(&fsm->replica, fsm->table, consensus);
 
     raft_node_check(fsm->raft, rv, "timing");
     if (rv > 0) {
@@ -184,11 +184,11 @@ static void on_apply(void *ud, uint64_t index, uint64_t term, const void *data, 
         context_fail(fsm->context, what);
         return;
     }
-    uint64_t before = history_end(fsm->table);
+    uint64_t before = history_get_next_event_number(fsm->table);
     uint64_t changed_before = fsm->table->changed;
     table_apply(fsm->table, index, &command, &outcome);
     if (fsm->replica.caught_up) { /* else it happened before this run */
-        api_metrics_history(fsm->context->metrics, fsm->table, before, context_own_slot(fsm->context), term == fsm->led_term);
+        api_count_history_events(fsm->context->metrics, fsm->table, before, context_own_slot(fsm->context), term == fsm->led_term);
     }
     fsm->ops->command_applied(fsm->ud, &command, &outcome, changed_before);
     if (outcome.code == OUTCOME_DONE && command.type == COMMAND_NODE_SET) {
@@ -217,7 +217,7 @@ static void on_configured(void *ud, uint64_t index, uint64_t term, const struct 
     struct fsm *fsm = ud;
 
     if (!is_halted(fsm)) {
-        replica_configured(fsm->table, index, servers, n);
+        replica_apply_configuration(fsm->table, index, servers, n);
         table_moved(fsm);
     }
 }
@@ -230,7 +230,7 @@ static int on_restore(void *ud, uint64_t index, const void *data, size_t len)
         return -ENOMEM;
     }
     fsm_take_room(fsm, table, len);
-    int rv = replica_restore(index, data, len, table);
+    int rv = replica_restore_snapshot(index, data, len, table);
     if (rv == -EPROTONOSUPPORT) {
         context_fail(fsm->context, "the leader's snapshot is in a format that vipd " VIPD_VERSION
                         " does not read; install the version that the leader runs");
@@ -270,7 +270,7 @@ static bool on_sound_snapshot(void *ud, uint64_t index, const void *data, size_t
 {
     struct fsm *fsm = ud;
     AUTO_FREE struct table *table = HEAP_NEW(struct table, 1);
-    bool sound = table && replica_restore(index, data, len, table) == 0;
+    bool sound = table && replica_restore_snapshot(index, data, len, table) == 0;
     return sound || unsound(fsm, index);
 }
 
@@ -280,13 +280,13 @@ static int on_snapshot(void *ud, void **ret_data, size_t *ret_len)
     if (is_halted(fsm)) {
         return -EPROTONOSUPPORT;
     }
-    return replica_snapshot(fsm->table, ret_data, ret_len);
+    return replica_encode_snapshot(fsm->table, ret_data, ret_len);
 }
 
 static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 {
     struct fsm *fsm = ud;
-    struct event event = replica_role_event(leader, term, leader_id);
+    struct event event = replica_make_role_event(leader, term, leader_id);
     if (leader && term != fsm->led_term) {
         fsm->led_term = term;
         fsm->context->metrics->elections++;
@@ -297,14 +297,14 @@ static void on_role(void *ud, bool leader, uint64_t term, uint64_t leader_id)
 
 static void disk_event(struct fsm *fsm)
 {
-    struct event event = replica_disk_event(&fsm->replica);
+    struct event event = replica_make_disk_event(&fsm->replica);
     context_post_event(fsm->context, &event);
 }
 
 /* Has V2's target been reached? */
 static void fsm_progress(struct fsm *fsm)
 {
-    if (replica_arrives(&fsm->replica, fsm->table)) {
+    if (replica_has_just_caught_up(&fsm->replica, fsm->table)) {
         give_back(fsm);
         fsm->replica.caught_up = true; /* V2, N2 */
         fsm->ops->caught_up(fsm->ud);
@@ -315,7 +315,7 @@ static void fsm_progress(struct fsm *fsm)
 static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
 {
     struct fsm *fsm = ud;
-    replica_disk(&fsm->replica, last_term, last_index);
+    replica_record_disk_progress(&fsm->replica, last_term, last_index);
     fsm_progress(fsm);
     disk_event(fsm);
 }

@@ -21,8 +21,9 @@
 #define CONNECT_TIMEOUT_MS 3000
 #define ATTEMPTS_MAX 5         /* per member, if it closes the connection */
 #define REPLY_TIMEOUT_MS 20000 /* The member has to wait for the leader. */
-#define REPLY_MARGIN_MS 2000   /* The member gives up this much earlier, so that its reason arrives in time. \
-                                */
+#define REPLY_MARGIN_MS                                                                                      \
+    2000 /* The member gives up this much earlier, so that its reason arrives in time.                       \
+          */
 #define INPUT_SIZE 4096
 #define FAILURES_SIZE 512
 
@@ -111,7 +112,7 @@ static bool wait_for_socket(int fd, short events, uint64_t deadline_ms)
 static int connect_to_member(const struct endpoint *member)
 {
     struct sockaddr_storage address;
-    socklen_t len = sockaddr_from(member, &address);
+    socklen_t len = sockaddr_from_endpoint(member, &address);
 
     AUTO_CLOSE int fd = socket_open(address.ss_family, SOCK_STREAM, 0);
     if (fd < 0) {
@@ -127,7 +128,7 @@ static int connect_to_member(const struct endpoint *member)
     if (err != 0) {
         return err;
     }
-    return fd_take(&fd);
+    return fd_take_ownership(&fd);
 }
 
 static int send_all_bytes(int fd, const uint8_t *bytes, size_t len, uint64_t deadline_ms)
@@ -299,7 +300,7 @@ static int authenticate_reply(const struct join_client *client, const uint8_t *f
     if (!tls_session_proves(session, false, &hello)) {
         return -EACCES;
     }
-    if (memcmp(hello.credential + 1, fingerprint, INVITATION_PRINT_SIZE) != 0) {
+    if (memcmp(hello.credential + 1, fingerprint, INVITATION_FINGERPRINT_SIZE) != 0) {
         return -EACCES;
     }
     if (!client->data_dir) {
@@ -320,7 +321,8 @@ static int encode_join_request(const struct join_client *client, struct value_ar
         value_put_bytes(arena, args, "proof", invitation->proof, invitation->proof_len);
     }
     if (client->credential) {
-        value_put_bytes(arena, args, "credential", credential_public(client->credential), CREDENTIAL_SIZE);
+        value_put_bytes(arena, args, "credential", credential_get_public_key(client->credential),
+                        CREDENTIAL_SIZE);
     }
     const struct control_request request = {.id = client->request_id,
                                             .op = "join",
@@ -544,7 +546,7 @@ static int read_input(const char *node, struct join_client *client)
 /* Returns the exit status. */
 static int join_cluster(struct join_client *client)
 {
-    const char *missing_algorithm = openssl_lacks();
+    const char *missing_algorithm = openssl_find_missing_algorithm();
     struct credential *credential = NULL;
     struct tls *tls = NULL;
     int status;

@@ -109,7 +109,7 @@ void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_rol
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     struct event event = {.type = EV_PROPOSED};
     unsigned n_servers =
-        replica_servers(node->consensus, id, context_node_name(node->context, id), role, servers);
+        replica_build_configuration(node->consensus, id, context_node_name(node->context, id), role, servers);
 
     if (consensus_configure(node->consensus, servers, n_servers, daemon_now_ms(), &event.proposed.index) !=
         0) {

@@ -138,7 +138,7 @@ struct core_disk storage_poll_disk(struct storage *storage)
 
     struct sync_meter meter = store_thread_meter(storage->writer);
     storage->context->metrics->syncs = meter.histogram;
-    storage->context->metrics->sync_ms = sync_meter_sync_ms(&meter);
+    storage->context->metrics->sync_ms = sync_meter_get_sync_ms(&meter);
     if (meter.error != 0 && storage->context->metrics->disk_error == 0) {
         log_write(LOG_DISK_UNWRITABLE, "data=%s error=\"%s\"", storage->context->config->data, strerror(meter.error));
     } else if (meter.error == 0 && storage->context->metrics->disk_error != 0) {

@@ -5,20 +5,20 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
-#include "io/process/aside.h"
+#include "io/process/forked_job.h"
 
 struct call_answerer
 {
     const struct context *context;
     struct document_parser *parser;
-    struct answering /* an answer that takes longer than a lease may have left: a child makes it (io/process/aside.h) */
+    struct answering /* an answer that takes longer than a lease may have left: a child makes it (io/process/forked_job.h) */
     {
         struct call *call;
         struct api_view view;
         const struct call_child_ops *ops;
         void *ud;
         void *payload;
-        struct aside *aside; /* NULL: none is being made */
+        struct forked_job *aside; /* NULL: none is being made */
     } answering[2]; /* for readers and for administrators */
     void *payload_buffer;
 };
@@ -41,7 +41,7 @@ void call_answerer_free(struct call_answerer *answerer)
 void call_answerer_close(struct call_answerer *answerer)
 {
     FOR_ALL(answering, answerer->answering) {
-        aside_abandon(answering->aside);
+        forked_job_abandon(answering->aside);
     }
 }
 
@@ -110,8 +110,8 @@ static void on_answer(void *ud, const void *frame, size_t len)
 
 bool call_fork(struct call_answerer *answerer, struct call *call, const struct api_view *view, const struct call_child_ops *ops, void *ud)
 {
-    static const struct aside_ops OPS = {.work = make_answer, .done = on_answer};
-    static const struct aside_ops CHANGE = {.work = make_answer, .done = on_answer, .hurried = true};
+    static const struct forked_job_ops OPS = {.work = make_answer, .done = on_answer};
+    static const struct forked_job_ops CHANGE = {.work = make_answer, .done = on_answer, .hurried = true};
     struct answering *answering = &answerer->answering[call->favoured];
 
     if (!api_has_document(call->request.op) && call->kind != API_NODE) {
@@ -122,7 +122,7 @@ bool call_fork(struct call_answerer *answerer, struct call *call, const struct a
         return true;
     }
     *answering = (struct answering){.call = call, .view = *view, .ops = ops, .ud = ud, .payload = answerer->payload_buffer};
-    if (aside_start(&answering->aside, answerer->context->loop, CONTROL_REPLY_MAX + CONTROL_FRAME_SIZE, ops->receive ? &CHANGE : &OPS, answering)) {
+    if (forked_job_start(&answering->aside, answerer->context->loop, CONTROL_REPLY_MAX + CONTROL_FRAME_SIZE, ops->receive ? &CHANGE : &OPS, answering)) {
         return false;
     }
     call->state = CALL_WORKING;

@@ -100,7 +100,7 @@ static int make_command(struct call *call, const struct api_view *view, struct v
                         struct command *ret, struct control_reply *ret_reply)
 {
     char who[WHO_SIZE];
-    struct buffer who_text = buffer_of(who, sizeof who);
+    struct buffer who_text = buffer_from_array(who, sizeof who);
 
     value_arena_close(&call->note_arena);
     call->note.changes = NULL;

@@ -56,7 +56,7 @@ static void read_file(void *ud, struct call *call, const struct api_view *view, 
 
 static void put_id(struct value_arena *arena, struct value *list, uint64_t id)
 {
-    value_push(arena, list, value_string(arena, PHRASE("%016jx", id)));
+    value_push(arena, list, value_string(arena, FORMAT_TEMP("%016jx", id)));
 }
 
 static void show_keys(struct call_node *handler, struct call *call, const struct key_file *file)

@@ -8,9 +8,10 @@
 #define TTL_DEFAULT_MS 3600000u
 #define TTL_MIN_MS 60000u
 #define SIGNED_INVITATION_FORMAT                                                                             \
-    2                         /* From this format on, nodes have credentials and sign their invitations. */
-#define PROVEN_REPLY_FORMAT 4 /* From this format on, a member proves to the host that it is the named one.  \
-                               */
+    2 /* From this format on, nodes have credentials and sign their invitations. */
+#define PROVEN_REPLY_FORMAT                                                                                  \
+    4 /* From this format on, a member proves to the host that it is the named one.                          \
+       */
 
 struct invites
 {
@@ -38,7 +39,7 @@ static void append_member(struct invitation *invitation, const struct endpoint *
                           const uint8_t credential[CREDENTIAL_SIZE])
 {
     invitation->members[invitation->n] = *at;
-    memcpy(invitation->prints[invitation->n], credential + 1, INVITATION_PRINT_SIZE);
+    memcpy(invitation->prints[invitation->n], credential + 1, INVITATION_FINGERPRINT_SIZE);
     invitation->n++;
 }
 
@@ -49,7 +50,7 @@ static void list_contact_members(const struct invites *invites, struct invitatio
 
     invitation->proves = context->table->format >= PROVEN_REPLY_FORMAT;
     append_member(invitation, &context->config->listen,
-                  credential_public(credentials_own(invites->deps.credentials)));
+                  credential_get_public_key(credentials_own(invites->deps.credentials)));
     FOR_OTHERS(slot, node, context) {
         if (has_bit(context->table->voters, slot) && invitation->n < INVITATION_MEMBERS_MAX &&
             (node_has_credential(node) || !invitation->proves)) {

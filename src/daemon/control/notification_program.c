@@ -88,7 +88,7 @@ static void write_mail_request(const struct config_notify *config, const struct 
         }
     }
     buffer_print(input, "\n");
-    notice_mail(job->notice, input);
+    notice_write_mail(job->notice, input);
 }
 
 static bool ends_with(const char *string, const char *suffix)
@@ -116,7 +116,7 @@ static void write_webhook_request(const struct config_notify *config, const stru
         buffer_print(input, "proxy %s\n", config->proxy);
     }
     buffer_print(input, "url %s%s\n\n", url, missing_path);
-    notice_json(notice, missing_path[0] != '\0' || ends_with(url, ALERTMANAGER_PATH), input);
+    notice_write_json(notice, missing_path[0] != '\0' || ends_with(url, ALERTMANAGER_PATH), input);
 }
 
 /* ---------------------------------------------------------------- The start */
@@ -152,7 +152,7 @@ static int start_with_input(const struct context *context, const struct notifica
         }
         spec.program.path = user_program;
         spec.program.trusted = true;
-        notice_json(notice, false, input);
+        notice_write_json(notice, false, input);
         break;
     }
     spec.input = input->bytes;

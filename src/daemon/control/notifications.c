@@ -15,8 +15,9 @@
 #define POLL_INTERVAL_MS 100u
 #define PROPOSE_INTERVAL_MS 1000
 #define REPORT_ARENA_BYTES 4096
-#define SURVEY_BUDGET_MS 2u /* If the analysis of further failures takes longer, the message leaves it out.  \
-                             */
+#define SURVEY_BUDGET_MS                                                                                     \
+    2u /* If the analysis of further failures takes longer, the message leaves it out.                       \
+        */
 #define VIP_STATE_REASON_SIZE 192
 
 /* The gathering of events into one message. */
@@ -132,7 +133,7 @@ static struct notice_due find_due_message(const struct receiver_state *state)
     struct api_view view = view_make(state->notifications->view, false);
     struct notice_due due;
 
-    notice_due(&view, get_receiver(state), view.table->n_history, &due);
+    notice_check_pending(&view, get_receiver(state), view.table->n_history, &due);
     return due;
 }
 
@@ -146,7 +147,7 @@ static bool note_new_events(struct receiver_state *state, uint64_t now_ms)
     if (table->n_history <= state->n_events_seen) {
         return false;
     }
-    bool has_test = notice_has_test(table, receiver, state->n_events_seen, table->n_history);
+    bool has_test = notice_has_test_event(table, receiver, state->n_events_seen, table->n_history);
     state->n_events_seen = table->n_history;
     state->last_event_ms = now_ms;
     if (state->first_event_ms == 0) {
@@ -216,14 +217,14 @@ static void close_gathering(struct receiver_state *state, uint64_t now_ms)
 /* Schedules the next attempt, or gives the message up. */
 static void record_failed_attempt(struct receiver_state *state, bool is_rejected, const char *error)
 {
-    const struct backoff backoff = {.first_ms = RETRY_FIRST_MS, .most_ms = RETRY_MAX_MS};
+    const struct backoff backoff = {.first_ms = RETRY_FIRST_MS, .max_delay_ms = RETRY_MAX_MS};
     uint64_t now_ms = daemon_now_ms();
 
     if (state->n_failures == 0) {
         state->first_failure_ms = now_ms;
     }
     state->n_failures++;
-    state->next_attempt_ms = now_ms + backoff_ms(backoff, state->n_failures);
+    state->next_attempt_ms = now_ms + backoff_delay_ms(backoff, state->n_failures);
     TEXT_COPY(state->error, error[0] != '\0' ? error : "it did not say why");
 
     bool gives_up = (is_rejected && state->n_failures >= REJECTED_ATTEMPTS_MAX) ||
@@ -285,7 +286,7 @@ static void attempt_delivery(struct receiver_state *state)
 
     (void)view_advance_survey(notifications->view, &view,
                               SURVEY_BUDGET_MS); /* The message can do without it. */
-    AUTO_FREE struct notice *notice = notice_make(&view, get_receiver(state));
+    AUTO_FREE struct notice *notice = notice_compose_message(&view, get_receiver(state));
     state->update = (struct delivery_item){.what = DELIVERY_NONE};
     if (!notice) {
         record_failed_attempt(state, false, strerror(ENOMEM));
@@ -343,8 +344,8 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
         close_gathering(state, now_ms);
         return true;
     }
-    if (notice_has_test(table, receiver, MAX(state->n_events_seen, state->n_events_hurried),
-                        table->n_history)) {
+    if (notice_has_test_event(table, receiver, MAX(state->n_events_seen, state->n_events_hurried),
+                              table->n_history)) {
         /* Somebody may have repaired the receiver, and is waiting. The test itself gets its own message
          * later. */
         state->next_attempt_ms = now_ms;
@@ -485,7 +486,7 @@ void notifications_poll(struct notifications *notifications)
 }
 
 /* Returns false if this node does not lead, and so knows nothing about the deliveries. */
-static bool get_delivery_state(const void *ud, int slot, struct api_notice_state *ret)
+static bool get_delivery_state(const void *ud, int slot, struct api_delivery_state *ret)
 {
     const struct notifications *notifications = ud;
     const struct receiver_state *state = &notifications->receivers[slot];
@@ -496,9 +497,9 @@ static bool get_delivery_state(const void *ud, int slot, struct api_notice_state
     }
     bool is_same_receiver = state->created_index != 0 && state->created_index == get_receiver(state)->created;
     uint64_t delay_ms = MAX(state->next_attempt_ms, now_ms) - now_ms;
-    *ret = (struct api_notice_state){.tries = is_same_receiver ? state->n_failures : 0,
-                                     .why = state->error,
-                                     .next_ms = daemon_wall_ms() + (int64_t)delay_ms};
+    *ret = (struct api_delivery_state){.tries = is_same_receiver ? state->n_failures : 0,
+                                       .why = state->error,
+                                       .next_ms = daemon_wall_ms() + (int64_t)delay_ms};
     return true;
 }
 

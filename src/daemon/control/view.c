@@ -120,7 +120,7 @@ static const char *fence_kind(const struct view_source *r)
     if (fence_map_fence(r->deps.fence_map)) {
         return "kernel";
     }
-    return node_faults_have_fence(&own_report_get(r->deps.own_report)->faults) ? "none" : "addresses";
+    return node_faults_include_packet_fence(&own_report_get(r->deps.own_report)->faults) ? "none" : "addresses";
 }
 
 /* Returns why the kernel does not enforce the end of the lease everywhere, or NULL if it does. */
@@ -129,7 +129,7 @@ static const char *fence_why(const struct view_source *r)
     const struct node_faults *faults = &own_report_get(r->deps.own_report)->faults;
     const char *error = attachment_last_error(r->deps.attachment);
 
-    if (node_faults_have_fence(faults)) {
+    if (node_faults_include_packet_fence(faults)) {
         return faults->fence;
     }
     if (!fence_map_fence(r->deps.fence_map)) {

@@ -114,7 +114,7 @@ static struct place visit(const struct attachment_round *round, const struct if_
             TEXT_COPY(place.why, fence_error());
         }
     }
-    if (r >= 0 && round->balance && balance_check(round->balance, place.dev) != 0) {
+    if (r >= 0 && round->balance && balance_check_attached(round->balance, place.dev) != 0) {
         if (balance_attach(round->balance, place.dev) < 0 && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
@@ -154,9 +154,9 @@ static struct place visit_by_name(const struct attachment_round *round, const st
 static void visit_lo(struct attachment_round *round, bool known)
 {
     if (round->balance) {
-        balance_renew(round->balance);
+        balance_refresh_ipv6_routes(round->balance);
     }
-    if (round->balance && balance_check(round->balance, "lo") != 0 && balance_attach(round->balance, "lo") != 0 && !known &&
+    if (round->balance && balance_check_attached(round->balance, "lo") != 0 && balance_attach(round->balance, "lo") != 0 && !known &&
         round->n_others < OTHERS_PER_ROUND) {
         struct place *place = &round->others[round->n_others++]; /* told once */
         *place = (struct place){.dev = "lo"};
@@ -237,7 +237,7 @@ static const char *const KEPT[PROGRAMS_KEPT] = {"program0", "program1", "program
 static void keep_programs(struct attachment *attachment)
 {
     int fds[PROGRAMS_KEPT];
-    unsigned n = tcx_own(fds, PROGRAMS_KEPT);
+    unsigned n = tcx_get_own_programs(fds, PROGRAMS_KEPT);
     for (unsigned i = 0; n != attachment->n_kept && i < PROGRAMS_KEPT; i++) {
         manager_forget(KEPT[i]);
         if (i < n) {
@@ -252,7 +252,7 @@ void attachment_inherit(void)
     for (unsigned i = 0; i < PROGRAMS_KEPT; i++) {
         int fd = manager_kept(KEPT[i]);
         if (fd >= 0) {
-            tcx_know(fd); /* it stays open: libsystemd finds none any more when one is closed */
+            tcx_register_program(fd); /* it stays open: libsystemd finds none any more when one is closed */
         }
     }
 }
@@ -344,7 +344,7 @@ bool attachment_covers(const struct attachment *attachment, const char *dev)
     const struct place *place = find_before(attachment->links, attachment->n_links, netlink_index(attachment->context->netlink, dev));
 
     if (!fence_map_fence(attachment->map)) {
-        return !node_faults_have_fence(&own_report_get(attachment->own_report)->faults);
+        return !node_faults_include_packet_fence(&own_report_get(attachment->own_report)->faults);
     }
     return place && place->in_force;
 }

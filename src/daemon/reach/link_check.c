@@ -46,7 +46,7 @@ void link_check_table_changed(struct link_check *check)
         if (!vip_is_there(&table->vips[vip])) {
             continue;
         }
-        int link = reach_link(table, self, &table->vips[vip].address.addr);
+        int link = reach_find_probe_interface(table, self, &table->vips[vip].address.addr);
         if (link != SLOT_NONE) {
             check->links[link].vip = (int16_t)vip;
         }

@@ -95,10 +95,10 @@ static void add_gateway_to_resolve(struct resolve_list *list, unsigned ifindex)
 {
     struct gateways found = {.family = 4, .ifindex = (int)ifindex};
 
-    (void)!route_gateways(&found); /* After an error the list of gateways is empty. */
+    (void)!route_read_default_gateways(&found); /* After an error the list of gateways is empty. */
     if (found.n == 0) {
         found.family = 6;
-        (void)!route_gateways(&found);
+        (void)!route_read_default_gateways(&found);
     }
     if (found.n > 0) {
         resolve_list_add(list, &found.hops[0].via);
@@ -116,7 +116,7 @@ static void run_snapshot_job(void *data)
     }
     /* The gateways come first, because a host without traffic may know no neighbour at all. */
     for (unsigned i = 0; i < snapshot->n_links; i++) {
-        if (bits_have(snapshot->may_have_gateway, (int)i) &&
+        if (bitset_test(snapshot->may_have_gateway, (int)i) &&
             !has_recent_reply(snapshot, snapshot->ifindex[i], RESOLVE_AFTER_MS)) {
             add_gateway_to_resolve(&snapshot->to_resolve, snapshot->ifindex[i]);
         }
@@ -179,7 +179,7 @@ void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const s
     snapshot->n_links = self->n_links;
     for (int i = 0; i < self->n_links; i++) {
         snapshot->ifindex[i] = netlink_index(context->netlink, self->links[i].name);
-        bits_put(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
+        bitset_assign(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
     }
     snapshot->to_resolve = *silent;
     worker_queue(context->workers[WORKER_KERNEL], &neighbours->job.job);

@@ -131,7 +131,8 @@ static void probe_owner_address(struct prober *prober, const struct probe_target
 static void diagnose_silence(struct prober *prober)
 {
     uint32_t tick = reach_round_tick(prober->round);
-    int link = reach_link(prober->context->table, reach_round_own_slot(prober->round), &prober->silent_addr);
+    int link = reach_find_probe_interface(prober->context->table, reach_round_own_slot(prober->round),
+                                          &prober->silent_addr);
     bool is_subnet_suspect = prober->diagnose_until_tick != 0 &&
                              (int32_t)(prober->diagnose_until_tick - tick) >= 0 && link != SLOT_NONE;
     struct resolve_list silent = {.n = 1, .addrs = {prober->silent_addr}};
@@ -189,7 +190,7 @@ static void report_silent_vip(struct prober *prober, const struct probe_target *
     if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
         return; /* By the next timeout the kernel will have resolved the address again. */
     }
-    reach_round_add_result(prober->round, target->vip, reach_judge(&silence));
+    reach_round_add_result(prober->round, target->vip, reach_classify_timeout(&silence));
 }
 
 /* ---------------------------------------------------------------- The outcomes of probes */
@@ -331,7 +332,7 @@ void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const
     if (self == SLOT_NONE) {
         return;
     }
-    int link = reach_link(context->table, self, addr);
+    int link = reach_find_probe_interface(context->table, self, addr);
     if (link == SLOT_NONE) {
         return;
     }
@@ -351,10 +352,10 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     const struct vip *vip = &table->vips[slot];
     int self = reach_round_own_slot(prober->round);
 
-    if (!has_bit(reach_askers(table, slot), self)) {
+    if (!has_bit(reach_select_probers(table, slot), self)) {
         return false;
     }
-    int link = reach_link(table, self, &vip->address.addr);
+    int link = reach_find_probe_interface(table, self, &vip->address.addr);
     if (link == SLOT_NONE) {
         return false;
     }
@@ -404,7 +405,7 @@ static void probe_urgent_vips(struct prober *prober)
             /* The rest of this word of the bit set is skipped. */
             n_scanned += 63 - vip % 64;
             prober->last_urgent_vip = vip | 63;
-        } else if (bits_have(urgent, vip) && probe_vip_if_due(prober, vip)) {
+        } else if (bitset_test(urgent, vip) && probe_vip_if_due(prober, vip)) {
             n_probed++;
         }
     }

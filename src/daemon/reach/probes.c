@@ -196,13 +196,13 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
     struct echo_probe *probe = match_echo(probes, from, tag);
 
     switch (outcome) {
-    case ECHO_ANSWERED:
+    case ECHO_REPLIED:
         if ((tag->number & ECHO_TO_ROUTER) != 0) {
             probes->ops->router_replied(probes->ud, tag);
         }
         finish_echo(probes, probe, false);
         break;
-    case ECHO_HERE:
+    case ECHO_REPLIED_LOCALLY:
         finish_echo(probes, probe, true);
         break;
     case ECHO_UNREACHABLE:
@@ -210,7 +210,7 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
             probes->ops->echo_unreachable(probes->ud, &probe->target);
         }
         break;
-    case ECHO_MUTE:
+    case ECHO_REPLY_BLOCKED:
         probes->ops->own_reply_dropped(probes->ud, from);
         break;
     }

@@ -110,7 +110,7 @@ bool reach_round_follow_move(struct reach_round *round, int vip)
 void reach_round_schedule(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent)
 {
     round->vips[vip].due_tick = round->tick + delay_ticks;
-    bits_put(round->urgent_vips, vip, is_urgent);
+    bitset_assign(round->urgent_vips, vip, is_urgent);
 }
 
 bool reach_round_is_due(const struct reach_round *round, int vip)

@@ -8,8 +8,9 @@
 #include "io/net/route.h"
 
 #define GATEWAYS_TRACKED 4
-#define GATEWAY_FAILURES_MAX 6 /* unanswered resolutions, a second apart, before a gateway counts as silent  \
-                                */
+#define GATEWAY_FAILURES_MAX                                                                                 \
+    6 /* unanswered resolutions, a second apart, before a gateway counts as silent                           \
+       */
 #define GATEWAY_MAC_VALID_TICKS 50 /* The MAC address that a gateway has given is trusted this long. */
 #define DROPPED_REPLY_VALID_TICKS                                                                            \
     150                 /* The next probe arrives sooner, unless thousands of VIPs are silent. */
@@ -113,7 +114,7 @@ static int look_up_gateway(void *arg)
     struct gateway_lookup *lookup = arg;
     const struct next_hop *hop = &lookup->packet.hop;
 
-    int err = route_follow(&lookup->packet);
+    int err = route_look_up_next_hop(&lookup->packet);
     if (err != 0 || hop->via.family == 0) {
         return err;
     }
@@ -168,7 +169,7 @@ static enum reach find_gateway_fault(struct self_check *check, const struct addr
 {
     struct gateway_lookup lookup = {.packet = {.from = *vip, .to = *host_remote_address(vip)}};
 
-    int err = requester_ask(check->context->requester, look_up_gateway, &lookup, sizeof lookup);
+    int err = requester_run_request(check->context->requester, look_up_gateway, &lookup, sizeof lookup);
     if (err != 0 || lookup.packet.hop.via.family == 0) {
         return REACH_UNKNOWN;
     }
@@ -194,7 +195,7 @@ static enum reach find_gateway_fault(struct self_check *check, const struct addr
 /* Finds the address from which one of the other nodes probes the VIP. Returns false if there is none. */
 static bool find_prober_address(const struct table *table, int vip, struct addr *ret)
 {
-    FOR_BITS(node, reach_askers(table, vip)) {
+    FOR_BITS(node, reach_select_probers(table, vip)) {
         if (node_address_beside(&table->nodes[node], &table->vips[vip].address.addr, ret)) {
             return true;
         }
@@ -268,7 +269,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
     const struct table *table = check->context->table;
     struct own_vip_state *state = &check->vips[vip];
     int self = reach_round_own_slot(check->round);
-    int probe_link = reach_link(table, self, &table->vips[vip].address.addr);
+    int probe_link = reach_find_probe_interface(table, self, &table->vips[vip].address.addr);
     const struct link *carrier = table_link_for(table, self, &table->vips[vip]);
 
     if (probe_link == SLOT_NONE || !carrier) {

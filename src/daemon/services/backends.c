@@ -136,7 +136,7 @@ static void record_result(struct checked_backend *backend, bool has_passed, cons
     backend->status.verdict_since_ms = daemon_wall_ms();
     log_write(health->damping.verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS,
               "service=%s backend=%s why=\"%s\"", get_service(backend)->name,
-              service_endpoint_text(&backend->status.at, endpoint), LOG_QUOTED(health->why));
+              service_format_endpoint(&backend->status.at, endpoint), LOG_QUOTED(health->why));
 }
 
 /* ---------------------------------------------------------------- Backends in direct mode
@@ -187,7 +187,7 @@ static int redirect_to_vip(void *ud, const struct endpoint *own)
     const struct endpoint vip = {
         .addr = *context_vip_addr(backend->backends->context, service->vips[backend->vip]), .port = at.port};
 
-    return balance_probe(datapath_balance(backend->backends->datapath), own, &at, &vip);
+    return balance_redirect_health_check(datapath_balance(backend->backends->datapath), own, &at, &vip);
 }
 
 static void on_vip_probe_result(void *ud, bool has_passed, const char *detail);
@@ -373,7 +373,7 @@ static struct checked_backend *create_backend(struct backends *backends, int ser
     backend->backends = backends;
     backend->service = service;
     backend->status.at = *at;
-    handles_timer(backend, &backend->timer);
+    handles_add_timer(backend, &backend->timer);
     return backend;
 }
 
@@ -391,7 +391,7 @@ static void update_service_backends(struct backends *backends, int slot, const s
     const struct checked_service before = *checked;
 
     checked->status.n_backends = 0;
-    for (int i = 0; i < service_n_known(service); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         struct checked_backend *backend = find_backend(&before, &service->backends[i].at);
         if (!backend) {
             backend = create_backend(backends, slot, &service->backends[i].at);
@@ -538,7 +538,7 @@ struct service_health backends_health(const struct backends *backends, int servi
     const struct checked_service *checked = &backends->services[service];
     struct service_health health = {.fresh = checked->status.is_fresh};
 
-    for (int i = 0; i < service_n_known(in_table); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(in_table); i++) {
         const struct checked_backend *backend = find_backend(checked, &in_table->backends[i].at);
         if (!backend) {
             continue;

@@ -17,7 +17,7 @@
 struct timed_report
 {
     uint64_t at_ms;
-    struct api_service service;
+    struct api_service_report service;
 };
 
 struct backends_report
@@ -27,7 +27,7 @@ struct backends_report
     struct timer timer;
     uint64_t informed_leader;                 /* 0 if the current leader has had no report */
     struct timed_report *received[NODES_MAX]; /* for each node NULL, or an array with SERVICES_MAX elements */
-    struct api_service own;                   /* the result of the last find_service_report() for this node */
+    struct api_service_report own;            /* the result of the last find_service_report() for this node */
     struct timed_report sent[SERVICES_MAX];
 };
 
@@ -50,22 +50,22 @@ void backends_report_free(struct backends_report *report)
     free(report);
 }
 
-static enum api_verdict translate_verdict(enum damping_verdict verdict)
+static enum api_backend_health translate_verdict(enum damping_verdict verdict)
 {
     switch (verdict) {
     case DAMPING_UNKNOWN:
-        return API_VERDICT_UNKNOWN;
+        return API_BACKEND_UNCHECKED;
     case DAMPING_PASSES:
-        return API_VERDICT_PASSES;
+        return API_BACKEND_PASSES;
     case DAMPING_FAILS:
-        return API_VERDICT_FAILS;
+        return API_BACKEND_FAILS;
     }
     abort();
 }
 
 /* A backend does not count as up before this node could forward to it. */
 static void describe_backend(const struct backends_report *report, const struct backend_status *status,
-                             struct api_backend *ret)
+                             struct api_backend_report *ret)
 {
     const char *error = datapath_error(report->deps.datapath);
 
@@ -77,19 +77,19 @@ static void describe_backend(const struct backends_report *report, const struct 
     ret->rate = status->flows_per_s;
     ret->unanswered = status->n_unanswered;
     if (error[0] != '\0') {
-        ret->verdict = API_VERDICT_UNKNOWN;
+        ret->verdict = API_BACKEND_UNCHECKED;
         ret->failing = true;
         TEXT_PRINT(ret->why, NO_SERVICES_PREFIX "%.*s", (int)(sizeof ret->why - sizeof NO_SERVICES_PREFIX),
                    error);
-    } else if (ret->verdict == API_VERDICT_PASSES && !attachment_serves(report->deps.attachment)) {
-        ret->verdict = API_VERDICT_UNKNOWN;
+    } else if (ret->verdict == API_BACKEND_PASSES && !attachment_serves(report->deps.attachment)) {
+        ret->verdict = API_BACKEND_UNCHECKED;
         TEXT_COPY(ret->why, "this node has not taken up the service yet");
     } else {
         TEXT_COPY(ret->why, status->health.why);
     }
 }
 
-static void describe_service(const struct backends_report *report, int slot, struct api_service *ret)
+static void describe_service(const struct backends_report *report, int slot, struct api_service_report *ret)
 {
     const struct service_status *status = backends_service_status(report->deps.backends, slot);
 
@@ -116,7 +116,7 @@ static void send_service_report(struct backends_report *report, int slot, bool i
     uint64_t created_index = backends_service_status(report->deps.backends, slot)->created_index;
     struct timed_report *sent = &report->sent[slot];
     uint64_t now_ms = daemon_now_ms();
-    struct api_service current;
+    struct api_service_report current;
 
     if (created_index == 0 || created_index != service->created) {
         return;
@@ -127,7 +127,7 @@ static void send_service_report(struct backends_report *report, int slot, bool i
         return;
     }
     AUTO_ARENA(arena, REPORT_ARENA_BYTES);
-    const struct value *args = api_report_args(&arena, service->name, &current);
+    const struct value *args = api_encode_service_report(&arena, service->name, &current);
     bool was_sent =
         forward_notify_leader(report->context, report->deps.members, "service.report", args, &arena);
     memcpy(&sent->service, &current, sizeof current);
@@ -174,9 +174,9 @@ void backends_report_peer_connected(struct backends_report *report, uint64_t id)
 void backends_report_receive(struct backends_report *report, uint64_t from,
                              const struct control_request *request)
 {
-    struct api_service service;
+    struct api_service_report service;
     int node = table_node_by_id(report->context->table, from);
-    int slot = api_report_read(report->context->table, request, &service);
+    int slot = api_parse_service_report(report->context->table, request, &service);
 
     if (node == SLOT_NONE || slot == SLOT_NONE) {
         return;
@@ -191,7 +191,7 @@ void backends_report_receive(struct backends_report *report, uint64_t from,
 
 /* ---------------------------------------------------------------- Callbacks for answers */
 
-static const struct api_service *find_service_report(const void *ud, int node, int slot)
+static const struct api_service_report *find_service_report(const void *ud, int node, int slot)
 {
     struct backends_report *report = (struct backends_report *)ud; /* It was registered without const. */
     const struct table *table = report->context->table;

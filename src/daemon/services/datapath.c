@@ -6,7 +6,7 @@
 #include "io/net/neighbours.h"
 #include "table/bgp.h"
 
-/* Runs balance_adopt(). */
+/* Runs balance_adopt_masqueraded_flows(). */
 struct adopt_connections_job
 {
     struct job job;
@@ -115,11 +115,11 @@ static enum balance_state compute_vip_state(const struct context *context, int s
             return BALANCE_HERE;
         }
         if (vip_is_everywhere(vip) && vip->settings.enabled) {
-            return BALANCE_ALONG; /* The eBPF program forwards only while this node has a lease. */
+            return BALANCE_CO_FORWARDING; /* The eBPF program forwards only while this node has a lease. */
         }
     }
     if ((is_same_vip && context_owns_vip(context, vip)) || netlink_has(context->netlink, addr)) {
-        return BALANCE_BETWEEN;
+        return BALANCE_IN_TRANSITION;
     }
     return BALANCE_ELSEWHERE;
 }
@@ -170,7 +170,7 @@ uint64_t datapath_standby_nodes(const struct datapath *datapath)
 
 void datapath_begin_resets(struct datapath *datapath, int slot)
 {
-    datapath->resets_until_s[slot] = (uint32_t)(daemon_now_ms() / 1000) + BALANCE_ENDS_S;
+    datapath->resets_until_s[slot] = (uint32_t)(daemon_now_ms() / 1000) + BALANCE_RESET_GRACE_S;
     datapath->is_stale = true;
 }
 
@@ -198,7 +198,7 @@ void datapath_update_vip_states(struct datapath *datapath)
         if (datapath_resets_until_s(datapath, vip->slot) != 0) {
             datapath->is_stale = true; /* Only a full rewrite keeps the resets going. */
         } else {
-            datapath_check(datapath, balance_hold(datapath->balance, &vip->addr, state));
+            datapath_check(datapath, balance_set_vip_state(datapath->balance, &vip->addr, state));
         }
         vip->state = state;
     }
@@ -210,7 +210,7 @@ void datapath_update_vip_states(struct datapath *datapath)
 static void run_adopt_connections_job(void *data)
 {
     struct adopt_connections_job *job = data;
-    int err = balance_adopt(job->balance);
+    int err = balance_adopt_masqueraded_flows(job->balance);
 
     TEXT_COPY(job->error, err != 0 ? fence_error() : "");
 }
@@ -226,7 +226,7 @@ static void on_connections_adopted(void *ud)
 
 void datapath_adopt_local_connections(struct datapath *datapath)
 {
-    if (balance_has_arrivals(datapath->balance) && !job_is_pending(&datapath->adopt_job.job)) {
+    if (balance_has_arrived_vips(datapath->balance) && !job_is_pending(&datapath->adopt_job.job)) {
         datapath->adopt_job.balance = datapath->balance;
         worker_queue(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
     }
@@ -256,14 +256,14 @@ static void forget_earlier_owner(struct datapath *datapath, const struct served_
     if (datapath->has_deleted_neighbour[vip->slot]) {
         return;
     }
-    struct stale_neighbour neighbour = {.ifindex = balance_vip_ifindex(datapath->balance, &vip->addr),
+    struct stale_neighbour neighbour = {.ifindex = balance_get_vip_ifindex(datapath->balance, &vip->addr),
                                         .addr = vip->addr};
     if (neighbour.ifindex != 0) {
-        err =
-            requester_ask(datapath->context->requester, delete_neighbour_entry, &neighbour, sizeof neighbour);
+        err = requester_run_request(datapath->context->requester, delete_neighbour_entry, &neighbour,
+                                    sizeof neighbour);
     }
     datapath->has_deleted_neighbour[vip->slot] = err != REQUESTER_BUSY;
-    if (!requester_is_unanswered(err)) {
+    if (!requester_is_late_or_busy(err)) {
         (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP", err);
     }
 }
@@ -293,7 +293,7 @@ bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr)
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE &&
             datapath_resets_until_s(datapath, vip->slot) == 0) {
             forget_earlier_owner(datapath, vip);
-            datapath_check(datapath, balance_leave(datapath->balance, addr));
+            datapath_check(datapath, balance_hand_over_vip(datapath->balance, addr));
             was_forwarded = true;
         }
     }
@@ -304,7 +304,7 @@ void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr)
 {
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE) {
-            vip->state = BALANCE_BETWEEN;
+            vip->state = BALANCE_IN_TRANSITION;
         }
     }
 }

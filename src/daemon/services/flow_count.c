@@ -25,7 +25,7 @@ struct count_job
     uint64_t cpu_ms;
     size_t n_flows;
     struct balance_stats stats;
-    struct balance_silent silent;
+    struct balance_dead_flows silent;
 
     struct balance_count counts[SERVICES_MAX * BACKENDS_MAX]; /* The input names the backends. */
 };
@@ -59,10 +59,10 @@ static void run_count_job(void *data)
 static void update_metrics(struct api_metrics *metrics, const struct count_job *scan)
 {
     /* In a full table, each new flow has displaced an old one. */
-    if (scan->n_flows >= BALANCE_ROOM && scan->stats.flows > metrics->flows) {
+    if (scan->n_flows >= BALANCE_FLOW_CAPACITY && scan->stats.flows > metrics->flows) {
         metrics->flows_forgotten += scan->stats.flows - metrics->flows;
     }
-    metrics->flows_max = BALANCE_ROOM;
+    metrics->flows_max = BALANCE_FLOW_CAPACITY;
     metrics->flows_open = 0;
     FOR_FIRST(count, scan->counts, scan->n_counts) {
         metrics->flows_open += count->open;
@@ -104,7 +104,7 @@ static void on_flows_counted(void *ud)
     if (counter->scan.err == 0) {
         store_scan_results(counter);
     }
-    if (balance_ends(datapath_balance(counter->datapath))) {
+    if (balance_has_pending_resets(datapath_balance(counter->datapath))) {
         pause_ms = MAX(counter->scan.cpu_ms * RESET_PAUSE_FACTOR, counter->reset_pause_ms);
     }
     counter->earliest_start_ms = daemon_now_ms() + pause_ms;
@@ -113,7 +113,7 @@ static void on_flows_counted(void *ud)
 
 static void list_service_backends(struct count_job *scan, int slot, const struct service *service)
 {
-    for (int i = 0; i < service_n_known(service); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         const struct backend *backend = &service->backends[i];
         scan->counts[scan->n_counts++] =
             (struct balance_count){.service = (uint16_t)slot,

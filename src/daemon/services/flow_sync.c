@@ -53,7 +53,7 @@ struct copy_job
 {
     struct job job;
     const struct balance *balance;
-    struct flow_copy *flows; /* has room for BALANCE_ROOM */
+    struct flow_copy *flows; /* has room for BALANCE_FLOW_CAPACITY */
     atomic_size_t n_flows;
 };
 
@@ -85,7 +85,7 @@ static void append_flow_to_copy(void *ud, const struct flow_copy *flow)
     struct copy_job *job = ud;
     size_t n_flows = atomic_load_explicit(&job->n_flows, memory_order_relaxed);
 
-    if (n_flows < BALANCE_ROOM) {
+    if (n_flows < BALANCE_FLOW_CAPACITY) {
         job->flows[n_flows] = *flow;
         atomic_store_explicit(&job->n_flows, n_flows + 1, memory_order_release);
     }
@@ -96,7 +96,7 @@ static void run_copy_job(void *data)
     struct copy_job *job = data;
 
     /* Flows that an error leaves out are sent as updates when they are next used. */
-    (void)!balance_each(job->balance, append_flow_to_copy, job);
+    (void)!balance_export_open_flows(job->balance, append_flow_to_copy, job);
 }
 
 /* Starts a full copy for the nodes that need one. */
@@ -112,7 +112,7 @@ static void begin_full_copy(struct flow_sync *sync)
     }
     /* The buffer may still exist from a copy whose receivers have all gone. */
     if (!sync->copy.flows) {
-        sync->copy.flows = calloc(BALANCE_ROOM, sizeof *sync->copy.flows);
+        sync->copy.flows = calloc(BALANCE_FLOW_CAPACITY, sizeof *sync->copy.flows);
     }
     if (!sync->copy.flows) {
         return;
@@ -320,7 +320,7 @@ static bool must_delay_release(const struct flow_sync *sync, int slot)
     }
     /* The VIP's last service may have been deleted together with it. */
     return (vip->deleted || !vip->settings.enabled) &&
-           (is_served || balance_ends(datapath_balance(datapath)));
+           (is_served || balance_has_pending_resets(datapath_balance(datapath)));
 }
 
 void flow_sync_before_release(struct flow_sync *sync, const struct action *action)
@@ -437,7 +437,7 @@ static bool forwards_any_vip(const struct datapath *datapath)
     const struct served_vip *vips = datapath_vips(datapath, &n_vips);
 
     FOR_FIRST(vip, vips, n_vips) {
-        if (vip->state == BALANCE_HERE || vip->state == BALANCE_ALONG) {
+        if (vip->state == BALANCE_HERE || vip->state == BALANCE_CO_FORWARDING) {
             return true;
         }
     }
@@ -485,7 +485,7 @@ static void run_sync_tick(void *ud)
     bool is_waiting = maintain_all_sessions(sync);
 
     continue_due_releases(sync);
-    bool is_resetting = balance_ends(datapath_balance(sync->deps.datapath));
+    bool is_resetting = balance_has_pending_resets(datapath_balance(sync->deps.datapath));
     if (is_resetting) {
         flow_counter_start(sync->deps.counter);
     }

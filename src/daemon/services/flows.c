@@ -92,7 +92,7 @@ static void batch_flow_update(void *ud, const struct flow_copy *flow)
     if (!is_forwarded_here && !flow->ended) {
         return;
     }
-    flows->n_batched = flows_add(flows->batch, flows->n_batched, flow);
+    flows->n_batched = flows_queue_update(flows->batch, flows->n_batched, flow);
     if (flows->n_batched == FLOWS_MAX) {
         flush_batch(flows);
     }
@@ -100,7 +100,8 @@ static void batch_flow_update(void *ud, const struct flow_copy *flow)
 
 bool flows_send_updates(struct flows *flows, uint32_t budget_us)
 {
-    int result = balance_news(datapath_balance(flows->datapath), batch_flow_update, flows, budget_us);
+    int result =
+        balance_poll_flow_events(datapath_balance(flows->datapath), batch_flow_update, flows, budget_us);
 
     datapath_check(flows->datapath, result);
     flush_batch(flows);
@@ -109,7 +110,7 @@ bool flows_send_updates(struct flows *flows, uint32_t budget_us)
 
 void flows_end(struct flows *flows, struct flow_copy *list, size_t n)
 {
-    datapath_check(flows->datapath, balance_end(datapath_balance(flows->datapath), list, &n));
+    datapath_check(flows->datapath, balance_end_flows(datapath_balance(flows->datapath), list, &n));
     if (n == 0) {
         return;
     }
@@ -142,7 +143,7 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
         }
     }
     if (n_to_store > 0) {
-        datapath_check(flows->datapath, balance_learn(balance, list, n_to_store));
+        datapath_check(flows->datapath, balance_import_flows(balance, list, n_to_store));
     }
     if (n_ended > 0) {
         flows_end(flows, ended, n_ended);

@@ -10,8 +10,9 @@
 #include "wire/flows.h"
 
 #define FLOWS_ROUTINE_BUDGET_US 1000 /* Heartbeats wait while flows are being read. */
-#define FLOWS_LEAVE_BUDGET_US 20000  /* for a VIP that leaves; the kernel queues no more than this can read  \
-                                      */
+#define FLOWS_LEAVE_BUDGET_US                                                                                \
+    20000 /* for a VIP that leaves; the kernel queues no more than this can read                             \
+           */
 
 struct flows;
 

@@ -80,7 +80,7 @@ static int write_nodes(const struct service_maps *maps, struct map_contents *con
         entry->n_macs = node->n_links;
         entry->n_addrs = (unsigned)(next_addr - entry->addrs);
     }
-    return balance_nodes(datapath_balance(maps->datapath), contents->nodes, NODES_MAX);
+    return balance_set_nodes(datapath_balance(maps->datapath), contents->nodes, NODES_MAX);
 }
 
 /* Writes the host's own addresses with their interfaces. Returns 0 or a negative errno. */
@@ -94,7 +94,7 @@ static int write_subnets(const struct service_maps *maps, struct map_contents *c
                 .address = {.addr = entry->addr, .len = entry->len}, .ifindex = (unsigned)entry->ifindex};
         }
     }
-    return balance_subnets(datapath_balance(maps->datapath), contents->subnets, n_subnets);
+    return balance_set_subnets(datapath_balance(maps->datapath), contents->subnets, n_subnets);
 }
 
 /* Returns this node's address in the VIP's subnet, or else its listening address if that has the VIP's
@@ -134,7 +134,8 @@ static struct balance_vip describe_vip(struct service_maps *maps, int slot)
         maps->synced_since_s[slot] =
             0; /* A flow of an anycast VIP goes on even if no node has reported it. */
         if (self != SLOT_NONE) {
-            (void)bgp_owner_beside(context->table, self, vip, &entry.beside); /* Otherwise it stays empty. */
+            (void)bgp_find_owner_address_in_subnet(context->table, self, vip,
+                                                   &entry.beside); /* Otherwise it stays empty. */
         }
     } else if (vip->owner != self && vip->owner != SLOT_NONE) {
         maps->synced_since_s[slot] = flow_sync_receiving_since_s(maps->flow_sync, vip->owner);
@@ -157,16 +158,17 @@ static void describe_backends(const struct service_maps *maps, int slot, const s
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];
     const struct service_health health = backends_health(maps->backends, slot);
-    uint32_t taking_new_flows = service_used(service, &health, NULL);
-    uint32_t keeping_flows = service_kept(service, &health);
+    uint32_t taking_new_flows = service_select_backends_for_new_flows(service, &health, NULL);
+    uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
 
-    for (int i = 0; i < service_n_known(service); i++) {
+    for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         const struct backend *backend = &service->backends[i];
         const struct addr *own = datapath_find_own_address(context, &backend->at.addr);
         ret[i] = (struct balance_backend){
             .at = backend->at,
             .weight = backend->weight ? backend->weight : 1,
-            .place = i < service->n_backends ? service_place(chooser, backend) : backend->place,
+            .place =
+                i < service->n_backends ? service_get_backend_position(chooser, backend) : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
             .node = is_forwarding_node(context->table, &backend->at.addr),
@@ -178,7 +180,7 @@ static void describe_backends(const struct service_maps *maps, int slot, const s
 static void append_service(struct service_maps *maps, int slot, struct map_contents *contents)
 {
     const struct service *service = &maps->context->table->services[slot];
-    const struct service *chooser = service_chooser(maps->context->table, service);
+    const struct service *chooser = service_find_shared_hash_source(maps->context->table, service);
     size_t position = contents->n_services++;
 
     for (int i = 0; i < service->n_vips; i++) {
@@ -199,7 +201,7 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
         .n_vips = service->n_vips,
         .n_ports = service->n_ports,
         .n_allow = service->n_allow,
-        .n_backends = (unsigned)service_n_known(service),
+        .n_backends = (unsigned)service_count_backends_including_removed(service),
     };
 }
 
@@ -214,7 +216,7 @@ static int write_contents(const struct service_maps *maps, struct map_contents *
     if (err != 0) {
         return err;
     }
-    return balance_set(datapath_balance(maps->datapath), contents->services, contents->n_services);
+    return balance_set_services(datapath_balance(maps->datapath), contents->services, contents->n_services);
 }
 
 bool service_maps_write(struct service_maps *maps)

@@ -47,11 +47,11 @@ void services_inherit(void)
 {
     /* The attached programs lead to their tables, if this process may open them. Otherwise systemd has them.
      */
-    balance_inherit(&inherited_tables);
+    balance_inherit_maps(&inherited_tables);
     for (int i = 0; i < BALANCE_TABLES_N; i++) {
         AUTO_CLOSE int kept = manager_kept(TABLE_NAMES[i]);
         if (inherited_tables.fds[i] < 0) {
-            inherited_tables.fds[i] = fd_take(&kept);
+            inherited_tables.fds[i] = fd_take_ownership(&kept);
         }
     }
 }
@@ -79,7 +79,7 @@ static void write_maps(struct services *services)
         return; /* The next round tries again. */
     }
     services->table_changed = services->context->table->changed;
-    bool is_resetting = balance_ends(datapath_balance(services->deps.datapath));
+    bool is_resetting = balance_has_pending_resets(datapath_balance(services->deps.datapath));
     if (is_resetting && !services->is_resetting) {
         flow_counter_hurry(services->deps.counter);
         flow_sync_wake(services->deps.flow_sync);
@@ -137,7 +137,7 @@ static void start_loading(struct services *services)
     if (!fence) {
         datapath_set_refused(services->deps.datapath, true);
         /* A refused fence is reported as such, and that node holds no VIP anyway. */
-        if (!node_faults_have_fence(&own_report_get(services->deps.own_report)->faults)) {
+        if (!node_faults_include_packet_fence(&own_report_get(services->deps.own_report)->faults)) {
             set_fault(services, "services need the kernel fence ('fence: addresses' does without it)");
         }
         return;
@@ -160,14 +160,14 @@ static void unload_programs(struct services *services, bool detaches)
     worker_cancel(services->context->workers[WORKER_TABLES], &services->load.job);
     datapath_set_balance(services->deps.datapath, NULL);
     attachment_set_balance(services->deps.attachment, NULL);
-    if (detaches && balance_remove_all() != 0) {
+    if (detaches && balance_detach_all() != 0) {
         log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
     }
     (void)balance_close(balance ? balance : services->load.balance, false); /* Only detaching could fail. */
     services->load.balance = NULL;
     services->is_loading = false;
     services->unload_at_ms = 0;
-    balance_forget(&inherited_tables);
+    balance_close_inherited_maps(&inherited_tables);
 }
 
 /* Lets the next start load the programs while it is still looking for the other nodes. */
@@ -184,7 +184,7 @@ static void store_had_services(struct services *services, bool has_any)
 static bool try_unloading(struct services *services)
 {
     if (is_loaded(services) && services->unload_at_ms == 0) {
-        services->unload_at_ms = daemon_now_ms() + BALANCE_ENDS_S * 1000;
+        services->unload_at_ms = daemon_now_ms() + BALANCE_RESET_GRACE_S * 1000;
     }
     if ((is_loaded(services) || !services->has_cleaned_up) && fence_map_fence(services->deps.fence_map)) {
         if (attachment_is_busy(services->deps.attachment) || daemon_now_ms() < services->unload_at_ms) {
@@ -243,7 +243,7 @@ static void finish_loading(struct services *services)
     struct balance *balance = services->load.balance;
 
     services->is_loading = false;
-    balance_forget(&inherited_tables);
+    balance_close_inherited_maps(&inherited_tables);
     datapath_set_refused(services->deps.datapath, services->load.has_failed);
     if (services->load.has_failed) {
         set_fault(services, services->load.error);
@@ -253,10 +253,10 @@ static void finish_loading(struct services *services)
     services->load.balance = NULL;
     datapath_set_balance(services->deps.datapath, balance);
     attachment_set_balance(services->deps.attachment, balance);
-    if (node_faults_have_services(&own_report_get(services->deps.own_report)->faults)) {
+    if (node_faults_include_services(&own_report_get(services->deps.own_report)->faults)) {
         set_fault(services, "");
     }
-    if (!balance_serves_host(balance)) {
+    if (!balance_serves_local_clients(balance)) {
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
     hand_tables_to_systemd(balance);

@@ -24,9 +24,9 @@ static int clean_addresses(void)
     int rv = netlink_init(&netlink, &loop, &(struct netlink_config){0}, &(struct netlink_ops){0}, NULL); /* closed before the loop tells anything */
     if (!rv) {
         rv = netlink_flush_marked(netlink, removed, NULL);
-        (void)!gateway_flush(ROUTE_MARK);
-        (void)!gateway_flush(GATEWAY_MARK);
-        (void)!gateway_flush(GATEWAY_MARK_BGP);
+        (void)!gateway_flush_marked(ROUTE_MARK);
+        (void)!gateway_flush_marked(GATEWAY_MARK);
+        (void)!gateway_flush_marked(GATEWAY_MARK_BGP);
         netlink_close(netlink);
     }
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -52,7 +52,7 @@ int clean_all(void)
         closed = fence_close(fence, false);
     }
     if (rv == 0 && addresses == 0) {
-        services = balance_remove_all();
+        services = balance_detach_all();
         fences = fence_remove_all();
     }
     if (services) {

@@ -41,7 +41,7 @@ static int apply_configuration(struct recovery *r, const struct consensus_entry 
     unsigned n = 0;
     int rv = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
     if (!rv) {
-        replica_configured(r->table, entry->index, servers, n);
+        replica_apply_configuration(r->table, entry->index, servers, n);
     }
     return rv;
 }
@@ -143,7 +143,7 @@ static int explain(const struct recovery *r)
            "(powered off, or its vipd stopped) and must never start vipd with its old data again: one that did could hold\n"
            "VIPs beside this node. What only the lost members knew is lost.\n\nThen:\n  vipd -c FILE --recover --yes ");
     for (uint64_t left = r->others; left;) {
-        int other = bits_take(&left);
+        int other = bits_pop_lowest(&left);
         printf("%s%s", r->table->nodes[other].name, left ? "," : "\n");
     }
     return 3;
@@ -198,7 +198,7 @@ static int write_all(struct recovery *r)
     if (rv != 0) {
         return rv;
     }
-    rv = replica_snapshot(r->table, &data, &snapshot.len);
+    rv = replica_encode_snapshot(r->table, &data, &snapshot.len);
     if (rv != 0) {
         return rv;
     }

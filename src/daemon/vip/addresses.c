@@ -82,7 +82,7 @@ static struct netlink_item describe_address(const struct addresses *addresses, i
     }
     choose_form(link, &item);
     if (vip->settings.vmac) {
-        vmac_make(&vip->address.addr, vip->settings.vmac, ret_mac);
+        vmac_compute_address(&vip->address.addr, vip->settings.vmac, ret_mac);
         netlink_vmac_name((unsigned)slot, ret_mac, item.dev);
     } else {
         TEXT_COPY(item.dev, link->name);
@@ -422,7 +422,7 @@ static int remove_batch(struct addresses *addresses, const struct action *action
     int n_done = netlink_del(netlink, addresses->batch, n, BATCH_BUDGET_MS);
     /* Only the kernel's own notification proves a removal (N3). After an error the cache is read anew. */
     int err = netlink_sync(netlink);
-    if (err != 0 && !requester_is_unanswered(err)) {
+    if (err != 0 && !requester_is_late_or_busy(err)) {
         log_write(LOG_NETLINK, "what=sync");
     }
     return n_done;

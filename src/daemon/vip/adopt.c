@@ -109,7 +109,7 @@ void adopt_links_changed(struct adopt *adopt)
 static void on_adopt_timer(void *ud)
 {
     struct adopt *adopt = ud;
-    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_in_transit(adopt->context->table).promise_ms : 0;
+    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_get_effective(adopt->context->table).promise_ms : 0;
 
     if (!adopt->context->caught_up && longest_ms > adopt->adopt_ms) {
         timer_start(&adopt->adopt_timer, on_adopt_timer, longest_ms - adopt->adopt_ms);

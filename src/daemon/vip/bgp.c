@@ -71,11 +71,11 @@ static void update_bird_file(struct bgp *bgp)
 {
     struct bird_file file = bgp->written;
 
-    bird_config(&bgp->config, file.text);
+    bird_format_config(&bgp->config, file.text);
     if (streq(file.text, bgp->written.text)) {
         return;
     }
-    int err = requester_ask(bgp->context->requester, write_bird_file, &file, sizeof file);
+    int err = requester_run_request(bgp->context->requester, write_bird_file, &file, sizeof file);
     if (err == 0 || err == REQUESTER_LATE) {
         bgp->written = file;
         bgp->must_reload = true;
@@ -189,7 +189,7 @@ static void poll_bird(void *ud)
     update_bird_config(bgp);
     vip_routes_reconcile(bgp->deps.routes); /* This withdraws anycast routes if the lease has ended. */
     update_bird_file(bgp);
-    bird_ask(&bgp->bird, bgp->must_reload);
+    bird_query_sessions(&bgp->bird, bgp->must_reload);
     bgp->must_reload = false;
 }
 

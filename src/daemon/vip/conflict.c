@@ -183,7 +183,7 @@ static struct addr nobodys(const struct conflict_detector *detector, const struc
         for (unsigned bit = MAX(other.len, bits - 32); bit < bits; bit++) {
             other.addr.bytes[bit / 8] ^= (uint8_t)(has_bit(random, bit % 32) << (7 - bit % 8));
         }
-        if ((prefix_is_host(&other) || zone_can_be_vip(&other)) && table_vip_by_addr(detector->context->table, &other.addr) == SLOT_NONE && table_node_by_addr(detector->context->table, &other.addr) == SLOT_NONE &&
+        if ((prefix_is_host(&other) || zone_is_valid_link_local_vip(&other)) && table_vip_by_addr(detector->context->table, &other.addr) == SLOT_NONE && table_node_by_addr(detector->context->table, &other.addr) == SLOT_NONE &&
             table_node_by_hop(detector->context->table, &other.addr, &dev) == SLOT_NONE) {
             return other.addr;
         }
@@ -233,8 +233,8 @@ static void on_probed(void *ud, uint16_t vip, uint64_t moved, bool failed)
 {
     struct conflict_detector *detector = ud;
 
-    if (bits_have(detector->judged.waiting, vip)) {
-        bits_put(detector->judged.waiting, vip, false);
+    if (bitset_test(detector->judged.waiting, vip)) {
+        bitset_assign(detector->judged.waiting, vip, false);
         tell_claim(detector, context_vip_addr(detector->context, vip), detector->judged.mac, false, false);
     } else {
         tell_probe(detector, vip, moved, failed);
@@ -263,7 +263,7 @@ static void on_foreign(void *ud, const struct addr *claimed, const uint8_t mac[6
         return;
     }
     bool is_held_back = !probes && core_probing(detector->context->core, vip) && !is_here && !member_mac_is_of_cluster(detector->context->table, vip, mac) && waits(detector, vip, mac);
-    bits_put(detector->judged.waiting, vip, is_held_back);
+    bitset_assign(detector->judged.waiting, vip, is_held_back);
     if (!is_held_back) {
         tell_claim(detector, addr, mac, probes, false);
     }
@@ -274,7 +274,7 @@ static void on_router(void *ud, const uint8_t mac[6])
     struct conflict_detector *detector = ud;
 
     FOR_USED_VIPS(slot, vip, detector->context->table) {
-        if (context_owns_vip(detector->context, vip) && vmac_is(vip, mac)) {
+        if (context_owns_vip(detector->context, vip) && vmac_belongs_to_vip(vip, mac)) {
             tell_claim(detector, &vip->address.addr, mac, false, true);
         }
     }

@@ -34,7 +34,7 @@ static void on_result(void *ud, bool passed, const char *detail)
 {
     struct health_watch *watch = ud;
     struct health_checks *health = watch->health;
-    struct api_check_count *count = api_metrics_check(health->context->metrics, health->context->table, watch->check);
+    struct api_check_counters *count = api_get_check_counters(health->context->metrics, health->context->table, watch->check);
 
     count->runs++;
     count->failures += !passed;
@@ -80,7 +80,7 @@ static void follow(struct health_checks *health, uint8_t check, uint64_t changed
         watch->health = health;
         watch->check = check;
         watch->changed = changed;
-        handles_timer(watch, &watch->timer);
+        handles_add_timer(watch, &watch->timer);
         uv_timer_start(&watch->timer, on_due, 0, health->context->table->checks[check].spec.every_ms);
     }
 }

@@ -158,7 +158,7 @@ static void finish(struct hook_job *job, const char *why)
     if (job->child) {
         child_abandon(job->child);
         h->n_running--;
-        bits_put(h->in_use, job->event.vip, false);
+        bitset_assign(h->in_use, job->event.vip, false);
     } else {
         h->n_awaited -= is_awaited(job);
     }
@@ -199,7 +199,7 @@ static void start(struct hook_job *job)
     }
     h->n_running++;
     h->n_awaited -= is_awaited(job);
-    bits_put(h->in_use, job->event.vip, true);
+    bitset_assign(h->in_use, job->event.vip, true);
     timer_start(&h->next, on_next, NEXT_TURN);
 }
 
@@ -209,7 +209,7 @@ static struct hook_job *find(struct hooks *h, bool awaited)
     struct hook_job *job;
 
     TAILQ_FOREACH(job, &h->queue, in_queue) {
-        if (!bits_have(h->in_use, job->event.vip) && (!awaited || (is_awaited(job) && h->pending[job->event.vip] == 1))) {
+        if (!bitset_test(h->in_use, job->event.vip) && (!awaited || (is_awaited(job) && h->pending[job->event.vip] == 1))) {
             break;
         }
     }
@@ -296,7 +296,7 @@ static bool last(const void *ud, int vip, enum hook_point point, struct api_hook
 static int look_at(const char *path)
 {
     char why[CHILD_WHY_SIZE];
-    return program_trusted(path, why, sizeof why) && dprintf(STDOUT_FILENO, "%s", why) >= 0;
+    return program_verify_trusted(path, why, sizeof why) && dprintf(STDOUT_FILENO, "%s", why) >= 0;
 }
 
 static void on_looked(void *ud, const struct child_result *result)

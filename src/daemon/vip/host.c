@@ -36,7 +36,7 @@ struct source_routes_job
     struct nl_sock *monitor;
     bool has_ipv6_vips;
     bool is_subscribed; /* The monitor receives changes of IPv6 routes. */
-    int result;         /* what link_local_set() returned; unless it is 0, source routes may exist */
+    int result; /* what link_local_sync_source_routes() returned; unless it is 0, source routes may exist */
 };
 
 struct host
@@ -63,16 +63,16 @@ static bool read_routes(struct host_routes *ret)
 {
     ret->gateways[0].family = 4;
     ret->gateways[1].family = 6;
-    if (route_read_list(&ret->on_link) != 0) {
+    if (route_read_subnets_and_gateways(&ret->on_link) != 0) {
         return false;
     }
     if (host_rules_read(&ret->rules) != 0) {
         return false;
     }
-    if (route_gateways(&ret->gateways[0]) != 0) {
+    if (route_read_default_gateways(&ret->gateways[0]) != 0) {
         return false;
     }
-    return route_gateways(&ret->gateways[1]) == 0;
+    return route_read_default_gateways(&ret->gateways[1]) == 0;
 }
 
 static void run_read_routes_job(void *data)
@@ -134,8 +134,8 @@ static int write_linkdown_sysctl(void *arg)
 
     priority_lower();
     /* The interface may be gone, or /proc/sys may be read-only. The host's own setting then stays. */
-    (void)!device_set_switch(4, request->dev, LINKDOWN_SYSCTL, value);
-    (void)!device_set_switch(6, request->dev, LINKDOWN_SYSCTL, value);
+    (void)!device_write_sysctl(4, request->dev, LINKDOWN_SYSCTL, value);
+    (void)!device_write_sysctl(6, request->dev, LINKDOWN_SYSCTL, value);
     priority_restore();
     return 0;
 }
@@ -146,7 +146,8 @@ static void set_linkdown_sysctl(struct host *host, char entry[DEV_SIZE], const c
     struct linkdown_request request = {.ignores_routes = ignores_routes};
 
     TEXT_COPY(request.dev, dev);
-    int err = requester_ask(host->context->requester, write_linkdown_sysctl, &request, sizeof request);
+    int err =
+        requester_run_request(host->context->requester, write_linkdown_sysctl, &request, sizeof request);
     if (err != REQUESTER_BUSY) {
         text_copy(entry, DEV_SIZE, ignores_routes ? dev : "");
     }
@@ -186,7 +187,7 @@ void host_links_changed(struct host *host, const struct link *links, int n_links
             continue;
         }
         char *free_entry = find_linkdown_entry(host, "");
-        if (free_entry && device_switch(4, link->name, LINKDOWN_SYSCTL) == '0') {
+        if (free_entry && device_read_sysctl(4, link->name, LINKDOWN_SYSCTL) == '0') {
             set_linkdown_sysctl(host, free_entry, link->name, true);
         }
     }
@@ -202,7 +203,7 @@ static void run_source_routes_job(void *data)
 {
     struct source_routes_job *job = data;
 
-    job->result = link_local_set(job->has_ipv6_vips);
+    job->result = link_local_sync_source_routes(job->has_ipv6_vips);
     bool is_active = job->result == LINK_LOCAL_ACTIVE;
     if (is_active != job->is_subscribed) {
         link_local_subscribe(job->monitor, is_active);
@@ -284,7 +285,7 @@ static bool leaves_by_other_network(const struct context *context, const struct 
 {
     struct route_packet packet = {.from = *vip, .to = *to};
 
-    if (requester_ask(context->requester, route_follow, &packet, sizeof packet) != 0) {
+    if (requester_run_request(context->requester, route_look_up_next_hop, &packet, sizeof packet) != 0) {
         return false;
     }
     if (packet.hop.via.family != 0) {
@@ -325,7 +326,7 @@ bool host_answers_arp(const struct context *context, const char *dev, const stru
         return true;
     }
     /* With arp_ignore 8 the kernel never answers, and with 2 only hosts in a subnet of the interface. */
-    int arp_ignore = device_switch_in_effect(dev, "arp_ignore");
+    int arp_ignore = device_read_effective_sysctl(dev, "arp_ignore");
     const struct mirror_address *entry = mirror_find(netlink_mirror(context->netlink), vip);
     bool interface_has_subnet = has_own_address_in_subnet || (entry && entry->len < addr_bits(vip));
     return arp_ignore != '8' && (arp_ignore != '2' || interface_has_subnet);
@@ -334,13 +335,13 @@ bool host_answers_arp(const struct context *context, const char *dev, const stru
 bool host_accepts_packet(const struct context *context, const char *dev, const struct addr *from,
                          const struct addr *vip, bool if_unknown)
 {
-    if (vip->family != 4 || device_switch_in_effect(dev, "rp_filter") != '1') {
+    if (vip->family != 4 || device_read_effective_sysctl(dev, "rp_filter") != '1') {
         return true;
     }
     struct route_packet packet = {
-        .from = *from, .to = *vip, .comes_by = (int)netlink_index(context->netlink, dev)};
-    int err = requester_ask(context->requester, route_follow, &packet, sizeof packet);
-    if (requester_is_unanswered(err)) {
+        .from = *from, .to = *vip, .incoming_ifindex = (int)netlink_index(context->netlink, dev)};
+    int err = requester_run_request(context->requester, route_look_up_next_hop, &packet, sizeof packet);
+    if (requester_is_late_or_busy(err)) {
         return if_unknown;
     }
     return err == 0;
@@ -396,7 +397,7 @@ void host_close(struct host *host, bool keeps_routes)
         }
     }
     if (host->source_job.result != 0 && !keeps_routes) {
-        (void)!link_local_set(false); /* Nothing can be done about routes that stay. */
+        (void)!link_local_sync_source_routes(false); /* Nothing can be done about routes that stay. */
     }
     if (uv_is_active((uv_handle_t *)&host->source_poll)) {
         uv_poll_stop(&host->source_poll);

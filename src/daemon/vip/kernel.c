@@ -34,7 +34,7 @@ struct kernel
 void kernel_set_lease(struct kernel *kernel, time_ns end)
 {
     if (!context_is_stopping(kernel->context)) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
-        requester_set_patience(kernel->context->requester, (int)MAX(kernel->context->table->timing.interval_ms / PATIENCE, 1));
+        requester_set_timeout(kernel->context->requester, (int)MAX(kernel->context->table->timing.interval_ms / PATIENCE, 1));
     }
     struct fence *fence = fence_map_fence(kernel->deps.map);
     if (fence) {
@@ -391,8 +391,8 @@ static bool remove_unmarked(struct kernel *kernel)
 
 void kernel_release(struct kernel *kernel)
 {
-    requester_set_patience(kernel->context->requester, -1);
-    requester_settle(kernel->context->requester); /* an addition may be under way */
+    requester_set_timeout(kernel->context->requester, -1);
+    requester_wait_until_idle(kernel->context->requester); /* an addition may be under way */
     if (kernel->context->is_restart) {
         kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;

@@ -8,9 +8,10 @@
 #include "table/track.h"
 
 #define LOST_SUBNET_GRACE_MS 5000
-#define SHARED_SUBNET_POLL_MS 1000 /* Routes and rp_filter decide the order of interfaces, and may change.   \
-                                    */
-#define NEIGHBOUR_CANDIDATES 7     /* Addresses next to the host's own that are tried as a packet's source. */
+#define SHARED_SUBNET_POLL_MS                                                                                \
+    1000                       /* Routes and rp_filter decide the order of interfaces, and may change.       \
+                                */
+#define NEIGHBOUR_CANDIDATES 7 /* Addresses next to the host's own that are tried as a packet's source. */
 #define NO_MEMORY_RETRY_MS 100
 #define NO_DELAY UINT64_MAX /* Nothing requires another update. */
 
@@ -230,7 +231,7 @@ static uint64_t sort_shared_links(const struct links *links, struct report *repo
 static uint8_t list_tracked_links(const struct context *context, struct tracked_link ret_tracked[TRACKED_MAX])
 {
     char names[TRACKED_MAX][DEV_SIZE];
-    unsigned n = track_names(context->table, names);
+    unsigned n = track_collect_interface_names(context->table, names);
 
     n = MIN(n, TRACKED_MAX);
     for (unsigned i = 0; i < n; i++) {
@@ -255,7 +256,7 @@ static bool has_other_tracked_links(const struct links *links)
     struct tracked_link tracked[TRACKED_MAX];
     uint8_t n_tracked = list_tracked_links(links->context, tracked);
 
-    return !tracked_equal(tracked, n_tracked, report->tracked, report->n_tracked);
+    return !tracked_links_equal(tracked, n_tracked, report->tracked, report->n_tracked);
 }
 
 void links_command_applied(struct links *links, const struct command *command)

@@ -21,14 +21,14 @@ bool member_mac_is_of_node(const struct table *table, int node, const struct add
     int slot = table_vip_by_addr(table, addr);
 
     if (slot != SLOT_NONE && table->vips[slot].settings.vmac != 0 && table->vips[slot].owner == node) {
-        return vmac_is(&table->vips[slot], mac);
+        return vmac_belongs_to_vip(&table->vips[slot], mac);
     }
     return node_has_mac(&table->nodes[node], mac);
 }
 
 bool member_mac_is_of_cluster(const struct table *table, int vip, const uint8_t mac[MAC_SIZE])
 {
-    if (table->vips[vip].owner != SLOT_NONE && vmac_is(&table->vips[vip], mac)) {
+    if (table->vips[vip].owner != SLOT_NONE && vmac_belongs_to_vip(&table->vips[vip], mac)) {
         return true;
     }
     FOR_EACH_NODE(slot, node, table) {

@@ -35,7 +35,7 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
     init_object(ret, VIP_OBJECT_SUBNET_ROUTE, "");
     ret->route.to = prefix_network(*prefix);
     ret->route.priority = ROUTE_METRIC;
-    ret->route.scope = VIP_SCOPE_UNSAID;
+    ret->route.scope = VIP_SCOPE_UNSPECIFIED;
     ret->route.n_hops = 1;
     ret->route.hops[0].weight = 1;
 }
@@ -43,7 +43,7 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
 void vip_object_make_bgp_route(const struct vip_objects_input *input, struct vip_object *ret)
 {
     init_object(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE, "");
-    ret->route = bgp_route(input->table, input->vip);
+    ret->route = bgp_build_vip_route(input->table, input->vip);
     ret->route.table = input->bgp_table;
 }
 
@@ -64,7 +64,7 @@ static void list_named_routes(const struct vip *vip, const char *setting, vip_ob
 
     for (;;) {
         init_object(&object, VIP_OBJECT_ROUTE, setting);
-        if (!vip_route_next(&rest, &object.route, NULL)) {
+        if (!vip_route_parse_next(&rest, &object.route, NULL)) {
             return;
         }
         if (vip->settings.source && object.route.kind == VIP_ROUTE_UNICAST &&
@@ -80,7 +80,7 @@ static void list_default_route(const struct vip *vip, vip_object_fn *callback, v
     struct vip_object object;
 
     init_object(&object, VIP_OBJECT_DEFAULT_ROUTE, "");
-    object.route.scope = VIP_SCOPE_UNSAID;
+    object.route.scope = VIP_SCOPE_UNSPECIFIED;
     object.route.source = vip->address.addr;
     callback(ud, &object);
 }
@@ -108,7 +108,7 @@ static void list_named_rules(const char *setting, vip_object_fn *callback, void 
 
     while (*rest != '\0') {
         init_object(&object, VIP_OBJECT_RULE, setting);
-        if (!vip_rule_next(&rest, &object.rule, NULL)) {
+        if (!vip_rule_parse_next(&rest, &object.rule, NULL)) {
             return;
         }
         callback(ud, &object);
@@ -176,7 +176,7 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
         return;
     }
 
-    const char *routes = table_vip_text(input->table, vip, VIP_SET_ROUTE);
+    const char *routes = table_get_vip_string(input->table, vip, VIP_SET_ROUTE);
     if (routes[0] != '\0') {
         list_named_routes(vip, routes, callback, ud);
     } else if (vip->settings.source) {
@@ -187,7 +187,7 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
         list_bgp_objects(input, callback, ud);
     }
 
-    const char *rules = table_vip_text(input->table, vip, VIP_SET_RULE);
+    const char *rules = table_get_vip_string(input->table, vip, VIP_SET_RULE);
     if (rules[0] != '\0') {
         list_named_rules(rules, callback, ud);
     } else {

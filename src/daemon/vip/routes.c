@@ -11,9 +11,10 @@
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 
-#define ENTRIES_MAX 4096   /* routes and rules of VIPs on one node */
-#define REPAIR_BUDGET_MS 4 /* A repair that has waited this long for the kernel continues in the next pass.  \
-                            */
+#define ENTRIES_MAX 4096 /* routes and rules of VIPs on one node */
+#define REPAIR_BUDGET_MS                                                                                     \
+    4 /* A repair that has waited this long for the kernel continues in the next pass.                       \
+       */
 #define REPAIR_DELAY_MS 20
 #define VERIFIED_PER_ROUND 32    /* routes and rules that vip_routes_repair_some() adds again */
 #define BLACKHOLE_LINGER_MS 2000 /* The blackhole rule outlives its VIP's address by this time. */
@@ -95,16 +96,17 @@ static int execute_object_request(void *arg)
     if (vip_object_is_rule(object->kind)) {
         return gateway_set_rule(&object->rule, object->vip.family, request->is_addition, &request->reason);
     }
-    return gateway_set(&object->gateway, request->is_addition, &request->reason);
+    return gateway_set_route(&object->gateway, request->is_addition, &request->reason);
 }
 
-/* Returns what gateway_set() returns, or REQUESTER_LATE or REQUESTER_BUSY. After those two, vip/kernel.c
- * starts a repair as soon as the requester is free. */
+/* Returns what gateway_set_route() returns, or REQUESTER_LATE or REQUESTER_BUSY. After those two,
+ * vip/kernel.c starts a repair as soon as the requester is free. */
 static int add_object(struct vip_routes *routes, const struct kernel_object *object,
                       struct kernel_reason *ret_reason)
 {
     struct object_request request = {.object = *object, .is_addition = true};
-    int err = requester_ask(routes->context->requester, execute_object_request, &request, sizeof request);
+    int err =
+        requester_run_request(routes->context->requester, execute_object_request, &request, sizeof request);
 
     *ret_reason = request.reason;
     return err;
@@ -114,7 +116,8 @@ static int delete_object(struct vip_routes *routes, const struct kernel_object *
 {
     struct object_request request = {.object = *object, .is_addition = false};
 
-    return requester_ask(routes->context->requester, execute_object_request, &request, sizeof request);
+    return requester_run_request(routes->context->requester, execute_object_request, &request,
+                                 sizeof request);
 }
 
 /* ---------------------------------------------------------------- The list of entries */
@@ -190,7 +193,7 @@ static void report_failure(const struct object_owner *owner, const struct kernel
 }
 
 static const struct backoff RESTORE_BACKOFF = {.first_ms = RESTORE_BACKOFF_FIRST_MS,
-                                               .most_ms = RESTORE_BACKOFF_MAX_MS};
+                                               .max_delay_ms = RESTORE_BACKOFF_MAX_MS};
 
 /* Counts that another program had deleted the entry's object, and warns if that keeps happening. */
 static void count_deletion(struct route_entry *entry, uint64_t now_ms)
@@ -198,8 +201,8 @@ static void count_deletion(struct route_entry *entry, uint64_t now_ms)
     struct backoff backoff = RESTORE_BACKOFF;
     char name[PREFIX_TEXT_MAX];
 
-    backoff.window_ms = RESTORE_BACKOFF_RESET_FACTOR * backoff_ms(RESTORE_BACKOFF, entry->n_deletions);
-    entry->n_deletions = backoff_count(backoff, entry->n_deletions, now_ms - entry->restored_ms);
+    backoff.window_ms = RESTORE_BACKOFF_RESET_FACTOR * backoff_delay_ms(RESTORE_BACKOFF, entry->n_deletions);
+    entry->n_deletions = backoff_count_failure(backoff, entry->n_deletions, now_ms - entry->restored_ms);
     entry->restored_ms = now_ms;
     if (entry->n_deletions == DELETIONS_BEFORE_WARNING) {
         log_write(
@@ -215,7 +218,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
 {
     struct vip_routes *routes = owner->routes;
     uint64_t now_ms = daemon_now_ms();
-    uint64_t earliest_ms = entry->restored_ms + backoff_ms(RESTORE_BACKOFF, entry->n_deletions);
+    uint64_t earliest_ms = entry->restored_ms + backoff_delay_ms(RESTORE_BACKOFF, entry->n_deletions);
 
     if (now_ms < earliest_ms) {
         timer_within(&routes->repair_timer, run_repair, earliest_ms - now_ms);
@@ -227,7 +230,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
     if (entry->is_installed) {
         routes->repair_ns += daemon_now() - started;
     }
-    if (requester_is_unanswered(err)) {
+    if (requester_is_late_or_busy(err)) {
         return;
     }
     if (err < 0 && err != entry->error) {
@@ -254,8 +257,9 @@ static void require_kernel_object(const struct object_owner *owner, const struct
 
     if (!entry) {
         if (!routes->has_logged_full) {
-            report_failure(owner, object, setting,
-                           PHRASE("vipd keeps at most %d routes and rules of VIPs on one node", ENTRIES_MAX));
+            report_failure(
+                owner, object, setting,
+                FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", ENTRIES_MAX));
         }
         routes->has_logged_full = true;
         return;
@@ -282,7 +286,7 @@ static int look_up_vrf_table(void *arg)
 {
     struct vip_route *route = arg;
 
-    return vrf_table(route->vrf, &route->table);
+    return route_find_vrf_table(route->vrf, &route->table);
 }
 
 static void resolve_named_route(const struct object_owner *owner, struct gateway *gateway)
@@ -290,9 +294,10 @@ static void resolve_named_route(const struct object_owner *owner, struct gateway
     struct vip_route *route = &gateway->route;
 
     if (route->vrf[0] != '\0') {
-        int err = requester_ask(owner->routes->context->requester, look_up_vrf_table, route, sizeof *route);
+        int err =
+            requester_run_request(owner->routes->context->requester, look_up_vrf_table, route, sizeof *route);
         if (err != 0) {
-            route->table = 0; /* gateway_set() then reports that the VRF is missing. */
+            route->table = 0; /* gateway_set_route() then reports that the VRF is missing. */
         }
     }
     for (int i = 0; i < route->n_hops; i++) {
@@ -318,7 +323,8 @@ static bool resolve_default_route(const struct object_owner *owner, struct kerne
             return true;
         }
     }
-    if (requester_ask(routes->context->requester, route_gateways, &found, sizeof found) != 0) {
+    if (requester_run_request(routes->context->requester, route_read_default_gateways, &found,
+                              sizeof found) != 0) {
         return false;
     }
     struct vip_route *route = &object->gateway.route;
@@ -423,7 +429,8 @@ static void require_anycast_route(struct vip_routes *routes, const struct vip *v
 {
     const struct link *link = find_vip_link(routes, vip);
     int self = context_own_slot(routes->context);
-    bool is_announcer = self != SLOT_NONE && has_bit(bgp_announcers(routes->context->table, vip), self);
+    bool is_announcer =
+        self != SLOT_NONE && has_bit(bgp_get_announcing_nodes(routes->context->table, vip), self);
 
     if (!link || (!has_address && !is_announcer)) {
         return;
@@ -673,7 +680,7 @@ static const struct vip *find_vip_for_rule(const struct vip_routes *routes, cons
 
     FOR_USED_VIPS(slot, vip, context->table) {
         if (!context_host_has_vip(context, vip) ||
-            table_vip_text(context->table, vip, VIP_SET_RULE)[0] != '\0') {
+            table_get_vip_string(context->table, vip, VIP_SET_RULE)[0] != '\0') {
             continue;
         }
         const struct link *link = core_link_for(context->core, slot);
@@ -744,13 +751,13 @@ static bool adopt_subnet_route(void *ud, const struct route *route)
 int vip_routes_open(struct vip_routes *routes)
 {
     /* This process does not know its VIPs yet, so it cannot tell which of these routes are still needed. */
-    (void)log_error(LOG_NETLINK, "routes", gateway_flush(GATEWAY_MARK));
+    (void)log_error(LOG_NETLINK, "routes", gateway_flush_marked(GATEWAY_MARK));
 
-    int err = route_each(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
+    int err = route_for_each_hop(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
     if (err != 0) {
         return err;
     }
-    return route_each(6, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
+    return route_for_each_hop(6, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
 }
 
 void vip_routes_remove_all(struct vip_routes *routes)

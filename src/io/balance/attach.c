@@ -11,7 +11,7 @@ int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side
 {
     static const struct fence_hook_kind ours = {.handle_base = FILTER_HANDLE_BASE, .prefix = PROGRAM_PREFIX};
     int err = fence_hook_read_kind((int)ifindex, side, &ours, ret);
-    return fence_if_failed(err, "%s: cannot read its tc filters", dev);
+    return fence_set_error_if_failed(err, "%s: cannot read its tc filters", dev);
 }
 
 /* The program at the ingress of `lo` handles what this host's own processes send to a VIP on this host. `lo`
@@ -24,7 +24,7 @@ int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side
 static bool is_other_program_first_on_lo(const struct balance *balance)
 {
     struct tcx_list list;
-    return tcx_read(LO_IFINDEX, FENCE_IN, &list) == 0 && list.n > 0 && list.ids[0] != balance->lo_id;
+    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) == 0 && list.n > 0 && list.ids[0] != balance->lo_id;
 }
 
 static int check_lo_program(const struct balance *balance)
@@ -35,7 +35,7 @@ static int check_lo_program(const struct balance *balance)
         return err;
     }
     if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id || is_other_program_first_on_lo(balance)) {
-        return fence_fail(FENCE_ABSENT, "%s: the program of services is not there", LO_NAME);
+        return fence_set_error(FENCE_ABSENT, "%s: the program of services is not there", LO_NAME);
     }
     return 0;
 }
@@ -47,7 +47,7 @@ static int install_lo_filter(const struct balance *balance, const struct fence_h
         return fence_filter_add(LO_IFINDEX, FENCE_IN, &hook->ours[0], balance->lo_fd);
     }
     struct fence_filter filter = {.handle = FILTER_HANDLE_BASE, .priority = LO_FILTER_PRIORITY};
-    int err = fence_qdisc_make(LO_IFINDEX);
+    int err = fence_qdisc_create(LO_IFINDEX);
     if (err == 0) {
         filter.handle |= FENCE_HANDLE_MADE;
     } else if (err != -EEXIST) {
@@ -65,9 +65,9 @@ static int attach_lo_program(const struct balance *balance)
     }
     err = install_lo_filter(balance, &hook);
     if (err == 0 && is_other_program_first_on_lo(balance)) {
-        err = tcx_put(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
+        err = tcx_attach_program(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
     }
-    return fence_if_failed(err, LO_NAME ": cannot attach the program of services");
+    return fence_set_error_if_failed(err, LO_NAME ": cannot attach the program of services");
 }
 
 /* Also removes the qdisc of `lo`, if vipd has created it and no foreign filter uses it. */
@@ -83,7 +83,7 @@ static int remove_lo_programs(void)
     if (err) {
         return err;
     }
-    err = tcx_take(LO_IFINDEX, FENCE_IN, TCX_SERVICES);
+    err = tcx_detach_programs(LO_IFINDEX, FENCE_IN, TCX_SERVICES);
     if (err) {
         return err;
     }
@@ -106,8 +106,8 @@ static int remove_lo_programs(void)
 static int remove_tc_filter(const char *dev, unsigned ifindex, enum fence_side side,
                             const struct fence_filter *filter)
 {
-    return fence_if_failed(fence_filter_remove(ifindex, side, filter),
-                           "%s: cannot detach the program of services", dev);
+    return fence_set_error_if_failed(fence_filter_remove(ifindex, side, filter),
+                                     "%s: cannot detach the program of services", dev);
 }
 
 static int add_tc_filter(const struct balance *balance, const char *dev, unsigned ifindex,
@@ -115,8 +115,8 @@ static int add_tc_filter(const struct balance *balance, const char *dev, unsigne
 {
     int err = fence_filter_add(ifindex, side, filter, balance->prog_fd[side]);
     if (err < 0) {
-        return fence_fail(err, "%s: cannot attach the program of services: %s (%s)", dev, strerror(-err),
-                          fence_libbpf_text());
+        return fence_set_error(err, "%s: cannot attach the program of services: %s (%s)", dev, strerror(-err),
+                               fence_get_libbpf_warning());
     }
     return 0;
 }
@@ -172,7 +172,7 @@ static int attach_as_filter(const struct balance *balance, const char *dev, unsi
         return err;
     }
     if (fence.n_ours == 0) {
-        return fence_fail(-EINVAL, "%s: the kernel fence is not there", dev);
+        return fence_set_error(-EINVAL, "%s: the kernel fence is not there", dev);
     }
 
     if (filter_follows_fence(&hook, &fence) || (hook.n_ours > 0 && hook.first)) {
@@ -209,9 +209,10 @@ static int attach_after_fence(const struct balance *balance, const char *dev, un
     if (!tcx_fence_id) {
         return attach_as_filter(balance, dev, ifindex, side);
     }
-    int err = tcx_put((int)ifindex, side, balance->prog_fd[side], tcx_fence_id);
+    int err = tcx_attach_program((int)ifindex, side, balance->prog_fd[side], tcx_fence_id);
     if (err < 0) {
-        return fence_if_failed(err, "%s: cannot put the program of services behind the kernel fence", dev);
+        return fence_set_error_if_failed(
+            err, "%s: cannot put the program of services behind the kernel fence", dev);
     }
     return remove_all_filters(dev, ifindex, side);
 }
@@ -223,9 +224,9 @@ static int detach_both_sides(const char *dev, unsigned ifindex)
 
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         int err = remove_all_filters(dev, ifindex, side);
-        int tcx_err = tcx_take((int)ifindex, side, TCX_SERVICES);
+        int tcx_err = tcx_detach_programs((int)ifindex, side, TCX_SERVICES);
         if (!err) {
-            err = fence_if_failed(tcx_err, "%s: cannot detach the program of services", dev);
+            err = fence_set_error_if_failed(tcx_err, "%s: cannot detach the program of services", dev);
         }
         if (!first_err) {
             first_err = err;
@@ -236,10 +237,10 @@ static int detach_both_sides(const char *dev, unsigned ifindex)
 
 int balance_attach(struct balance *balance, const char *dev)
 {
-    fence_libbpf_listen();
+    fence_capture_libbpf_warnings();
     unsigned ifindex = if_nametoindex(dev);
     if (!ifindex) {
-        return fence_fail(-ENODEV, "%s: no such interface", dev);
+        return fence_set_error(-ENODEV, "%s: no such interface", dev);
     }
     if (ifindex == LO_IFINDEX) {
         return attach_lo_program(balance);
@@ -264,11 +265,11 @@ static bool has_balancer_at_tcx(unsigned ifindex, enum fence_side side)
 {
     struct tcx_list list;
 
-    if (tcx_read((int)ifindex, side, &list) != 0) {
+    if (tcx_list_programs((int)ifindex, side, &list) != 0) {
         return false;
     }
     for (unsigned i = 0; i < list.n; i++) {
-        if (tcx_knows(list.ids[i], TCX_SERVICES)) {
+        if (tcx_is_registered(list.ids[i], TCX_SERVICES)) {
             return true;
         }
     }
@@ -285,8 +286,8 @@ static int check_port_has_no_program(const char *dev, unsigned ifindex, enum fen
         return err;
     }
     if (has_balancer_at_tcx(ifindex, side) || hook.n_ours > 0) {
-        return fence_fail(FENCE_ABSENT, "%s: the program of services is at the port of another interface",
-                          dev);
+        return fence_set_error(FENCE_ABSENT,
+                               "%s: the program of services is at the port of another interface", dev);
     }
     return 0;
 }
@@ -297,7 +298,7 @@ static int check_tcx_position(const struct balance *balance, const char *dev, un
     struct tcx_list list;
     struct fence_hook hook;
 
-    int err = tcx_read((int)ifindex, side, &list);
+    int err = tcx_list_programs((int)ifindex, side, &list);
     if (err) {
         return err;
     }
@@ -307,8 +308,8 @@ static int check_tcx_position(const struct balance *balance, const char *dev, un
     }
     bool is_second = list.n > 1 && list.ids[1] == balance->prog_id[side];
     if (!is_second || hook.n_ours > 0) {
-        return fence_fail(FENCE_ABSENT, "%s: the program of services is not right behind the kernel fence",
-                          dev);
+        return fence_set_error(FENCE_ABSENT,
+                               "%s: the program of services is not right behind the kernel fence", dev);
     }
     return 0;
 }
@@ -327,20 +328,20 @@ static int check_filter_position(const struct balance *balance, const char *dev,
         return err;
     }
     if (hook.n_ours > 0 && !filter_follows_fence(&hook, &fence)) {
-        return fence_fail(FENCE_BEHIND, "%s: another program's tc filter is asked before that of services",
-                          dev);
+        return fence_set_error(FENCE_BEHIND,
+                               "%s: another program's tc filter is asked before that of services", dev);
     }
     if (hook.n_ours == 0 || hook.ours[0].prog_id != balance->prog_id[side]) {
-        return fence_fail(FENCE_ABSENT, "%s: the program of services is not there", dev);
+        return fence_set_error(FENCE_ABSENT, "%s: the program of services is not there", dev);
     }
     return 0;
 }
 
-int balance_check(const struct balance *balance, const char *dev)
+int balance_check_attached(const struct balance *balance, const char *dev)
 {
     unsigned ifindex = if_nametoindex(dev);
     if (!ifindex) {
-        return fence_fail(-ENODEV, "%s: no such interface", dev);
+        return fence_set_error(-ENODEV, "%s: no such interface", dev);
     }
     if (ifindex == LO_IFINDEX) {
         return check_lo_program(balance);
@@ -365,12 +366,13 @@ int balance_check(const struct balance *balance, const char *dev)
 static int detach_from_link(const char *dev, unsigned ifindex, void *ud)
 {
     if (ifindex == LO_IFINDEX) {
-        return fence_if_failed(remove_lo_programs(), LO_NAME ": cannot detach the program of services");
+        return fence_set_error_if_failed(remove_lo_programs(),
+                                         LO_NAME ": cannot detach the program of services");
     }
     return detach_both_sides(dev, ifindex);
 }
 
-int balance_remove_all(void)
+int balance_detach_all(void)
 {
     return fence_each_link(detach_from_link, NULL);
 }

@@ -176,7 +176,8 @@ static __always_inline void drop_flow_on_direct_access(struct work *work)
 }
 
 /* Handles a reply from a VIP to an address of this host. It is either for a health check of a backend in mode
- * direct (balance_probe()), or for a transit client, from such a backend or from the VIP's new owner. */
+ * direct (balance_redirect_health_check()), or for a transit client, from such a backend or from the VIP's
+ * new owner. */
 static __always_inline int handle_reply_to_host(struct __sk_buff *skb, struct work *work,
                                                 const struct place *place, struct origin *origin)
 {
@@ -325,19 +326,19 @@ int vipd_balance_in(struct __sk_buff *skb)
     }
     if (has_lease && place->state != PLACE_HERE) {
         int action = handle_packet_for_local_backend(skb, work, place);
-        if (action == NOT_HANDLED && !(place->state == PLACE_ALONG && is_for_direct_service(work))) {
+        if (action == NOT_HANDLED && !(place->state == PLACE_CO_FORWARDING && is_for_direct_service(work))) {
             action = forward_to_vip_owner(skb, work, place);
         }
         if (action != NOT_HANDLED) {
             return action;
         }
     }
-    if (place->state == PLACE_ELSEWHERE || (place->state == PLACE_ALONG && work->is_transit)) {
+    if (place->state == PLACE_ELSEWHERE || (place->state == PLACE_CO_FORWARDING && work->is_transit)) {
         return TC_ACT_UNSPEC;
     }
     /* If until_s is set, the VIP has left, but its connections are still being reset. */
-    bool here = place->until_s || place->state == PLACE_ALONG || is_vip_on_this_host(work);
-    return handle_packet_for_vip(skb, work, place, has_lease && place->state != PLACE_BETWEEN && here);
+    bool here = place->until_s || place->state == PLACE_CO_FORWARDING || is_vip_on_this_host(work);
+    return handle_packet_for_vip(skb, work, place, has_lease && place->state != PLACE_IN_TRANSITION && here);
 }
 
 /* Returns whether an outgoing packet is for a VIP that this node holds. Linux lets an IPv6 socket keep its
@@ -387,7 +388,7 @@ int vipd_balance_out(struct __sk_buff *skb)
     if (!origin || (origin->vip[0] == work->packet.target[0] && origin->vip[1] == work->packet.target[1])) {
         return TC_ACT_UNSPEC; /* The packet is of no flow, or is a NAT reply to a VIP on another node. */
     }
-    /* The source stays the same only for a health check; see balance_probe(). */
+    /* The source stays the same only for a health check; see balance_redirect_health_check(). */
     bool is_health_check =
         origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1];
     bool has_lease = is_lease_running(work);

@@ -12,7 +12,7 @@ static const char *const MAP_NAMES[] = {
     [BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
 _Static_assert(LENGTH(MAP_NAMES) == BALANCE_TABLES_N, "every inherited map has a name");
 
-void balance_forget(struct balance_tables *tables)
+void balance_close_inherited_maps(struct balance_tables *tables)
 {
     FOR_ALL(fd, tables->fds) {
         fd_close(fd);
@@ -32,11 +32,11 @@ static int find_program_on_link(const char *dev, unsigned ifindex, void *ud)
     if (balance_read_filters(dev, ifindex, FENCE_IN, &hook) == 0 && hook.n_ours) {
         *id = hook.ours[0].prog_id;
     }
-    if (*id || tcx_read((int)ifindex, FENCE_IN, &list) != 0) {
+    if (*id || tcx_list_programs((int)ifindex, FENCE_IN, &list) != 0) {
         return 0;
     }
     for (unsigned i = 0; i < list.n; i++) {
-        if (tcx_knows(list.ids[i], TCX_SERVICES)) {
+        if (tcx_is_registered(list.ids[i], TCX_SERVICES)) {
             *id = list.ids[i];
             break;
         }
@@ -56,17 +56,17 @@ static void inherit_map_by_id(uint32_t id, struct balance_tables *ret)
     }
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
         if (ret->fds[i] < 0 && streq(info.name, MAP_NAMES[i])) {
-            ret->fds[i] = fd_take(&fd);
+            ret->fds[i] = fd_take_ownership(&fd);
             return;
         }
     }
 }
 
-void balance_inherit(struct balance_tables *ret)
+void balance_inherit_maps(struct balance_tables *ret)
 {
     uint32_t program_id = 0;
 
-    tcx_inherit();
+    tcx_register_attached_programs();
     /* After an error there is nothing to inherit. */
     (void)fence_each_link(find_program_on_link, &program_id);
     *ret = (struct balance_tables){.cgroups = local_open_cgroup_root()};
@@ -157,7 +157,7 @@ static int load_programs_once(struct balance *balance, const struct fence *fence
 {
     int vips_fd, lease_fd;
 
-    fence_libbpf_listen();
+    fence_capture_libbpf_warnings();
     balance->skeleton = balance_bpf__open();
     if (!balance->skeleton) {
         return -errno;
@@ -206,17 +206,17 @@ static int load_supported_programs(struct balance *balance, const struct fence *
         err = load_programs_with_retries(balance, fence, earlier, false);
     }
     if (err == -ENOMEM) {
-        return fence_fail(err, "cannot load the program of services: out of memory");
+        return fence_set_error(err, "cannot load the program of services: out of memory");
     }
     if (err < 0 && fence_verifier_has_rejected()) {
-        return fence_fail(-EOPNOTSUPP,
-                          "cannot load the program of services: the kernel's verifier rejects %s",
-                          fence_libbpf_text());
+        return fence_set_error(-EOPNOTSUPP,
+                               "cannot load the program of services: the kernel's verifier rejects %s",
+                               fence_get_libbpf_warning());
     }
     if (err < 0) {
-        return fence_fail(err == -EPERM ? err : -EOPNOTSUPP,
-                          "cannot load the program of services (needed: Linux 6.1): %s: %s", strerror(-err),
-                          fence_libbpf_text());
+        return fence_set_error(err == -EPERM ? err : -EOPNOTSUPP,
+                               "cannot load the program of services (needed: Linux 6.1): %s: %s",
+                               strerror(-err), fence_get_libbpf_warning());
     }
     return 0;
 }
@@ -244,24 +244,24 @@ static int read_program_ids(struct balance *balance)
 {
     const struct balance_bpf *skeleton = balance->skeleton;
 
-    int err = fence_program_id(skeleton->progs.vipd_balance_in, &balance->prog_fd[FENCE_IN],
-                               &balance->prog_id[FENCE_IN]);
+    int err = fence_get_program_id(skeleton->progs.vipd_balance_in, &balance->prog_fd[FENCE_IN],
+                                   &balance->prog_id[FENCE_IN]);
     if (err) {
         return err;
     }
-    err = fence_program_id(skeleton->progs.vipd_balance_out, &balance->prog_fd[FENCE_OUT],
-                           &balance->prog_id[FENCE_OUT]);
+    err = fence_get_program_id(skeleton->progs.vipd_balance_out, &balance->prog_fd[FENCE_OUT],
+                               &balance->prog_id[FENCE_OUT]);
     if (err) {
         return err;
     }
-    return fence_program_id(skeleton->progs.vipd_balance_lo, &balance->lo_fd, &balance->lo_id);
+    return fence_get_program_id(skeleton->progs.vipd_balance_lo, &balance->lo_fd, &balance->lo_id);
 }
 
 int balance_open(struct balance **ret, const struct fence *fence, const struct balance_tables *earlier)
 {
     struct balance *balance = calloc(1, sizeof(*balance));
     if (!balance) {
-        return fence_fail(-ENOMEM, "out of memory");
+        return fence_set_error(-ENOMEM, "out of memory");
     }
     balance->fence = fence;
     /* With protocol 0 the socket receives no packets. */
@@ -292,7 +292,7 @@ int balance_close(struct balance *balance, bool remove)
     }
     int err = 0;
     if (remove) {
-        err = balance_remove_all();
+        err = balance_detach_all();
     }
     FOR_ALL(map, balance->maps) {
         free(map->desired);
@@ -315,7 +315,7 @@ int balance_stats(const struct balance *balance, struct balance_stats *ret)
     uint64_t sums[COUNTS_N] = {0};
     int err = 0;
     for (uint32_t i = 0; err == 0 && i < COUNTS_N; i++) {
-        err = fence_sum(MAP_FD(balance, counters), &i, &sums[i], 1);
+        err = fence_sum_per_cpu_counters(MAP_FD(balance, counters), &i, &sums[i], 1);
     }
     *ret = (struct balance_stats){
         .packets = sums[COUNT_PACKETS],

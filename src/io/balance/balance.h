@@ -7,9 +7,9 @@
  * fence's lease runs.
  *
  * At startup, call balance_open(), which adopts the flows of the previous daemon, whose programs keep
- * running. Then call balance_set() with all services. Then call balance_attach() for every interface, which
- * replaces the previous programs atomically. Call balance_hold() before a VIP's address is added and before
- * it is removed.
+ * running. Then call balance_set_services() with all services. Then call balance_attach() for every
+ * interface, which replaces the previous programs atomically. Call balance_set_vip_state() before a VIP's
+ * address is added and before it is removed.
  *
  * All functions act on the network namespace of the calling thread, and fence_error() describes the last
  * error. The module is not thread-safe, except that the functions for interfaces and balance_count() may run
@@ -30,9 +30,9 @@ enum balance_state
     BALANCE_HERE,          /* This node may hold the VIP now. */
     /* The address may be on an interface, but this node may not hold it yet, or any more. Packets for its
      * services are dropped. */
-    BALANCE_BETWEEN,
+    BALANCE_IN_TRANSITION,
     /* Another node holds the VIP, but this node also forwards connections of its services in mode direct. */
-    BALANCE_ALONG,
+    BALANCE_CO_FORWARDING,
 };
 
 struct balance_vip
@@ -40,15 +40,15 @@ struct balance_vip
     struct addr addr;
     enum balance_state state;
     unsigned ifindex; /* interface that carries or would carry the VIP; 0 if unknown */
-    /* The index, in the array of balance_nodes(), of the node that holds the VIP or is about to. It is -1 if
-     * there is none or if it is this node. */
+    /* The index, in the array of balance_set_nodes(), of the node that holds the VIP or is about to. It is -1
+     * if there is none or if it is this node. */
     int owner;
     /* The index of the previous owner, which may still hold the VIP; -1 as for `owner`. */
     int before;
     /* This host's own address, on the VIP's link if it has one there; 0.0.0.0 if it has none. */
     struct addr own;
-    /* In state BALANCE_ALONG, the owner's address on the VIP's link. Packets that this node does not forward
-     * itself are passed to that address. */
+    /* In state BALANCE_CO_FORWARDING, the owner's address on the VIP's link. Packets that this node does not
+     * forward itself are passed to that address. */
     struct addr beside;
     /* If the VIP is going to no other node, its connections are reset until this time (CLOCK_BOOTTIME), even
      * after its address is removed. Otherwise the value is 0. */
@@ -107,9 +107,9 @@ struct balance_tables
 
 /* Finds the maps of the previous daemon through its programs on the interfaces, and opens the cgroup root.
  * Without CAP_SYS_ADMIN it finds no maps. The caller owns the descriptors. */
-void balance_inherit(struct balance_tables *ret);
+void balance_inherit_maps(struct balance_tables *ret);
 /* Closes the descriptors of the maps in `tables`, but not that of the cgroup root. */
-void balance_forget(struct balance_tables *tables);
+void balance_close_inherited_maps(struct balance_tables *tables);
 
 /* Loads the programs. They share the packet fence's set of VIPs and its lease, so `fence` must outlive the
  * result. Flows continue in the maps of `earlier` if these have this version's layout. `earlier` may be NULL,
@@ -125,7 +125,7 @@ void balance_tables(const struct balance *balance, struct balance_tables *ret);
 
 /* Returns whether connections of this host's own processes survive a move of their VIP. That needs Linux 5.14
  * and cgroup v2. */
-bool balance_serves_host(const struct balance *balance);
+bool balance_serves_local_clients(const struct balance *balance);
 
 /* Frees `balance`, which may be NULL. With `remove` it detaches the programs from every interface. Otherwise
  * they keep running until the lease ends, and the next daemon adopts the flows. Returns 0, or a negative
@@ -134,7 +134,7 @@ int balance_close(struct balance *balance, bool remove);
 
 /* Detaches the programs of any run of the daemon from every interface, for an uninstall. Returns 0 or a
  * negative errno. */
-NODISCARD int balance_remove_all(void);
+NODISCARD int balance_detach_all(void);
 
 /* Attaches the programs to the ingress and egress of `dev`, after the packet fence, which must already be
  * attached. If a foreign filter is between the two, the programs are put before the fence, and the caller
@@ -145,18 +145,18 @@ NODISCARD int balance_remove_all(void);
 NODISCARD int balance_attach(struct balance *balance, const char *dev);
 /* Checks that this daemon's programs directly follow the packet fence at the ingress and egress of `dev`.
  * Returns 0 if they do, else FENCE_ABSENT, FENCE_BEHIND, -ENODEV or another negative errno. */
-NODISCARD int balance_check(const struct balance *balance, const char *dev);
+NODISCARD int balance_check_attached(const struct balance *balance, const char *dev);
 
 /* Makes open sockets of this host look up their routes again after IPv6 VIPs have moved here. Call it once a
  * second. */
-void balance_renew(struct balance *balance);
+void balance_refresh_ipv6_routes(struct balance *balance);
 
-/* Returns whether a VIP has moved here since the last balance_adopt(). */
-bool balance_has_arrivals(const struct balance *balance);
+/* Returns whether a VIP has moved here since the last balance_adopt_masqueraded_flows(). */
+bool balance_has_arrived_vips(const struct balance *balance);
 /* Takes over the open connections of masqueraded clients behind this host, such as containers, to VIPs that
  * have just moved here. Returns 0 or a negative errno. It waits for a conntrack dump, so do not call it on
  * the event loop. */
-NODISCARD int balance_adopt(struct balance *balance);
+NODISCARD int balance_adopt_masqueraded_flows(struct balance *balance);
 
 /* A node of the cluster, possibly this one. The packets that it forwards as a VIP's owner are recognised by
  * the MAC addresses of its interfaces. */
@@ -168,8 +168,9 @@ struct balance_node
 };
 
 /* Sets the nodes of the cluster, at most NODES_MAX. An unused entry has no addresses and no MAC addresses.
- * Call it before balance_set(), which depends on the nodes. Returns the same results as balance_set(). */
-NODISCARD int balance_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
+ * Call it before balance_set_services(), which depends on the nodes. Returns the same results as
+ * balance_set_services(). */
+NODISCARD int balance_set_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
 
 /* An address of this host that is not a VIP, with its prefix length. The subnets give the interface to a
  * client that has sent nothing since its VIP moved here. */
@@ -181,11 +182,11 @@ struct subnet
 
 #define BALANCE_SUBNETS_MAX 2048
 /* Sets this host's subnets, and reads the MTUs of their interfaces. Returns 0 or a negative errno. */
-NODISCARD int balance_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
+NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
 
 /* A removed VIP, port or backend stays in the maps for this long. Meanwhile its clients are probed once a
  * second, so that both ends of their connections can be reset. */
-#define BALANCE_ENDS_S 5
+#define BALANCE_RESET_GRACE_S 5
 
 /* Replaces all services, and writes only the difference to the maps. An open flow stays with its backend if
  * that backend keeps flows. If several services have the same VIP, port and protocol, the first one gets the
@@ -193,35 +194,36 @@ NODISCARD int balance_subnets(struct balance *balance, const struct subnet *subn
  *
  * Returns 0, -EINVAL, -ENOSPC, -ENOMEM or another negative errno. After an error the maps are partly updated,
  * and the caller must set the services again. */
-NODISCARD int balance_set(struct balance *balance, const struct balance_service *services, size_t n);
+NODISCARD int balance_set_services(struct balance *balance, const struct balance_service *services, size_t n);
 
 /* Returns whether connections of a removed VIP, port or backend are being reset. If so, call balance_count()
  * soon, because it triggers the resets. */
-bool balance_ends(const struct balance *balance);
+bool balance_has_pending_resets(const struct balance *balance);
 
 /* Changes the state of one VIP immediately. A VIP without services is ignored. Returns 0 or a negative errno.
  */
-NODISCARD int balance_hold(struct balance *balance, const struct addr *vip, enum balance_state state);
+NODISCARD int balance_set_vip_state(struct balance *balance, const struct addr *vip,
+                                    enum balance_state state);
 /* Returns the interface of a VIP that has services, or 0. */
-unsigned balance_vip_ifindex(const struct balance *balance, const struct addr *vip);
-/* Begins a planned move of a VIP from this node to another. The state becomes BALANCE_BETWEEN, and for one
- * second, if the lease lasts, packets that still arrive for the VIP are passed to its new owner. The caller
- * first deletes the VIP's neighbour entry on balance_vip_ifindex(), which may name an earlier owner. Returns
- * 0 or a negative errno. */
-NODISCARD int balance_leave(struct balance *balance, const struct addr *vip);
+unsigned balance_get_vip_ifindex(const struct balance *balance, const struct addr *vip);
+/* Begins a planned move of a VIP from this node to another. The state becomes BALANCE_IN_TRANSITION, and for
+ * one second, if the lease lasts, packets that still arrive for the VIP are passed to its new owner. The
+ * caller first deletes the VIP's neighbour entry on balance_get_vip_ifindex(), which may name an earlier
+ * owner. Returns 0 or a negative errno. */
+NODISCARD int balance_hand_over_vip(struct balance *balance, const struct addr *vip);
 
 /* Arranges that a TCP connection from `own`, an address and port of this host, to `backend` arrives there
  * addressed to `vip`. A health check uses this to test that a backend in mode direct has the VIP. Call it
  * before the first packet is sent. Returns 0, -EADDRINUSE if the caller must try another port, or another
  * negative errno. */
-NODISCARD int balance_probe(struct balance *balance, const struct endpoint *own,
-                            const struct endpoint *backend, const struct endpoint *vip);
+NODISCARD int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
+                                            const struct endpoint *backend, const struct endpoint *vip);
 
 /* The statistics of one backend on this node. The counters are as old as the BPF maps, which survive a
  * restart of the daemon. */
 struct balance_count
 {
-    /* The caller sets `service`, `at` and `seed`, as in balance_set(), to identify the backend. */
+    /* The caller sets `service`, `at` and `seed`, as in balance_set_services(), to identify the backend. */
     uint16_t service;
     struct endpoint at;
     uint64_t seed;
@@ -235,11 +237,11 @@ struct balance_count
 
 /* If a backend replies to clients directly, this host does not see it reset a connection. So balance_count()
  * sends keepalive probes to idle clients. It lists here the flows whose clients ignored several probes or
- * that cannot continue, and the caller passes them to balance_end(). */
-#define BALANCE_SILENT_MAX 1024
-struct balance_silent
+ * that cannot continue, and the caller passes them to balance_end_flows(). */
+#define BALANCE_DEAD_FLOWS_MAX 1024
+struct balance_dead_flows
 {
-    struct flow_copy flows[BALANCE_SILENT_MAX];
+    struct flow_copy flows[BALANCE_DEAD_FLOWS_MAX];
     size_t n;
     size_t ending; /* number of connections that still have to be reset */
 };
@@ -251,28 +253,29 @@ struct balance_silent
  * Returns 0, -ENOMEM or another negative errno. It reads the whole flow map, which takes 35 ms for 100,000
  * flows, so do not call it on the event loop. */
 NODISCARD int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
-                            struct balance_silent *silent, size_t *ret_known);
+                            struct balance_dead_flows *silent, size_t *ret_known);
 
 /* The following functions synchronise flows with other nodes. */
 
-typedef void balance_flow(void *ud, const struct flow_copy *flow);
+typedef void balance_flow_callback(void *ud, const struct flow_copy *flow);
 
 /* Calls `each` for every flow that has begun or ended since the last call, for at most `within_us`. Returns
  * 0, 1 if the time ran out and more events may be waiting, or a negative errno. */
-NODISCARD int balance_news(struct balance *balance, balance_flow *each, void *ud, uint32_t within_us);
+NODISCARD int balance_poll_flow_events(struct balance *balance, balance_flow_callback *each, void *ud,
+                                       uint32_t within_us);
 /* Calls `each` for every open flow. Returns 0, -ENOMEM or another negative errno. It reads the whole flow
  * map, so do not call it on the event loop. */
-NODISCARD int balance_each(const struct balance *balance, balance_flow *each, void *ud);
+NODISCARD int balance_export_open_flows(const struct balance *balance, balance_flow_callback *each, void *ud);
 /* Stores at most FLOWS_MAX flows received from another node, so that they continue here if their VIP moves
  * here. Flows of unknown backends are ignored. Returns 0 or a negative errno. */
-NODISCARD int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t n);
+NODISCARD int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n);
 /* Marks `*n` flows of VIPs held here as ended. They come from balance_count(), or from the nodes of their
  * backends, whose replies this node does not see. Afterwards `flows` and `*n` contain only the flows that
  * were still open. Returns 0 or a negative errno. */
-NODISCARD int balance_end(struct balance *balance, struct flow_copy *flows, size_t *n);
+NODISCARD int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n);
 
 /* A node remembers this many flows. Beyond that it evicts those that have been idle longest. */
-#define BALANCE_ROOM 131072
+#define BALANCE_FLOW_CAPACITY 131072
 
 struct balance_stats
 {

@@ -97,8 +97,8 @@ static __always_inline bool reserve_source_port(struct work *work)
         /* Mixing in the client's port keeps flows that have collided on one port from trying the same next
          * ones. */
         port += i >= PORT_TRIES - 1 ? (__u32)work->packet.source_port << 16 : 0;
-        port = PORT_FIRST + (__u32)(slot_mix(AS_LITTLE_ENDIAN(work->packet.source[0]) +
-                                             AS_LITTLE_ENDIAN(work->packet.source[1]) + port) %
+        port = PORT_FIRST + (__u32)(slot_mix_bits(AS_LITTLE_ENDIAN(work->packet.source[0]) +
+                                                  AS_LITTLE_ENDIAN(work->packet.source[1]) + port) %
                                     (65536 - PORT_FIRST));
         port = transit ? TRANSIT_PORT(port) : port;
     }
@@ -179,8 +179,8 @@ static __always_inline void report_flow_to_daemon(struct work *work, const struc
     work->vip.addr[0] = key->target[0];
     work->vip.addr[1] = key->target[1];
     struct place *place = lookup_vip_state(work);
-    if (!place ||
-        (place->state != PLACE_HERE && place->state != PLACE_ALONG && !(flow->answer_flags & FLOW_RESET))) {
+    if (!place || (place->state != PLACE_HERE && place->state != PLACE_CO_FORWARDING &&
+                   !(flow->answer_flags & FLOW_RESET))) {
         return;
     }
     work->news.key = *key;
@@ -526,11 +526,11 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
 }
 
 /* Returns whether the node whose MAC address is in work->forwarder may forward this VIP's packets: its
- * present or previous owner may, and in state PLACE_ALONG any node. */
+ * present or previous owner may, and in state PLACE_CO_FORWARDING any node. */
 static __always_inline bool is_forwarded_by_owner(struct work *work, const struct place *place)
 {
     __u64 mac = work->forwarder;
-    if (place->state == PLACE_ALONG) {
+    if (place->state == PLACE_CO_FORWARDING) {
         return true;
     }
     work->forwarder = mac | FORWARDER(0, place->owner);

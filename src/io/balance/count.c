@@ -113,14 +113,14 @@ static int scan_open_flows(const struct balance *balance, flow_visitor *visit, v
 
     *ret_known = 0;
     if (!batch) {
-        return fence_if_failed(-ENOMEM, "cannot read the flows of services");
+        return fence_set_error_if_failed(-ENOMEM, "cannot read the flows of services");
     }
     for (uint32_t *start = NULL;; start = &cursor) {
         uint32_t n = LOOKUP_BATCH_SIZE;
         int err = bpf_map_lookup_batch(fd, start, &cursor, batch->keys, batch->values, &n, NULL);
         bool is_last_batch = err == -ENOENT;
         if (err && !is_last_batch) {
-            return fence_if_failed(err, "cannot read the flows of services");
+            return fence_set_error_if_failed(err, "cannot read the flows of services");
         }
         for (uint32_t i = 0; i < n; i++) {
             const struct port_info *port = lookup_port_info(&cache, &batch->keys[i]);
@@ -136,7 +136,7 @@ static int scan_open_flows(const struct balance *balance, flow_visitor *visit, v
     }
 }
 
-_Static_assert(BALANCE_ROOM == BALANCE_FLOWS_MAX, "one limit");
+_Static_assert(BALANCE_FLOW_CAPACITY == BALANCE_FLOWS_MAX, "one limit");
 
 struct flow_tally
 {
@@ -360,7 +360,7 @@ static int find_clients_above_share(struct balance *balance, const struct flow_t
     size_t n_known;
 
     if (!entries) {
-        return fence_fail(-ENOMEM, "cannot share out flows: out of memory");
+        return fence_set_error(-ENOMEM, "cannot share out flows: out of memory");
     }
     int err = scan_open_flows(balance, record_flow_usage, &usages, &n_known);
     if (err) {
@@ -410,7 +410,7 @@ static int update_fair_shares(struct balance *balance, const struct flow_tally *
 static int read_backend_counters(const struct balance *balance, struct balance_count *count,
                                  struct counted_backend *ret)
 {
-    const uint64_t id = slots_backend_id(&count->at, count->seed);
+    const uint64_t id = slots_compute_backend_id(&count->at, count->seed);
     struct backend_value backend;
     uint64_t traffic[2] = {0}; /* the two fields of struct traffic */
 
@@ -424,14 +424,14 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
     count->awaiting = 0;
     /* A backend without an entry has had no flows. */
     (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &id, &count->total);
-    int err = fence_sum(MAP_FD(balance, traffic), &id, traffic, LENGTH(traffic));
+    int err = fence_sum_per_cpu_counters(MAP_FD(balance, traffic), &id, traffic, LENGTH(traffic));
     count->packets = traffic[0];
     count->bytes = traffic[1];
     return err;
 }
 
 int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
-                  struct balance_silent *silent, size_t *ret_known)
+                  struct balance_dead_flows *silent, size_t *ret_known)
 {
     AUTO_FREE struct counted_backend *counted = HEAP_NEW(struct counted_backend, n + 1);
     struct flow_tally tally = {
@@ -444,7 +444,7 @@ int balance_count(struct balance *balance, struct balance_count *backends, size_
         silent->ending = 0;
     }
     if (!counted) {
-        return fence_fail(-ENOMEM, "cannot count the flows of services: out of memory");
+        return fence_set_error(-ENOMEM, "cannot count the flows of services: out of memory");
     }
     for (size_t i = 0; i < n; i++) {
         int err = read_backend_counters(balance, &backends[i], &counted[i]);
@@ -463,7 +463,7 @@ int balance_count(struct balance *balance, struct balance_count *backends, size_
 struct flow_exporter
 {
     const struct balance *balance;
-    balance_flow *each;
+    balance_flow_callback *each;
     void *ud;
 };
 
@@ -477,7 +477,7 @@ static void export_open_flow(void *ud, const struct tuple *key, const struct flo
     exporter->each(exporter->ud, &flow);
 }
 
-int balance_each(const struct balance *balance, balance_flow *each, void *ud)
+int balance_export_open_flows(const struct balance *balance, balance_flow_callback *each, void *ud)
 {
     struct flow_exporter exporter = {.balance = balance, .each = each, .ud = ud};
     size_t n_known;

@@ -26,7 +26,7 @@ static int mark_flow_reset(const struct balance *balance, const struct tuple *ke
     bool needs_resets = (value->flags & (FLOW_MUST_RESET | FLOW_RESET)) == FLOW_MUST_RESET;
     value->answer_flags |= FLOW_RESET;
     if (bpf_map_update_elem(MAP_FD(balance, flows), key, value, BPF_EXIST) != 0 && errno != ENOENT) {
-        return fence_if_failed(-errno, "cannot end a flow");
+        return fence_set_error_if_failed(-errno, "cannot end a flow");
     }
     if (needs_resets) {
         inject_tcp_resets(balance, key, value);
@@ -55,13 +55,14 @@ static int handle_ring_event(void *ud, void *data, size_t size)
     return clock_ns(CLOCK_MONOTONIC) < balance->poll_deadline_ns ? 0 : -EAGAIN;
 }
 
-int balance_news(struct balance *balance, balance_flow *each, void *ud, uint32_t within_us)
+int balance_poll_flow_events(struct balance *balance, balance_flow_callback *each, void *ud,
+                             uint32_t within_us)
 {
     if (!balance->ring) {
         balance->ring = ring_buffer__new(MAP_FD(balance, news), handle_ring_event, balance, NULL);
     }
     if (!balance->ring) {
-        return fence_if_failed(-errno, "cannot read the news of flows");
+        return fence_set_error_if_failed(-errno, "cannot read the news of flows");
     }
     balance->listener = each;
     balance->listener_ud = ud;
@@ -70,7 +71,7 @@ int balance_news(struct balance *balance, balance_flow *each, void *ud, uint32_t
     if (err == -EAGAIN) {
         return 1;
     }
-    return fence_if_failed(MIN(err, 0), "cannot read the news of flows");
+    return fence_set_error_if_failed(MIN(err, 0), "cannot read the news of flows");
 }
 
 /* Flows received from another node, prepared for batch updates of the maps `flows` and `replies`. */
@@ -131,7 +132,7 @@ static int write_import_batch(const struct balance *balance, struct import_batch
     return bpf_map_update_batch(MAP_FD(balance, flows), batch->keys, batch->values, &batch->n_flows, NULL);
 }
 
-int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t n)
+int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n)
 {
     static struct import_batch batch; /* Only the event loop calls this function. */
     const uint32_t now_s = read_boottime_s();
@@ -147,10 +148,10 @@ int balance_learn(struct balance *balance, const struct flow_copy *flows, size_t
             add_flow_to_batch(backend, &flow, transit_ifindex, now_s, &batch);
         }
     }
-    return fence_if_failed(write_import_batch(balance, &batch), "cannot take over flows");
+    return fence_set_error_if_failed(write_import_batch(balance, &batch), "cannot take over flows");
 }
 
-int balance_end(struct balance *balance, struct flow_copy *flows, size_t *n)
+int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n)
 {
     int fd = MAP_FD(balance, flows);
     size_t n_given = *n;

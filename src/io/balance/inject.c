@@ -73,7 +73,7 @@ static size_t write_ip_header(const struct tuple *tuple, uint8_t protocol, size_
                            .frag_off = htons(IP_DF)};
         memcpy(&ip.saddr, tuple->source, sizeof ip.saddr);
         memcpy(&ip.daddr, tuple->target, sizeof ip.daddr);
-        ip.check = htons(checksum_of((const uint8_t *)&ip, sizeof ip));
+        ip.check = htons(checksum_compute((const uint8_t *)&ip, sizeof ip));
         memcpy(ret, &ip, sizeof ip);
         return sizeof ip;
     }
@@ -151,7 +151,7 @@ void inject_packet_too_big(const struct balance *balance, const struct too_big *
         checksum = htons(checksum_with_addresses((const uint8_t *)reply.source, (const uint8_t *)reply.target,
                                                  IPPROTO_ICMPV6, message, size));
     } else {
-        checksum = htons(checksum_of(message, size));
+        checksum = htons(checksum_compute(message, size));
     }
     memcpy(message + 2, &checksum, sizeof checksum);
     if (balance->inject_fd >= 0) {
@@ -211,7 +211,7 @@ void inject_tcp_resets(const struct balance *balance, const struct tuple *key, c
 
 static void add_dead_flow(struct keepalive_pass *pass, const struct tuple *key, const struct flow_value *flow)
 {
-    if (pass->dead_flows->n < BALANCE_SILENT_MAX) {
+    if (pass->dead_flows->n < BALANCE_DEAD_FLOWS_MAX) {
         struct flow_copy *ended = &pass->dead_flows->flows[pass->dead_flows->n++];
         make_flow_copy(key, flow, ended);
         ended->ended = true;

@@ -105,7 +105,7 @@ void local_attach_programs(struct balance *balance, int root_fd)
     }
 }
 
-bool balance_serves_host(const struct balance *balance)
+bool balance_serves_local_clients(const struct balance *balance)
 {
     return balance->cgroup_links[0] > 0;
 }
@@ -120,7 +120,7 @@ void local_schedule_route_refresh(struct balance *balance)
     atomic_store(&balance->n_route_refreshes, ROUTE_REFRESH_ROUNDS);
 }
 
-void balance_renew(struct balance *balance)
+void balance_refresh_ipv6_routes(struct balance *balance)
 {
     unsigned left = atomic_load(&balance->n_route_refreshes);
     if (left == 0) {
@@ -136,7 +136,7 @@ void balance_renew(struct balance *balance)
         key = next;
         if (key.family == 6 && bpf_map_lookup_elem(fd, &key, &place) == 0 && place.state == PLACE_HERE &&
             place.ifindex) {
-            const struct addr vip = fence_key_addr(&key);
+            const struct addr vip = fence_key_to_addr(&key);
             route_invalidate_cached(&vip, place.ifindex);
         }
     }

@@ -38,9 +38,9 @@ struct tuple
 enum place_state
 {
     PLACE_ELSEWHERE = 0,
-    PLACE_HERE,    /* This node may hold the VIP. */
-    PLACE_BETWEEN, /* The address may be on an interface, but this node may not hold it. */
-    PLACE_ALONG,   /* Another node holds the VIP; this one forwards for SERVICE_ANY_NODE. */
+    PLACE_HERE,          /* This node may hold the VIP. */
+    PLACE_IN_TRANSITION, /* The address may be on an interface, but this node may not hold it. */
+    PLACE_CO_FORWARDING, /* Another node holds the VIP; this one forwards for SERVICE_ANY_NODE. */
 };
 
 /* The value of the map `places`: where a VIP with services is. The key is struct fence_key. */
@@ -55,7 +55,7 @@ struct place
      * connections can be reset. Otherwise the value is 0. */
     __u32 until_s;
     __u64 own[2];    /* this host's address, preferably on the VIP's link; 0 if it has none */
-    __u64 beside[2]; /* in state PLACE_ALONG, the owner's address on the VIP's link */
+    __u64 beside[2]; /* in state PLACE_CO_FORWARDING, the owner's address on the VIP's link */
 };
 
 /* The key of the maps `services` and `sources`: an address, a port and a protocol. */
@@ -95,7 +95,7 @@ enum backend_flag
     BACKEND_NODE = 16,       /* The backend is a node, so clients that are nodes need NAT. */
 };
 
-/* The value of the map `backends`. The key is slots_backend_id(), which is the same on every node. */
+/* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
 struct backend_value
 {
     __u64 addr[2];

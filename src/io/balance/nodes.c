@@ -32,7 +32,7 @@ static int add_node_entries(struct balance *balance, const struct balance_node *
             }
         }
         for (unsigned i = 0; i < node->n_addrs; i++) {
-            const struct fence_key key = fence_key_of(&node->addrs[i]);
+            const struct fence_key key = fence_key_from_addr(&node->addrs[i]);
             int err = shadow_map_add(&balance->node_addrs, &key, MAP_SET_VALUE);
             if (err) {
                 return err;
@@ -52,7 +52,7 @@ static int commit_two_maps(struct shadow_map *first, struct shadow_map *second)
     return shadow_map_commit(second);
 }
 
-int balance_nodes(struct balance *balance, const struct balance_node *nodes, size_t n)
+int balance_set_nodes(struct balance *balance, const struct balance_node *nodes, size_t n)
 {
     int err = add_node_entries(balance, nodes, n);
     if (err) {
@@ -101,7 +101,7 @@ static int add_subnet_entries(struct balance *balance, const struct subnet *subn
     return 0;
 }
 
-int balance_subnets(struct balance *balance, const struct subnet *subnets, size_t n)
+int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n)
 {
     balance->safe_frame_size = UINT32_MAX;
     int err = add_subnet_entries(balance, subnets, n);

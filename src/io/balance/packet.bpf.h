@@ -203,7 +203,8 @@ static __always_inline __u32 get_ip_packet_size(const struct work *work)
 /* Returns the index in the map `early` for the current datagram's fragment with this offset. */
 static __always_inline __u32 get_early_fragment_index(const struct work *work, __u32 offset)
 {
-    return (__u32)(slot_mix(AS_LITTLE_ENDIAN(work->fragment.source[0])) % EARLY_CLIENTS) * EARLY_OFFSETS +
+    return (__u32)(slot_mix_bits(AS_LITTLE_ENDIAN(work->fragment.source[0])) % EARLY_CLIENTS) *
+               EARLY_OFFSETS +
            offset / 8 % EARLY_OFFSETS;
 }
 

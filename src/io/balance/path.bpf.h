@@ -304,7 +304,7 @@ static __always_inline int forward_to_vip_owner(struct __sk_buff *skb, struct wo
     if (work->is_transit) {
         return NOT_HANDLED;
     }
-    if (place->state == PLACE_ALONG && place->beside[0]) {
+    if (place->state == PLACE_CO_FORWARDING && place->beside[0]) {
         work->pass_to[0] = place->beside[0];
         work->pass_to[1] = place->beside[1];
     } else {

@@ -50,7 +50,7 @@ struct balance
     {
         struct
         {
-            /* balance_set() writes these six maps, in this order. */
+            /* balance_set_services() writes these six maps, in this order. */
             struct shadow_map backends, pools, allowed, sources, services, places;
             struct shadow_map forwarders, node_addrs, near, mtus, greedy;
         };
@@ -67,14 +67,14 @@ struct balance
     uint32_t safe_frame_size;
     uint64_t netns;
 
-    bool has_pending_resets;       /* the result of balance_ends() */
+    bool has_pending_resets;       /* the result of balance_has_pending_resets() */
     uint64_t held_ipv6_hash;       /* hash of the IPv6 VIPs that this node holds */
-    atomic_uint n_route_refreshes; /* remaining rounds of balance_renew() */
-    atomic_bool has_arrivals;      /* the result of balance_has_arrivals() */
+    atomic_uint n_route_refreshes; /* remaining rounds of balance_refresh_ipv6_routes() */
+    atomic_bool has_arrivals;      /* the result of balance_has_arrived_vips() */
 
-    /* The ring buffer of flow events, and the arguments of the running balance_news(). */
+    /* The ring buffer of flow events, and the arguments of the running balance_poll_flow_events(). */
     struct ring_buffer *ring;
-    balance_flow *listener;
+    balance_flow_callback *listener;
     void *listener_ud;
     uint64_t poll_deadline_ns; /* CLOCK_MONOTONIC */
 
@@ -191,7 +191,7 @@ void transit_export_flow(const struct balance *balance, const struct tuple *key,
  * the client, or 0 if the client is not behind this host. */
 uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *flow);
 
-/* Records that a VIP is moving here, for the next balance_adopt(). */
+/* Records that a VIP is moving here, for the next balance_adopt_masqueraded_flows(). */
 void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip);
 
 /* Returns the interface that leads to a client in one of this host's subnets, or 0 for any other client. */
@@ -210,7 +210,7 @@ struct keepalive_pass
     const struct balance *balance;
     uint32_t now_s;
     unsigned n_probes_sent;
-    struct balance_silent *dead_flows; /* NULL if no probes are to be sent */
+    struct balance_dead_flows *dead_flows; /* NULL if no probes are to be sent */
 };
 
 /* Sends a keepalive probe to the client of an open flow, if one is due. A flow that is ready to be reset, or
@@ -228,14 +228,15 @@ void inject_tcp_resets(const struct balance *balance, const struct tuple *key, c
  */
 void local_set_autoload(struct balance_bpf *skeleton, bool enabled);
 
-/* Attaches the loaded cgroup programs to the cgroup `root_fd`. After a failure, balance_serves_host() is
- * false. */
+/* Attaches the loaded cgroup programs to the cgroup `root_fd`. After a failure,
+ * balance_serves_local_clients() is false. */
 void local_attach_programs(struct balance *balance, int root_fd);
 
 /* Opens the root of the cgroup v2 hierarchy. Returns a descriptor that the caller owns, or -1. */
 int local_open_cgroup_root(void);
 
-/* Makes the next calls of balance_renew() refresh the routes to the IPv6 VIPs that this node holds. */
+/* Makes the next calls of balance_refresh_ipv6_routes() refresh the routes to the IPv6 VIPs that this node
+ * holds. */
 void local_schedule_route_refresh(struct balance *balance);
 
 /* Reads the load balancer's tc filters, of any run of the daemon, on one side of an interface. Returns 0 or a

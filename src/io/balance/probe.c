@@ -10,11 +10,12 @@ static int install_rewrite_entry(int fd, const struct tuple *packet, const struc
                                  const struct endpoint *to)
 {
     const struct origin origin = make_rewrite_entry(from, to);
-    return fence_if_failed(bpf_map_update_elem(fd, packet, &origin, BPF_ANY), "cannot write a flow");
+    return fence_set_error_if_failed(bpf_map_update_elem(fd, packet, &origin, BPF_ANY),
+                                     "cannot write a flow");
 }
 
-int balance_probe(struct balance *balance, const struct endpoint *own, const struct endpoint *backend,
-                  const struct endpoint *vip)
+int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
+                                  const struct endpoint *backend, const struct endpoint *vip)
 {
     int fd = MAP_FD(balance, replies);
     const struct tuple out = make_tuple(own, backend, IPPROTO_TCP);
@@ -22,7 +23,7 @@ int balance_probe(struct balance *balance, const struct endpoint *own, const str
     struct origin existing;
     if (bpf_map_lookup_elem(fd, &in, &existing) == 0 &&
         memcmp(existing.client, own->addr.bytes, sizeof existing.client) != 0) {
-        return fence_fail(-EADDRINUSE, "a client's connection has the port %u", own->port);
+        return fence_set_error(-EADDRINUSE, "a client's connection has the port %u", own->port);
     }
     int err = install_rewrite_entry(fd, &in, backend, own);
     if (err) {

@@ -45,13 +45,14 @@ int route_find(const struct addr *to, struct route *ret)
 
     *ret = (struct route){0};
     if (request == NULL) {
-        return fence_if_failed(-ENOMEM, "cannot ask for a route");
+        return fence_set_error_if_failed(-ENOMEM, "cannot ask for a route");
     }
     int err = nlsock_open(NETLINK_ROUTE, &sock);
     if (err < 0) {
-        return fence_if_failed(err, "cannot ask for a route");
+        return fence_set_error_if_failed(err, "cannot ask for a route");
     }
-    (void)!nlsock_request(sock, request, store_route_reply, ret); /* An error means that there is no route. */
+    (void)!nlsock_send_request(sock, request, store_route_reply,
+                               ret); /* An error means that there is no route. */
     return 0;
 }
 
@@ -95,7 +96,7 @@ bool interface_is_port(unsigned ifindex)
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, 0, &header, sizeof header);
     bool is_port = false;
 
-    return nlsock_query(NETLINK_ROUTE, request, store_link_is_port, &is_port) == 0 && is_port;
+    return nlsock_send_query(NETLINK_ROUTE, request, store_link_is_port, &is_port) == 0 && is_port;
 }
 
 static bool change_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
@@ -107,7 +108,7 @@ static bool change_host_route(uint16_t type, uint16_t flags, const struct addr *
     if (request == NULL || nla_put_u32(request, RTA_OIF, ifindex) < 0) {
         return false;
     }
-    return nlsock_change(request, NULL) == 0;
+    return nlsock_send_change(request, NULL) == 0;
 }
 
 void route_invalidate_cached(const struct addr *to, unsigned ifindex)

@@ -96,7 +96,7 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
         return err;
     }
 
-    const __u64 id = slots_backend_id(&backend->at, service->seed);
+    const __u64 id = slots_compute_backend_id(&backend->at, service->seed);
     __u64 *local_id = &local_ids[get_family_index(backend->at.addr.family)];
     if (route.local && !*local_id) {
         *local_id = id;
@@ -125,7 +125,7 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
 static int add_vip_entries(struct balance *balance, const struct balance_service *service,
                            const struct balance_vip *vip, const __u64 local_ids[2])
 {
-    const struct fence_key key = fence_key_of(&vip->addr);
+    const struct fence_key key = fence_key_from_addr(&vip->addr);
     const struct place *previous = shadow_map_lookup(&balance->places, &key);
     struct place place = {.state = vip->state,
                           .ifindex = vip->ifindex,
@@ -159,7 +159,7 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
         transit_schedule_adoption(balance, &key);
     }
     if (key.family == 6 && place.state == PLACE_HERE) {
-        balance->held_ipv6_hash += slot_mix(key.addr[0] + slot_mix(key.addr[1]));
+        balance->held_ipv6_hash += slot_mix_bits(key.addr[0] + slot_mix_bits(key.addr[1]));
     }
     int err = shadow_map_add(&balance->places, &key, &place);
     if (err) {
@@ -204,7 +204,7 @@ static void build_backend_pool(const struct balance_service *service, unsigned f
         if (backend->at.addr.family == family && backend->takes) {
             ret->backends[ret->n++] =
                 (struct slots_backend){.at = backend->at, .weight = backend->weight, .place = backend->place};
-            ret->hash = slot_mix(ret->hash + ((uint64_t)backend->weight << 8 | backend->place));
+            ret->hash = slot_mix_bits(ret->hash + ((uint64_t)backend->weight << 8 | backend->place));
         }
     }
     ret->hash |= 1;
@@ -227,8 +227,8 @@ static int write_slot_table(const struct balance *balance, unsigned table, const
     for (uint32_t i = 0; i < BALANCE_SLOT_WORDS; i++) {
         keys[i] = table * BALANCE_SLOT_WORDS + i;
     }
-    return fence_if_failed(bpf_map_update_batch(MAP_FD(balance, slots), keys, words, &n, NULL),
-                           "cannot write the slots of a service");
+    return fence_set_error_if_failed(bpf_map_update_batch(MAP_FD(balance, slots), keys, words, &n, NULL),
+                                     "cannot write the slots of a service");
 }
 
 static int update_slot_table(struct balance *balance, const struct balance_service *service, unsigned family)
@@ -241,7 +241,7 @@ static int update_slot_table(struct balance *balance, const struct balance_servi
         return 0;
     }
     if (pool.n) {
-        slots_fill(pool.backends, pool.n, slots);
+        slots_assign_all(pool.backends, pool.n, slots);
     }
     int err = write_slot_table(balance, table, slots, &pool);
     balance->pool_hashes[table] = err ? 0 : pool.hash;
@@ -257,7 +257,7 @@ static int add_pool_entries(struct balance *balance, const struct balance_servic
         }
         uint32_t index =
             get_slot_table_index(service, backend->at.addr.family) * BALANCE_POOL_MAX + backend->place;
-        __u64 id = slots_backend_id(&backend->at, service->seed);
+        __u64 id = slots_compute_backend_id(&backend->at, service->seed);
         int err = shadow_map_add(&balance->pools, &index, &id);
         if (err) {
             return err;
@@ -295,7 +295,7 @@ static int add_service_entries(struct balance *balance, const struct balance_ser
     __u64 local_ids[2] = {0};
 
     if (!is_valid_service(service)) {
-        return fence_fail(-EINVAL, "a service that is none");
+        return fence_set_error(-EINVAL, "a service that is none");
     }
     for (unsigned i = 0; i < service->n_backends; i++) {
         int err = add_backend_entries(balance, service, &service->backends[i], local_ids);
@@ -324,7 +324,7 @@ static int create_flow_counters(struct balance *balance)
     FOR_FIRST(backend, balance->backends.desired, balance->backends.n_desired) {
         int err = bpf_map_update_elem(MAP_FD(balance, totals), backend->key, &(uint64_t){0}, BPF_NOEXIST);
         if (err != 0 && err != -EEXIST) {
-            return fence_if_failed(err, "cannot count a backend's flows");
+            return fence_set_error_if_failed(err, "cannot count a backend's flows");
         }
     }
     return 0;
@@ -342,15 +342,16 @@ static int write_settings_map(const struct balance *balance)
         .mtu = balance->mtu,
         .changes = balance->changes,
         .safe_frame_size = balance->safe_frame_size ? balance->safe_frame_size : UINT32_MAX};
-    return fence_if_failed(bpf_map_update_elem(MAP_FD(balance, settings), &zero, &settings, BPF_ANY),
-                           "cannot write the settings of services");
+    return fence_set_error_if_failed(
+        bpf_map_update_elem(MAP_FD(balance, settings), &zero, &settings, BPF_ANY),
+        "cannot write the settings of services");
 }
 
 /* Starts the grace period of a removed entry, unless it has begun. Returns whether the period still runs. */
 static bool run_grace_period(uint32_t *until_s, uint32_t now_s)
 {
     if (*until_s == 0) {
-        *until_s = now_s + BALANCE_ENDS_S;
+        *until_s = now_s + BALANCE_RESET_GRACE_S;
     }
     return now_s < *until_s;
 }
@@ -375,8 +376,8 @@ static bool retain_removed_backend(void *value, uint32_t now_s)
     return run_grace_period(&backend->until_s, now_s);
 }
 
-/* Keeps removed VIPs, ports and backends in the maps for BALANCE_ENDS_S, so that their connections can be
- * reset. */
+/* Keeps removed VIPs, ports and backends in the maps for BALANCE_RESET_GRACE_S, so that their connections can
+ * be reset. */
 static int retain_removed_entries(struct balance *balance)
 {
     const uint32_t now_s = read_boottime_s();
@@ -402,7 +403,7 @@ static int retain_removed_entries(struct balance *balance)
     return 0;
 }
 
-bool balance_ends(const struct balance *balance)
+bool balance_has_pending_resets(const struct balance *balance)
 {
     return balance->has_pending_resets;
 }
@@ -471,7 +472,7 @@ static int update_service_maps(struct balance *balance, const struct balance_ser
     return 0;
 }
 
-int balance_set(struct balance *balance, const struct balance_service *services, size_t n)
+int balance_set_services(struct balance *balance, const struct balance_service *services, size_t n)
 {
     const uint64_t old_ipv6_hash = balance->held_ipv6_hash;
 
@@ -497,33 +498,33 @@ int balance_set(struct balance *balance, const struct balance_service *services,
     return err ? err : settings_err;
 }
 
-unsigned balance_vip_ifindex(const struct balance *balance, const struct addr *vip)
+unsigned balance_get_vip_ifindex(const struct balance *balance, const struct addr *vip)
 {
-    const struct fence_key key = fence_key_of(vip);
+    const struct fence_key key = fence_key_from_addr(vip);
     const struct place *place = shadow_map_lookup(&balance->places, &key);
 
     return place != NULL ? place->ifindex : 0;
 }
 
-int balance_leave(struct balance *balance, const struct addr *vip)
+int balance_hand_over_vip(struct balance *balance, const struct addr *vip)
 {
-    const struct fence_key key = fence_key_of(vip);
+    const struct fence_key key = fence_key_from_addr(vip);
     const struct place *place = shadow_map_lookup(&balance->places, &key);
     if (!place || place->state != PLACE_HERE) {
         return 0;
     }
     const uint64_t until = clock_ns(CLOCK_BOOTTIME) + HANDOVER_FORWARDING_NS;
     int err = bpf_map_update_elem(MAP_FD(balance, moving), &key, &until, BPF_ANY);
-    int hold_err = balance_hold(balance, vip, BALANCE_BETWEEN);
+    int hold_err = balance_set_vip_state(balance, vip, BALANCE_IN_TRANSITION);
     if (hold_err) {
         return hold_err;
     }
-    return fence_if_failed(err, "packets for a VIP that leaves are lost");
+    return fence_set_error_if_failed(err, "packets for a VIP that leaves are lost");
 }
 
-int balance_hold(struct balance *balance, const struct addr *vip, enum balance_state state)
+int balance_set_vip_state(struct balance *balance, const struct addr *vip, enum balance_state state)
 {
-    const struct fence_key key = fence_key_of(vip);
+    const struct fence_key key = fence_key_from_addr(vip);
     struct place *written = shadow_map_lookup(&balance->places, &key);
     if (!written || written->state == (uint32_t)state) {
         return 0;
@@ -536,7 +537,7 @@ int balance_hold(struct balance *balance, const struct addr *vip, enum balance_s
     int err = bpf_map_update_elem(balance->places.fd, &key, &place, BPF_ANY);
     if (err < 0) {
         balance->places.in_sync = false;
-        return fence_if_failed(err, "cannot tell the kernel where a VIP is");
+        return fence_set_error_if_failed(err, "cannot tell the kernel where a VIP is");
     }
     *written = place;
     balance->changes++;

@@ -17,7 +17,7 @@ struct shadow_map shadow_map_create(const struct bpf_map *map)
 int shadow_map_add(struct shadow_map *map, const void *key, const void *value)
 {
     if (!HEAP_GROW(map->desired, map->n_desired)) {
-        return fence_fail(-ENOMEM, "out of memory");
+        return fence_set_error(-ENOMEM, "out of memory");
     }
     struct map_entry *entry = &map->desired[map->n_desired];
     *entry = (struct map_entry){.order = map->n_desired};
@@ -79,9 +79,10 @@ void *shadow_map_lookup(const struct shadow_map *map, const void *key)
 static int report_map_error(int err)
 {
     if (err == -E2BIG) {
-        return fence_fail(-ENOSPC, "more services, ports or backends than the kernel's tables have room for");
+        return fence_set_error(-ENOSPC,
+                               "more services, ports or backends than the kernel's tables have room for");
     }
-    return fence_if_failed(err, "cannot write to the kernel's tables of services");
+    return fence_set_error_if_failed(err, "cannot write to the kernel's tables of services");
 }
 
 static bool is_entry_up_to_date(const struct shadow_map *map, const struct map_entry *entry)

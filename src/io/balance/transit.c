@@ -124,7 +124,7 @@ uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *fl
     }
     const struct endpoint client = make_endpoint(origin.client, origin.client_port, flow->client.addr.family);
     if (addr_equal(&client.addr, &flow->client.addr)) {
-        return 0; /* The entry belongs to a health check; see balance_probe(). */
+        return 0; /* The entry belongs to a health check; see balance_redirect_health_check(). */
     }
     flow->client = client;
     return find_client_ifindex(balance, &client.addr);
@@ -186,12 +186,12 @@ void transit_schedule_adoption(struct balance *balance, const struct fence_key *
     }
 }
 
-bool balance_has_arrivals(const struct balance *balance)
+bool balance_has_arrived_vips(const struct balance *balance)
 {
     return atomic_load(&balance->has_arrivals);
 }
 
-int balance_adopt(struct balance *balance)
+int balance_adopt_masqueraded_flows(struct balance *balance)
 {
     const int moving_fd = MAP_FD(balance, moving);
     const int places_fd = MAP_FD(balance, places);
@@ -207,11 +207,11 @@ int balance_adopt(struct balance *balance)
             cursor = &leaving;
             continue;
         }
-        const struct addr vip = fence_key_addr(&key);
-        int err = masquerade_list(&vip, adopt_masqueraded_flow, balance);
+        const struct addr vip = fence_key_to_addr(&key);
+        int err = masquerade_list_connections(&vip, adopt_masqueraded_flow, balance);
         (void)bpf_map_delete_elem(moving_fd, &key); /* An entry that remains expires by itself. */
         if (err) {
-            return fence_if_failed(err, "connections of clients behind this host may be lost");
+            return fence_set_error_if_failed(err, "connections of clients behind this host may be lost");
         }
     }
     return 0;

@@ -28,7 +28,7 @@ struct bird_connection
     uv_poll_t poll;
     struct bird *bird;
     bool reload_pending;   /* The next query is preceded by the command `configure`. */
-    unsigned n_unanswered; /* calls of bird_ask() since the last complete reply */
+    unsigned n_unanswered; /* calls of bird_query_sessions() since the last complete reply */
     struct bird_session sessions[NEIGHBORS_MAX];
     size_t buffered_bytes;
     char buffer[LINE_BUFFER_BYTES];
@@ -54,7 +54,7 @@ static bool has_reply_code(const char *line, const char *code)
 static void handle_reply_line(struct bird_connection *connection, const char *line)
 {
     struct bird_session session;
-    int neighbor = bird_read_session(line, &session);
+    int neighbor = bird_parse_session_line(line, &session);
 
     if (neighbor >= 0) {
         connection->sessions[neighbor] = session;
@@ -108,7 +108,7 @@ static int connect_to_bird(struct bird *bird)
     bird->connection = connection;
 
     int fd = socket_open(AF_UNIX, SOCK_STREAM, 0);
-    int err = handles_poll(connection, &connection->poll, fd, on_bird_socket_readable);
+    int err = handles_add_poll(connection, &connection->poll, fd, on_bird_socket_readable);
     if (err < 0) {
         return err;
     }
@@ -130,7 +130,7 @@ static bool send_session_query(const struct bird_connection *connection)
     return send(connection->handles.fd, command, (size_t)len, MSG_NOSIGNAL) == len;
 }
 
-void bird_ask(struct bird *bird, bool reload_config)
+void bird_query_sessions(struct bird *bird, bool reload_config)
 {
     if (bird->connection == NULL && connect_to_bird(bird) < 0) {
         disconnect_and_report_failure(bird);

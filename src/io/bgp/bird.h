@@ -26,7 +26,7 @@ struct bird_config
 
 /* Writes BIRD's complete configuration file into `ret`, which is always large enough. Returns the file's
  * length. */
-size_t bird_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE]);
+size_t bird_format_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE]);
 
 /* The state of one BGP session. */
 struct bird_session
@@ -37,7 +37,7 @@ struct bird_session
 
 /* Parses one line of BIRD's reply to `show protocols`. Returns the index of the neighbor that the line
  * describes, or -1 if the line describes no neighbor. */
-int bird_read_session(const char *line, struct bird_session *ret);
+int bird_parse_session_line(const char *line, struct bird_session *ret);
 
 /* Receives the state of all BGP sessions, in the order of the configured neighbors. `sessions` is NULL if
  * BIRD does not reply on its control socket. */
@@ -48,14 +48,14 @@ struct bird
 {
     uv_loop_t *loop;
     char path[BIRD_PATH_SIZE]; /* the path of BIRD's control socket */
-    bird_sessions_cb *told;    /* the callback for the results of bird_ask() */
+    bird_sessions_cb *told;    /* the callback for the results of bird_query_sessions() */
     void *ud;
     struct bird_connection *connection; /* The pointer is NULL while the client is not connected. */
 };
 
 /* Queries the state of all BGP sessions, and connects to BIRD first if necessary. If `reload_config` is true,
  * BIRD reloads its configuration before the query. Only the event loop may call this function. */
-void bird_ask(struct bird *bird, bool reload_config);
+void bird_query_sessions(struct bird *bird, bool reload_config);
 
 /* Closes the connection to BIRD, if there is one. */
 void bird_close(struct bird *bird);

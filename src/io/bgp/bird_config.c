@@ -59,9 +59,9 @@ static void print_neighbor_protocol(struct buffer *file, const struct bird_confi
     buffer_print(file, "  ipv%u { import none; export filter announce; };\n}\n", neighbor->at.addr.family);
 }
 
-size_t bird_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE])
+size_t bird_format_config(const struct bird_config *config, char ret[BIRD_CONFIG_SIZE])
 {
-    struct buffer file = buffer_of(ret, BIRD_CONFIG_SIZE);
+    struct buffer file = buffer_from_array(ret, BIRD_CONFIG_SIZE);
     const struct in_addr router_id = {htonl(config->router_id)};
     char router_id_text[INET_ADDRSTRLEN] = "";
 

@@ -68,7 +68,7 @@ static void copy_session_error(const char *info, struct bird_session *session)
     }
 }
 
-int bird_read_session(const char *line, struct bird_session *ret)
+int bird_parse_session_line(const char *line, struct bird_session *ret)
 {
     const char *column = skip_reply_code(line);
     int index = parse_neighbor_index(column);

@@ -52,7 +52,7 @@ static void PRINTF(3, 4) tell(struct check_run *run, bool passed, const char *fo
     va_start(args, format);
     vsnprintf(detail, sizeof detail, format, args);
     va_end(args);
-    utf8_clean(detail, ' '); /* some of it was written by others */
+    utf8_replace_controls(detail, ' '); /* some of it was written by others */
     handles_close(run);
     run->result(run->ud, passed, detail);
 }
@@ -67,7 +67,7 @@ static void judge(struct check_run *run, const char *line)
         run->interim = line[0] != '\0';
         return;
     }
-    unsigned status = http_status(line);
+    unsigned status = http_parse_status_line(line);
     if (status == 0) {
         tell(run, false, "the answer is not HTTP: %.60s", line);
     } else if (status < 200 && status != 101) {
@@ -151,7 +151,7 @@ static int open_from(int fd, const struct check_job *job, void *ud)
 {
     struct sockaddr_storage from;
     struct endpoint own = {.addr = *job->own};
-    socklen_t len = sockaddr_from(&own, &from);
+    socklen_t len = sockaddr_from_endpoint(&own, &from);
     bool four = own.addr.family == 4;
 
     if (bind(fd, (struct sockaddr *)&from, len) < 0) {
@@ -171,9 +171,9 @@ static int open_from(int fd, const struct check_job *job, void *ud)
 static int connect_to_target(struct check_run *run, const struct check_job *job)
 {
     struct sockaddr_storage to;
-    socklen_t len = sockaddr_from(&run->target.at, &to);
+    socklen_t len = sockaddr_from_endpoint(&run->target.at, &to);
     int fd = socket_open(to.ss_family, SOCK_STREAM, 0);
-    int err = handles_poll(run, &run->poll, fd, on_connected);
+    int err = handles_add_poll(run, &run->poll, fd, on_connected);
 
     if (err < 0) {
         return err;
@@ -224,9 +224,9 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
     case ECHO_UNREACHABLE:
         tell(run, false, "host is unreachable");
         break;
-    case ECHO_ANSWERED:
-    case ECHO_HERE:
-    case ECHO_MUTE: /* This does not occur, because the socket of a check replies to no echoes. */
+    case ECHO_REPLIED:
+    case ECHO_REPLIED_LOCALLY:
+    case ECHO_REPLY_BLOCKED: /* This does not occur, because the socket of a check replies to no echoes. */
         if (is_udp_port_closed(run)) {
             tell(run, false, "nobody listens at the port");
         } else {
@@ -259,7 +259,7 @@ static int send_empty_datagram(struct check_run *run, uint16_t port)
 
 static int send_ping(struct check_run *run, const struct check_job *job, const struct echo_source *source)
 {
-    int err = handles_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
+    int err = handles_add_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
 
     if (err < 0) {
         return err;
@@ -317,7 +317,7 @@ static bool is_process(const char *pid, const char *name)
 {
     char text[256] = "";
 
-    (void)file_read(PHRASE("/proc/%.20s/stat", pid), text, sizeof text - 1);
+    (void)file_read(FORMAT_TEMP("/proc/%.20s/stat", pid), text, sizeof text - 1);
     char *open = strchr(text, '(');
     char *end = strrchr(text, ')');
     if (!open || !end) {
@@ -375,7 +375,7 @@ static void on_ended(void *ud, const struct child_result *result)
 static void on_gone(void *ud)
 {
     ((struct check_run *)ud)->child = NULL;
-    handles_drop(ud);
+    handles_release_ref(ud);
 }
 
 static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
@@ -387,7 +387,7 @@ static void start_child(struct check_run *run, const struct check_job *job, cons
     if (err) {
         tell(run, false, "%.150s: %s", spec.program.path, strerror(-err));
     } else {
-        handles_hold(run);
+        handles_add_ref(run);
     }
 }
 
@@ -459,7 +459,7 @@ void check_start(struct check_run **place, uv_loop_t *loop, const struct check_j
     run->ud = ud;
     run->kind = job->spec->kind;
     run->udp = -1;
-    handles_timer(run, &run->timer);
+    handles_add_timer(run, &run->timer);
     TEXT_COPY(run->text, job->spec->target);
     const char *wrong = target_parse(run->kind, run->text, &run->target);
     if (wrong) {

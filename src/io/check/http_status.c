@@ -15,7 +15,7 @@ static bool is_ascii_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-unsigned http_status(const char *line)
+unsigned http_parse_status_line(const char *line)
 {
     if (strncmp(line, VERSION_PREFIX, strlen(VERSION_PREFIX)) != 0) {
         return 0;

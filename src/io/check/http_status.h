@@ -5,6 +5,6 @@
 
 /* Parses a status line such as "HTTP/1.1 200 OK", whose reason phrase may be truncated.
  * Returns the status code from 100 to 999, or 0 if the string is no status line of HTTP/1. */
-unsigned http_status(const char *line);
+unsigned http_parse_status_line(const char *line);
 
 #endif

@@ -43,7 +43,7 @@ static void release_client(void *self)
     free(client->body);
     control->stats.clients--;
     take_waiting(control);
-    handles_drop(control);
+    handles_release_ref(control);
 }
 
 static void set_deadline(struct client *client, uint64_t in_ms)
@@ -214,7 +214,7 @@ static void take(struct control *control)
     client->control = control;
     (void)uv_pipe_init(control->handles.loop, &client->pipe, 0); /* cannot fail */
     handles_add(client, &client->pipe);
-    handles_hold(control);
+    handles_add_ref(control);
     control->stats.clients++;
     client->next = control->clients;
     control->clients = client;
@@ -281,7 +281,7 @@ static void on_listener_closed(uv_handle_t *handle)
     struct control *control = handle->data;
 
     free(handle);
-    handles_drop(control);
+    handles_release_ref(control);
 }
 
 static void close_listener(struct control *control)
@@ -308,12 +308,12 @@ static int start(struct control *control)
     listener->data = control;
     control->listener = listener;
     control->waiting = false;
-    handles_hold(control);
+    handles_add_ref(control);
     int err = uv_pipe_open(listener, fd);
     if (err < 0) {
         return err;
     }
-    (void)fd_take(&fd); /* libuv closes the descriptor from now on. */
+    (void)fd_take_ownership(&fd); /* libuv closes the descriptor from now on. */
     return uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
 }
 
@@ -370,8 +370,8 @@ int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t 
     control->admins = (gid_t)-1;
     control->group = group;
     control_patience(control, CONTROL_IDLE_MS, CONTROL_STALL_MS);
-    handles_timer(control, &control->sweep);
-    handles_timer(control, &control->pause);
+    handles_add_timer(control, &control->sweep);
+    handles_add_timer(control, &control->pause);
     uv_unref((uv_handle_t *)&control->sweep);
     uv_timer_start(&control->sweep, on_sweep, SWEEP_MS, SWEEP_MS);
     int err = listen_at_path(control, path);

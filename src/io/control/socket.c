@@ -79,7 +79,7 @@ int control_socket_bind(gid_t group, struct control_socket *own)
     }
     own->dev = st.st_dev;
     own->ino = st.st_ino;
-    return fd_take(&fd);
+    return fd_take_ownership(&fd);
 }
 
 bool control_socket_is_gone(const struct control_socket *socket)

@@ -37,25 +37,25 @@ static int explain_load(int r)
     bool bpf = has_capability(CAP_BPF) || has_capability(CAP_SYS_ADMIN);
     bool net = has_capability(CAP_NET_ADMIN);
     if ((r == -EPERM || r == -EACCES) && !(bpf && net)) {
-        return fence_fail(-EPERM, "cannot load the kernel fence: missing %s%s%s", bpf ? "" : "CAP_BPF",
+        return fence_set_error(-EPERM, "cannot load the kernel fence: missing %s%s%s", bpf ? "" : "CAP_BPF",
                           bpf || net ? "" : " and ", net ? "" : "CAP_NET_ADMIN");
     }
     if (r != -ENOMEM && fence_verifier_has_rejected()) {
-        return fence_fail(-EOPNOTSUPP, "cannot load the kernel fence: the verifier of Linux %s rejects %s", kernel.release, fence_libbpf_text());
+        return fence_set_error(-EOPNOTSUPP, "cannot load the kernel fence: the verifier of Linux %s rejects %s", kernel.release, fence_get_libbpf_warning());
     }
     if (r == -EPERM) {
-        return fence_fail(-EPERM,
+        return fence_set_error(-EPERM,
                           "cannot load the kernel fence: not permitted (kernel %s; before 5.11 it needs "
                           "CAP_SYS_RESOURCE or a higher RLIMIT_MEMLOCK; a security module may forbid bpf()): %s",
-                          kernel.release, fence_libbpf_text());
+                          kernel.release, fence_get_libbpf_warning());
     }
     if (r == -ENOMEM) {
-        return fence_fail(r, "cannot load the kernel fence: out of memory");
+        return fence_set_error(r, "cannot load the kernel fence: out of memory");
     }
-    return fence_fail(-EOPNOTSUPP,
+    return fence_set_error(-EOPNOTSUPP,
                       "cannot load the kernel fence: kernel %s does not support it (needed: Linux 5.8 with "
                       "CONFIG_BPF_SYSCALL, CONFIG_NET_CLS_BPF, CONFIG_NET_CLS_ACT, CONFIG_NET_SCH_INGRESS): %s: %s",
-                      kernel.release, strerror(-r), fence_libbpf_text());
+                      kernel.release, strerror(-r), fence_get_libbpf_warning());
 }
 
 int fence_lock(int *ret_fd)
@@ -66,11 +66,11 @@ int fence_lock(int *ret_fd)
     AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&name, len) != 0) {
         if (errno == EADDRINUSE) {
-            return fence_fail(-errno, "another vipd runs in this network namespace");
+            return fence_set_error(-errno, "another vipd runs in this network namespace");
         }
-        return fence_if_failed(-errno, "cannot lock the kernel fence");
+        return fence_set_error_if_failed(-errno, "cannot lock the kernel fence");
     }
-    *ret_fd = fd_take(&fd);
+    *ret_fd = fd_take_ownership(&fd);
     return 0;
 }
 
@@ -83,7 +83,7 @@ static int map_time(const struct bpf_map *map, uint64_t **ret)
 {
     void *memory = mmap(NULL, lease_size(), PROT_READ | PROT_WRITE, MAP_SHARED, bpf_map__fd(map), 0);
     if (memory == MAP_FAILED) {
-        return fence_if_failed(-errno, "cannot map the kernel fence's lease");
+        return fence_set_error_if_failed(-errno, "cannot map the kernel fence's lease");
     }
     *ret = memory;
     return 0;
@@ -102,7 +102,7 @@ static void list_first(const struct fence_bpf *skeleton, struct bpf_program *ret
 static bool has_tcx(void)
 {
     struct tcx_list list;
-    return tcx_read(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
+    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
 }
 
 static int note_programs(struct fence *fence)
@@ -117,14 +117,14 @@ static int note_programs(struct fence *fence)
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {
         const uint32_t bare = i / FENCE_SIDES_N;
         const uint32_t side = i % FENCE_SIDES_N;
-        int err = fence_program_id(filters[i], &fence->prog_fd[bare][side], &fence->prog_id[bare][side]);
+        int err = fence_get_program_id(filters[i], &fence->prog_fd[bare][side], &fence->prog_id[bare][side]);
         if (err) {
             return err;
         }
         if (bpf_program__fd(first[i]) < 0) {
             continue;
         }
-        err = fence_program_id(first[i], &fence->first_fd[bare][side], &fence->first_id[bare][side]);
+        err = fence_get_program_id(first[i], &fence->first_fd[bare][side], &fence->first_id[bare][side]);
         if (err) {
             return err;
         }
@@ -186,7 +186,7 @@ static int self_test(struct fence *fence)
         return deleted;
     }
     if (while_leased || !afterwards) {
-        return fence_fail(-EOPNOTSUPP,
+        return fence_set_error(-EOPNOTSUPP,
                           "the kernel fence fails its self-test: it %s (does a time namespace shift CLOCK_BOOTTIME?)",
                           while_leased ? "drops under a running lease" : "passes after the lease's end");
     }
@@ -201,7 +201,7 @@ static int lock_and_load(struct fence *fence)
         return err;
     }
     bool tcx = has_tcx();
-    fence_libbpf_listen();
+    fence_capture_libbpf_warnings();
     fence->skeleton = load(tcx);
     for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
         fence->skeleton = load(tcx);
@@ -228,7 +228,7 @@ int fence_open(struct fence **ret)
 {
     struct fence *fence = calloc(1, sizeof(*fence));
     if (!fence) {
-        return fence_fail(-ENOMEM, "cannot open the kernel fence: out of memory");
+        return fence_set_error(-ENOMEM, "cannot open the kernel fence: out of memory");
     }
     fence->lock_fd = -1;
     int r = lock_and_load(fence);
@@ -276,7 +276,7 @@ int fence_remove_all(void)
     if (r < 0) {
         return r == -EADDRINUSE ? -EBUSY : r;
     }
-    tcx_inherit();
+    tcx_register_attached_programs();
     r = fence_place_remove_everywhere();
     (void)close(lock_fd);
     return r;
@@ -319,7 +319,7 @@ int fence_stats(const struct fence *fence, struct fence_stats *ret)
     uint64_t sums[FENCE_DROPS_N] = {0};
     int r = 0;
     for (uint32_t i = 0; r == 0 && i < FENCE_DROPS_N; i++) {
-        r = fence_sum(MAP_FD(fence, drops), &i, &sums[i], 1);
+        r = fence_sum_per_cpu_counters(MAP_FD(fence, drops), &i, &sums[i], 1);
     }
     *ret = (struct fence_stats){
         .arp_in = sums[FENCE_DROP_ARP_IN],
@@ -339,10 +339,10 @@ int fence_try(const struct fence *fence, enum fence_side side, bool bare, const 
     LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = frame, .data_size_in = (uint32_t)len, .repeat = (int)repeat);
     int r = bpf_prog_test_run_opts(fence->prog_fd[bare][side], &opts);
     if (r < 0) {
-        return fence_if_failed(r, "cannot try the kernel fence");
+        return fence_set_error_if_failed(r, "cannot try the kernel fence");
     }
     if (opts.retval != TC_ACT_SHOT && opts.retval != (uint32_t)TC_ACT_UNSPEC) {
-        return fence_fail(-EPROTO, "the kernel fence gave verdict %u", opts.retval);
+        return fence_set_error(-EPROTO, "the kernel fence gave verdict %u", opts.retval);
     }
     *ret_dropped = opts.retval == TC_ACT_SHOT;
     *ret_ns = opts.duration;

@@ -29,7 +29,7 @@ static int read_list(uint16_t type, uint32_t parent, nlsock_handler *visit, stru
     int r = NLSOCK_INTERRUPTED;
     for (unsigned i = 0; i < READINGS_MAX && r == NLSOCK_INTERRUPTED; i++) {
         *search = begun;
-        r = nlsock_query(NETLINK_ROUTE, request, visit, search);
+        r = nlsock_send_query(NETLINK_ROUTE, request, visit, search);
     }
     return r == NLSOCK_INTERRUPTED ? -EAGAIN : r;
 }

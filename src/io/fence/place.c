@@ -18,7 +18,7 @@ static int find_place(const char *dev, struct place *ret)
 {
     unsigned ifindex = if_nametoindex(dev);
     if (ifindex == 0) {
-        return fence_fail(-ENODEV, "%s: no such interface", dev);
+        return fence_set_error(-ENODEV, "%s: no such interface", dev);
     }
     *ret = (struct place){.dev = dev, .ifindex = (int)ifindex};
     return 0;
@@ -31,7 +31,7 @@ static int find_kind(struct place *place)
     AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     TEXT_COPY(request.ifr_name, place->dev);
     if (fd < 0 || ioctl(fd, SIOCGIFHWADDR, &request) != 0) {
-        return fence_if_failed(-errno, "%s: cannot read its link type", place->dev);
+        return fence_set_error_if_failed(-errno, "%s: cannot read its link type", place->dev);
     }
     switch (request.ifr_hwaddr.sa_family) {
     case ARPHRD_ETHER:
@@ -46,9 +46,9 @@ static int find_kind(struct place *place)
         place->bare = true;
         return 0;
     case ARPHRD_LOOPBACK:
-        return fence_fail(-EOPNOTSUPP, "%s: a loopback interface reaches no other host and is not fenced", place->dev);
+        return fence_set_error(-EOPNOTSUPP, "%s: a loopback interface reaches no other host and is not fenced", place->dev);
     default:
-        return fence_fail(-EOPNOTSUPP, "%s: the kernel fence does not know its link type %u", place->dev,
+        return fence_set_error(-EOPNOTSUPP, "%s: the kernel fence does not know its link type %u", place->dev,
                     (unsigned)request.ifr_hwaddr.sa_family);
     }
 }
@@ -65,7 +65,7 @@ static int find_place_and_kind(const char *dev, struct place *ret)
 static int tc_failed(int r, const struct place *place, const char *what)
 {
     if (r < 0) {
-        return fence_fail(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_libbpf_text());
+        return fence_set_error(r, "%s: cannot %s: %s (%s)", place->dev, what, strerror(-r), fence_get_libbpf_warning());
     }
     return 0;
 }
@@ -75,7 +75,7 @@ static int read_hooks(const struct place *place, struct fence_hook ret[FENCE_SID
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         int err = fence_hook_read(place->ifindex, side, &ret[side]);
         if (err) {
-            return fence_if_failed(err, "%s: cannot read its tc filters", place->dev);
+            return fence_set_error_if_failed(err, "%s: cannot read its tc filters", place->dev);
         }
     }
     return 0;
@@ -98,7 +98,7 @@ static int ensure_qdisc(const struct place *place, bool *ret_made)
     enum fence_qdisc qdisc;
     int r = fence_qdisc_read(place->ifindex, &qdisc);
     if (r == 0 && qdisc == FENCE_QDISC_NONE) {
-        r = fence_qdisc_make((unsigned)place->ifindex);
+        r = fence_qdisc_create((unsigned)place->ifindex);
         if (r == 0) {
             *ret_made = true;
             return 0;
@@ -113,7 +113,7 @@ static int ensure_qdisc(const struct place *place, bool *ret_made)
     }
     /* The older qdisc would take an egress filter too, and run it on the way in. */
     if (qdisc != FENCE_QDISC_CLSACT) {
-        return fence_fail(-EBUSY,
+        return fence_set_error(-EBUSY,
                           "%s: another program's `ingress` qdisc is in the way: it has no egress side, and a clsact "
                           "qdisc, which has both, cannot stand beside it", place->dev);
     }
@@ -193,8 +193,8 @@ static void put_first(const struct fence *fence, const struct place *place, bool
 {
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         struct tcx_list list;
-        if (tcx_read(place->ifindex, side, &list) == 0 && (!lightly || list.n > 0)) {
-            (void)!tcx_put(place->ifindex, side, fence->first_fd[place->bare][side], 0); /* judge() says what has become of it */
+        if (tcx_list_programs(place->ifindex, side, &list) == 0 && (!lightly || list.n > 0)) {
+            (void)!tcx_attach_program(place->ifindex, side, fence->first_fd[place->bare][side], 0); /* judge() says what has become of it */
         }
     }
 }
@@ -206,7 +206,7 @@ static bool is_first(const struct fence *fence, const struct place *place, enum 
         return false;
     }
     if (!fence) {
-        return tcx_knows(list->ids[0], TCX_FENCE);
+        return tcx_is_registered(list->ids[0], TCX_FENCE);
     }
     return list->ids[0] == fence->first_id[place->bare][side];
 }
@@ -214,7 +214,7 @@ static bool is_first(const struct fence *fence, const struct place *place, enum 
 uint32_t fence_first(const struct fence *fence, int ifindex, enum fence_side side)
 {
     struct tcx_list list;
-    if (tcx_read(ifindex, side, &list) != 0) {
+    if (tcx_list_programs(ifindex, side, &list) != 0) {
         return 0;
     }
     return is_first(fence, &(struct place){.bare = false}, side, &list) || is_first(fence, &(struct place){.bare = true}, side, &list) ? list.ids[0] : 0;
@@ -230,24 +230,24 @@ static int judge_filter(const struct fence *fence, const struct place *place, en
         if (first && fence_qdisc_read(place->ifindex, &qdisc) == 0 && qdisc == FENCE_QDISC_INGRESS) {
             return 0; /* there can be no filter of ours */
         }
-        return fence_fail(FENCE_ABSENT, "%s: the kernel fence is not at its %s", place->dev, name);
+        return fence_set_error(FENCE_ABSENT, "%s: the kernel fence is not at its %s", place->dev, name);
     }
     if (hook->first || first) {
         return 0;
     }
-    return fence_fail(FENCE_BEHIND, "%s: another program's tc filter is asked before the kernel fence (%s)", place->dev, name);
+    return fence_set_error(FENCE_BEHIND, "%s: another program's tc filter is asked before the kernel fence (%s)", place->dev, name);
 }
 
 static int judge_side(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_hook *hook)
 {
     struct tcx_list list;
-    int r = tcx_read(place->ifindex, side, &list);
+    int r = tcx_list_programs(place->ifindex, side, &list);
     if (r < 0 && r != -EOPNOTSUPP) {
-        return fence_if_failed(r, "%s: cannot read its tcx programs", place->dev);
+        return fence_set_error_if_failed(r, "%s: cannot read its tcx programs", place->dev);
     }
     bool first = is_first(fence, place, side, &list);
     if (list.n > 0 && !first && !is_first(NULL, place, side, &list)) {
-        return fence_fail(FENCE_BEHIND, "%s: another program's tcx program is asked before the kernel fence (%s)", place->dev,
+        return fence_set_error(FENCE_BEHIND, "%s: another program's tcx program is asked before the kernel fence (%s)", place->dev,
                           side == FENCE_IN ? "ingress" : "egress");
     }
     int filter = judge_filter(fence, place, side, hook, first);
@@ -257,7 +257,7 @@ static int judge_side(const struct fence *fence, const struct place *place, enum
     if (list.n == 0) {
         return FENCE_FILTER;
     }
-    return fence_fail(FENCE_ABSENT, "%s: the kernel fence of an earlier run is at its tcx hook", place->dev);
+    return fence_set_error(FENCE_ABSENT, "%s: the kernel fence of an earlier run is at its tcx hook", place->dev);
 }
 
 static int judge(const struct fence *fence, const struct place *place)
@@ -279,9 +279,9 @@ static int attach(const struct fence *fence, const char *dev, bool lightly)
 {
     struct place place;
     if (!fence->vips_set) {
-        return fence_fail(-EINVAL, "%s: set the VIPs first: an empty fence must not replace an earlier run's", dev);
+        return fence_set_error(-EINVAL, "%s: set the VIPs first: an empty fence must not replace an earlier run's", dev);
     }
-    fence_libbpf_listen();
+    fence_capture_libbpf_warnings();
     int r = find_place_and_kind(dev, &place);
     if (r < 0) {
         return r;
@@ -334,12 +334,12 @@ static int has_others(const char *dev, unsigned ifindex, void *ud)
 {
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         struct tcx_list list;
-        int err = tcx_read((int)ifindex, side, &list);
+        int err = tcx_list_programs((int)ifindex, side, &list);
         if (err && err != -ENODEV && err != -EOPNOTSUPP) {
             return true;
         }
         FOR_FIRST(id, list.ids, list.n) {
-            if (!tcx_knows(*id, TCX_FENCE) && !tcx_knows(*id, TCX_SERVICES)) {
+            if (!tcx_is_registered(*id, TCX_FENCE) && !tcx_is_registered(*id, TCX_SERVICES)) {
                 return true;
             }
         }
@@ -355,7 +355,7 @@ bool fence_is_alone(void)
 static int detach(const struct place *place)
 {
     struct fence_hook hooks[FENCE_SIDES_N];
-    fence_libbpf_listen();
+    fence_capture_libbpf_warnings();
     int r = read_hooks(place, hooks);
     if (r < 0) {
         return r;
@@ -367,7 +367,7 @@ static int detach(const struct place *place)
                 return r;
             }
         }
-        r = tcx_take(place->ifindex, side, TCX_FENCE);
+        r = tcx_detach_programs(place->ifindex, side, TCX_FENCE);
         if (r) {
             return r;
         }

@@ -14,7 +14,7 @@ const char *fence_error(void)
     return error_text;
 }
 
-int fence_fail(int err, const char *format, ...)
+int fence_set_error(int err, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
@@ -23,7 +23,7 @@ int fence_fail(int err, const char *format, ...)
     return err;
 }
 
-int fence_if_failed(int err, const char *format, ...)
+int fence_set_error_if_failed(int err, const char *format, ...)
 {
     char what[sizeof error_text];
     va_list args;
@@ -34,7 +34,7 @@ int fence_if_failed(int err, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(what, sizeof what, format, args);
     va_end(args);
-    return fence_fail(err, "%s: %s", what, strerror(-err));
+    return fence_set_error(err, "%s: %s", what, strerror(-err));
 }
 
 /* Keeps libbpf's first warning, unless a later one contains the verifier's reason for a rejection. */
@@ -56,7 +56,7 @@ static int capture_libbpf_warning(enum libbpf_print_level level, const char *for
     return 0;
 }
 
-const char *fence_libbpf_text(void)
+const char *fence_get_libbpf_warning(void)
 {
     return libbpf_text;
 }
@@ -66,28 +66,28 @@ bool fence_verifier_has_rejected(void)
     return is_from_verifier;
 }
 
-void fence_libbpf_listen(void)
+void fence_capture_libbpf_warnings(void)
 {
     libbpf_text[0] = '\0';
     is_from_verifier = false;
     (void)libbpf_set_print(capture_libbpf_warning);
 }
 
-struct fence_key fence_key_of(const struct addr *addr)
+struct fence_key fence_key_from_addr(const struct addr *addr)
 {
     struct fence_key key = {.family = addr->family};
     memcpy(key.addr, addr->bytes, addr_size(addr));
     return key;
 }
 
-struct addr fence_key_addr(const struct fence_key *key)
+struct addr fence_key_to_addr(const struct fence_key *key)
 {
     struct addr addr = {.family = (uint8_t)key->family};
     memcpy(addr.bytes, key->addr, sizeof addr.bytes);
     return addr;
 }
 
-int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id)
+int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id)
 {
     struct bpf_prog_info info = {0};
     uint32_t len = sizeof info;
@@ -95,10 +95,10 @@ int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *r
     *ret_fd = bpf_program__fd(program);
     int err = bpf_obj_get_info_by_fd(*ret_fd, &info, &len);
     *ret_id = info.id;
-    return fence_if_failed(err, "cannot read the id of the program %s", bpf_program__name(program));
+    return fence_set_error_if_failed(err, "cannot read the id of the program %s", bpf_program__name(program));
 }
 
-int fence_sum(int fd, const void *key, uint64_t *sums, size_t n)
+int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n)
 {
     const size_t n_values = n * (size_t)MAX(libbpf_num_possible_cpus(), 0);
     AUTO_FREE uint64_t *per_cpu = NULL;
@@ -107,14 +107,14 @@ int fence_sum(int fd, const void *key, uint64_t *sums, size_t n)
         per_cpu = HEAP_NEW(uint64_t, n_values);
     }
     if (!per_cpu) {
-        return fence_if_failed(-ENOMEM, "cannot read the kernel's counters");
+        return fence_set_error_if_failed(-ENOMEM, "cannot read the kernel's counters");
     }
     int err = bpf_map_lookup_elem(fd, key, per_cpu);
     if (err == -ENOENT) {
         return 0;
     }
     if (err) {
-        return fence_if_failed(err, "cannot read the kernel's counters");
+        return fence_set_error_if_failed(err, "cannot read the kernel's counters");
     }
     for (size_t i = 0; i < n_values; i++) {
         sums[i % n] += per_cpu[i];
@@ -128,7 +128,7 @@ int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), vo
     int first_err = 0;
 
     if (!links) {
-        return fence_if_failed(-errno, "cannot list the interfaces");
+        return fence_set_error_if_failed(-errno, "cannot list the interfaces");
     }
     for (const struct if_nameindex *link = links; link->if_index != 0; link++) {
         int err = each(link->if_name, link->if_index, ud);
@@ -171,14 +171,14 @@ int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t
         priority++;
     }
     if (number == FENCE_HANDLES_MAX || priority > FENCE_PRIORITIES_MAX) {
-        return fence_fail(-ENOSPC, "%s: others' tc filters take the first %d priorities", dev,
-                          FENCE_PRIORITIES_MAX);
+        return fence_set_error(-ENOSPC, "%s: others' tc filters take the first %d priorities", dev,
+                               FENCE_PRIORITIES_MAX);
     }
     *ret = (struct fence_filter){.handle = handle | number << 1, .priority = (uint16_t)priority};
     return 0;
 }
 
-int fence_qdisc_make(unsigned ifindex)
+int fence_qdisc_create(unsigned ifindex)
 {
     return bpf_tc_hook_create(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
 }

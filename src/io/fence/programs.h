@@ -22,34 +22,34 @@
 #define MAP_FD(owner, name) bpf_map__fd((owner)->skeleton->maps.name)
 
 /* Sets the message of fence_error() for the calling thread. Returns `err`. */
-PRINTF(2, 3) int fence_fail(int err, const char *format, ...);
+PRINTF(2, 3) int fence_set_error(int err, const char *format, ...);
 
 /* If `err` is negative, sets the message of fence_error(), followed by strerror(-err). Returns `err`. */
-PRINTF(2, 3) int fence_if_failed(int err, const char *format, ...);
+PRINTF(2, 3) int fence_set_error_if_failed(int err, const char *format, ...);
 
 /* Starts to capture libbpf's warnings on the calling thread, and forgets those captured before. */
-void fence_libbpf_listen(void);
+void fence_capture_libbpf_warnings(void);
 
-/* Returns the verifier's reason for a rejection, else libbpf's first warning since fence_libbpf_listen(),
- * else "". */
-const char *fence_libbpf_text(void);
+/* Returns the verifier's reason for a rejection, else libbpf's first warning since
+ * fence_capture_libbpf_warnings(), else "". */
+const char *fence_get_libbpf_warning(void);
 
-/* Returns whether fence_libbpf_text() is the reason for which the verifier has rejected a program. */
+/* Returns whether fence_get_libbpf_warning() is the reason for which the verifier has rejected a program. */
 bool fence_verifier_has_rejected(void);
 
 /* Converts an address to a key of the BPF maps. */
-struct fence_key fence_key_of(const struct addr *addr);
+struct fence_key fence_key_from_addr(const struct addr *addr);
 
 /* Converts a key of the BPF maps to an address. */
-struct addr fence_key_addr(const struct fence_key *key);
+struct addr fence_key_to_addr(const struct fence_key *key);
 
 /* Gets the descriptor and the kernel's id of a loaded program. Returns 0 or a negative errno. The program
  * still owns the descriptor. */
-NODISCARD int fence_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
+NODISCARD int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
 
 /* Adds the `n` counters that a per-CPU map has for `key`, of all CPUs, to `sums`. A missing key adds nothing.
  * Returns 0 or a negative errno. */
-NODISCARD int fence_sum(int fd, const void *key, uint64_t *sums, size_t n);
+NODISCARD int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n);
 
 /* Attaches a program as a tc filter. If filter->prog_id is set, it replaces the existing filter with that
  * handle. Returns 0 or a negative errno. */
@@ -65,7 +65,7 @@ NODISCARD int fence_filter_choose(const char *dev, const struct fence_hook *hook
                                   unsigned priority, struct fence_filter *ret);
 
 /* Creates the clsact qdisc of an interface. Returns 0, -EEXIST or another negative errno. */
-NODISCARD int fence_qdisc_make(unsigned ifindex);
+NODISCARD int fence_qdisc_create(unsigned ifindex);
 
 /* Removes the clsact qdisc of an interface. Returns 0, even if there is none, or a negative errno. */
 NODISCARD int fence_qdisc_remove(unsigned ifindex);

@@ -51,7 +51,7 @@ static const struct registered_program *find_registered_program(uint32_t id, enu
     return NULL;
 }
 
-bool tcx_knows(uint32_t id, enum tcx_kind kind)
+bool tcx_is_registered(uint32_t id, enum tcx_kind kind)
 {
     return find_registered_program(id, kind) != NULL;
 }
@@ -91,13 +91,13 @@ static int register_program(int fd, bool is_own, struct registered_program *ret)
     return 0;
 }
 
-void tcx_know(int fd)
+void tcx_register_program(int fd)
 {
     struct registered_program program;
     (void)!register_program(fd, false, &program); /* A foreign or unreadable program is ignored. */
 }
 
-unsigned tcx_own(int *ret_fds, unsigned max)
+unsigned tcx_get_own_programs(int *ret_fds, unsigned max)
 {
     unsigned n = 0;
     for (unsigned i = n_registered; i > 0 && n < max; i--) {
@@ -108,7 +108,7 @@ unsigned tcx_own(int *ret_fds, unsigned max)
     return n;
 }
 
-int tcx_read(int ifindex, enum fence_side side, struct tcx_list *ret)
+int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret)
 {
     uint32_t n = TCX_MAX;
     int err = bpf_prog_query(ifindex, get_attach_type(side), 0, NULL, ret->ids, &n);
@@ -169,7 +169,7 @@ static int detach_programs_of_kind(int ifindex, enum fence_side side, const stru
     return first_err;
 }
 
-int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after)
+int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after)
 {
     struct registered_program own;
 
@@ -180,7 +180,7 @@ int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after)
     /* Each round reads the hook and makes one change, until the program is in its position. */
     for (unsigned i = 0; i < ATTACH_TRIES_MAX; i++) {
         struct tcx_list list;
-        err = tcx_read(ifindex, side, &list);
+        err = tcx_list_programs(ifindex, side, &list);
         if (err < 0) {
             return err;
         }
@@ -215,11 +215,11 @@ int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after)
     return -EAGAIN;
 }
 
-int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind)
+int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind)
 {
     struct tcx_list list;
 
-    int err = tcx_read(ifindex, side, &list);
+    int err = tcx_list_programs(ifindex, side, &list);
     if (err == -EOPNOTSUPP) {
         return 0;
     }
@@ -233,23 +233,23 @@ static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud
 {
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         struct tcx_list list;
-        if (tcx_read((int)ifindex, side, &list) != 0) {
+        if (tcx_list_programs((int)ifindex, side, &list) != 0) {
             return 0;
         }
         FOR_FIRST(id, list.ids, list.n) {
-            if (tcx_knows(*id, TCX_FENCE) || tcx_knows(*id, TCX_SERVICES)) {
+            if (tcx_is_registered(*id, TCX_FENCE) || tcx_is_registered(*id, TCX_SERVICES)) {
                 continue;
             }
             AUTO_CLOSE int fd = bpf_prog_get_fd_by_id(*id);
             if (fd >= 0) {
-                tcx_know(fd);
+                tcx_register_program(fd);
             }
         }
     }
     return 0;
 }
 
-void tcx_inherit(void)
+void tcx_register_attached_programs(void)
 {
     (void)fence_each_link(register_programs_of_link, NULL); /* After an error there is nothing to inherit. */
 }

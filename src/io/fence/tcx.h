@@ -31,30 +31,30 @@ struct tcx_list
 
 /* Lists the programs on one side of an interface. Returns 0, -EOPNOTSUPP if the kernel has no tcx hook, or
  * another negative errno. */
-NODISCARD int tcx_read(int ifindex, enum fence_side side, struct tcx_list *ret);
+NODISCARD int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret);
 
 /* Attaches the program `fd` directly after the program with the id `after`, or first if `after` is 0. A
  * registered program of the same kind in that position is replaced atomically, and others of that kind are
  * detached. Returns 0, -ENOENT if `after` is not attached, -ERANGE if the hook is full, or another negative
  * errno. */
-NODISCARD int tcx_put(int ifindex, enum fence_side side, int fd, uint32_t after);
+NODISCARD int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after);
 
 /* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
-NODISCARD int tcx_take(int ifindex, enum fence_side side, enum tcx_kind kind);
+NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);
 
 /* Registers a program of a previous run of the daemon. A program that is not vipd's is ignored. The caller
  * still owns `fd`. */
-void tcx_know(int fd);
+void tcx_register_program(int fd);
 
 /* Registers all of vipd's programs at the tcx hooks of this network namespace. Without CAP_SYS_ADMIN it finds
  * none. */
-void tcx_inherit(void);
+void tcx_register_attached_programs(void);
 
 /* Gets the descriptors of at most `max` programs that this daemon has attached, the newest first, so that
  * they can be kept for its next run. Returns their number. The registry still owns the descriptors. */
-unsigned tcx_own(int *ret_fds, unsigned max);
+unsigned tcx_get_own_programs(int *ret_fds, unsigned max);
 
 /* Returns whether a program with this id and kind is registered. */
-bool tcx_knows(uint32_t id, enum tcx_kind kind);
+bool tcx_is_registered(uint32_t id, enum tcx_kind kind);
 
 #endif

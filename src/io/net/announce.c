@@ -175,7 +175,7 @@ static bool is_router(struct announce *an)
     if (!an->device.forwards) {
         an->device.forwards = '0';
         if (if_indextoname((unsigned)an->device.is.ifindex, own)) {
-            an->device.forwards = device_switch(6, own, "forwarding");
+            an->device.forwards = device_read_sysctl(6, own, "forwarding");
         }
     }
     return an->device.forwards > '0';
@@ -431,7 +431,7 @@ int announce_init(struct announce **ret, uv_loop_t *loop, const struct announce_
     }
     an->ops = *ops;
     an->ud = ud;
-    handles_timer(an, &an->timer);
+    handles_add_timer(an, &an->timer);
     int err = handles_adopt_fd(an, socket_open(AF_PACKET, SOCK_RAW, 0)); /* protocol 0: it receives nothing */
     if (err < 0) {
         handles_close(an);

@@ -160,14 +160,14 @@ static int list(struct nl_sock *sock, uint8_t family, struct sweep *sweep)
             return -EMSGSIZE;
         }
     }
-    int err = nlsock_request(sock, request, note, sweep);
+    int err = nlsock_send_request(sock, request, note, sweep);
     return MIN(err, 0);
 }
 
 static int destroy(struct nl_sock *sock, const struct found *found)
 {
     AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DESTROY, NLM_F_ACK, found->family, &found->id);
-    int err = nlsock_request(sock, request, NULL, NULL);
+    int err = nlsock_send_request(sock, request, NULL, NULL);
     return err == -ENOENT ? 0 : err; /* gone meanwhile */
 }
 
@@ -212,7 +212,7 @@ int connections_can_reset(void)
     if (err < 0) {
         return err;
     }
-    err = nlsock_request(sock, request, skip, NULL);
+    err = nlsock_send_request(sock, request, skip, NULL);
     if (err < 0) {
         return err == -ENOENT ? -EOPNOTSUPP : err;
     }

@@ -16,12 +16,12 @@
 /* Opens a sysctl of the interface. Returns the descriptor or -errno. */
 static int open_sysctl(int family, const char *dev, const char *name, int flags)
 {
-    int fd = open(PHRASE("/proc/sys/net/ipv%d/conf/%s/%s", family, dev, name), flags | O_CLOEXEC);
+    int fd = open(FORMAT_TEMP("/proc/sys/net/ipv%d/conf/%s/%s", family, dev, name), flags | O_CLOEXEC);
 
     return fd < 0 ? -errno : fd;
 }
 
-int device_switch(int family, const char *dev, const char *name)
+int device_read_sysctl(int family, const char *dev, const char *name)
 {
     AUTO_CLOSE int fd = open_sysctl(family, dev, name, O_RDONLY);
     char value = '0';
@@ -36,15 +36,15 @@ int device_switch(int family, const char *dev, const char *name)
     return n_read == 0 ? -EIO : value;
 }
 
-int device_switch_in_effect(const char *dev, const char *name)
+int device_read_effective_sysctl(const char *dev, const char *name)
 {
-    int value_for_all = device_switch(4, "all", name);
-    int value_for_interface = device_switch(4, dev, name);
+    int value_for_all = device_read_sysctl(4, "all", name);
+    int value_for_interface = device_read_sysctl(4, dev, name);
 
     return MAX(value_for_all, value_for_interface);
 }
 
-int device_set_switch(int family, const char *dev, const char *name, int value)
+int device_write_sysctl(int family, const char *dev, const char *name, int value)
 {
     AUTO_CLOSE int fd = open_sysctl(family, dev, name, O_WRONLY);
     const char character = (char)value;

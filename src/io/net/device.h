@@ -8,14 +8,14 @@
 
 /* Reads the sysctl /proc/sys/net/ipvFAMILY/conf/DEV/NAME, where `family` is 4 or 6.
  * Returns the first character of the value, such as '1', or -errno. */
-NODISCARD int device_switch(int family, const char *dev, const char *name);
+NODISCARD int device_read_sysctl(int family, const char *dev, const char *name);
 
 /* Reads the effective value of an IPv4 sysctl, which is the greater of the interface's value and the value
  * for "all". Returns the value's first character, or -errno if neither can be read. */
-NODISCARD int device_switch_in_effect(const char *dev, const char *name);
+NODISCARD int device_read_effective_sysctl(const char *dev, const char *name);
 
 /* Writes the character `value`, such as '1', to a sysctl of the interface. Returns 0 or -errno. */
-NODISCARD int device_set_switch(int family, const char *dev, const char *name, int value);
+NODISCARD int device_write_sysctl(int family, const char *dev, const char *name, int value);
 
 /* The index and the hardware address of an interface. */
 struct device_address

@@ -127,7 +127,7 @@ static int open_icmp_socket(const struct echo *echo)
     if (err < 0) {
         return err;
     }
-    return fd_take(&fd);
+    return fd_take_ownership(&fd);
 }
 
 int echo_open(struct echo *echo)
@@ -176,7 +176,7 @@ static int send_icmp_packet(const struct echo *echo, struct sockaddr_storage *to
 
     packet.checksum = 0;
     if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 itself. */
-        packet.checksum = htons(checksum_of((const uint8_t *)&packet, size));
+        packet.checksum = htons(checksum_compute((const uint8_t *)&packet, size));
     }
     for (int i = 0; i < SEND_ATTEMPTS; i++) {
         if (sendmsg(echo->fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
@@ -202,7 +202,7 @@ int echo_send(const struct echo *echo, const struct addr *to, const struct echo_
     if (echo->fd < 0) {
         return echo->fd;
     }
-    (void)sockaddr_from(&(struct endpoint){.addr = *to}, &destination);
+    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *to}, &destination);
     return send_icmp_packet(echo, &destination, source != NULL ? source : &ANY_SOURCE, packet);
 }
 
@@ -273,7 +273,7 @@ static enum read_result read_icmp_packet(const struct echo *echo, int flags, str
     if ((size_t)n_bytes < ip_header_bytes + PLAIN_PACKET_BYTES) {
         return READ_UNUSABLE;
     }
-    if (!sockaddr_to(&received->peer_name, &received->peer)) {
+    if (!sockaddr_to_endpoint(&received->peer_name, &received->peer)) {
         return READ_UNUSABLE;
     }
     memcpy(&received->packet, bytes + ip_header_bytes, sizeof received->packet);
@@ -307,18 +307,18 @@ static void handle_icmp_packet(const struct echo *echo, struct received_echo *re
 
     if (is_request && !is_error) {
         if (reply_and_detect_drop(echo, received)) {
-            cb(ud, &received->local.from, &tag, ECHO_MUTE);
+            cb(ud, &received->local.from, &tag, ECHO_REPLY_BLOCKED);
         }
         return;
     }
     if (packet->id != htons(echo->id)) {
         return;
     }
-    enum echo_outcome outcome = ECHO_ANSWERED;
+    enum echo_outcome outcome = ECHO_REPLIED;
     if (is_error) {
         outcome = ECHO_UNREACHABLE;
     } else if (received->local.ifindex == LOOPBACK_IFINDEX) {
-        outcome = ECHO_HERE;
+        outcome = ECHO_REPLIED_LOCALLY;
     }
     cb(ud, &received->peer.addr, &tag, outcome);
 }

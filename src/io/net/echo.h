@@ -29,10 +29,10 @@ struct echo_tag
 
 enum echo_outcome
 {
-    ECHO_ANSWERED = 0, /* Another host replied to the echo request. */
-    ECHO_HERE,         /* The reply came over loopback, so this host has the target address itself. */
-    ECHO_UNREACHABLE,  /* Neighbour resolution failed, or a router reported the target as unreachable. */
-    ECHO_MUTE,         /* The local firewall dropped this host's reply to a retried echo request. */
+    ECHO_REPLIED = 0,     /* Another host replied to the echo request. */
+    ECHO_REPLIED_LOCALLY, /* The reply came over loopback, so this host has the target address itself. */
+    ECHO_UNREACHABLE,     /* Neighbour resolution failed, or a router reported the target as unreachable. */
+    ECHO_REPLY_BLOCKED,   /* The local firewall dropped this host's reply to a retried echo request. */
 };
 
 /* Opens the socket, and stores the result in echo->fd. Returns the descriptor or -errno. */

@@ -12,7 +12,7 @@
 /* A dump can miss entries while others are deleted, so a flush repeats until it finds nothing. */
 #define FLUSH_ROUNDS_MAX 16
 
-/* Converts the kernel's result into the result of gateway_set() and gateway_set_rule(). */
+/* Converts the kernel's result into the result of gateway_set_route() and gateway_set_rule(). */
 static int translate_change_result(int err, bool adds)
 {
     if (adds) {
@@ -168,7 +168,7 @@ static uint8_t choose_route_scope(const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
 
-    if (route->scope != VIP_SCOPE_UNSAID) {
+    if (route->scope != VIP_SCOPE_UNSPECIFIED) {
         return route->scope;
     }
     bool is_on_link = gateway->family == 4 && route->n_hops > 0 && route->hops[0].via.family == 0;
@@ -203,7 +203,7 @@ static int add_or_delete_route(const struct gateway *gateway, bool adds, struct 
     if (err < 0) {
         return err;
     }
-    return nlsock_change(request, ret_reason);
+    return nlsock_send_change(request, ret_reason);
 }
 
 /* Clears the interface of each next hop for which the user named only a gateway. Returns whether any
@@ -243,7 +243,7 @@ static int change_route_on_any_interface(const struct gateway *gateway, bool add
     return err;
 }
 
-int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
+int gateway_set_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
     /* The route of a missing VRF must not end up in the main table. */
     if (gateway->route.vrf[0] != '\0' && gateway->route.table == 0) {
@@ -254,7 +254,7 @@ int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *
 
 /* ------------------------------------------------------------------ rules */
 
-static uint8_t map_rule_action_to_fr_act(enum vip_rule_act action)
+static uint8_t map_rule_action_to_fr_act(enum vip_rule_action action)
 {
     switch (action) {
     case VIP_RULE_LOOKUP:
@@ -314,7 +314,7 @@ nla_put_failure:
 
 static int put_rule_attributes(struct nl_msg *request, const struct vip_rule *rule)
 {
-    NLA_PUT_U32(request, FRA_PRIORITY, rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY);
+    NLA_PUT_U32(request, FRA_PRIORITY, rule->priority != 0 ? rule->priority : VIP_RULE_PRIORITY_DEFAULT);
     NLA_PUT_U8(request, FRA_PROTOCOL, GATEWAY_MARK);
     if (rule->act == VIP_RULE_GOTO) {
         NLA_PUT_U32(request, FRA_GOTO, rule->target);
@@ -355,7 +355,7 @@ int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, str
     if (err < 0) {
         return err;
     }
-    return translate_change_result(nlsock_change(request, ret_reason), adds);
+    return translate_change_result(nlsock_send_change(request, ret_reason), adds);
 }
 
 /* ------------------------------------------------------------------ deleting all marked routes and rules */
@@ -391,7 +391,7 @@ static bool delete_route_or_rule_if_marked(void *ud, const struct nlmsghdr *mess
     int type = message->nlmsg_type == RTM_NEWROUTE ? RTM_DELROUTE : RTM_DELRULE;
     AUTO_NLMSG struct nl_msg *deletion =
         nlsock_new_message(type, 0, nlmsg_data(message), (size_t)nlmsg_datalen(message));
-    int err = nlsock_change(deletion, NULL);
+    int err = nlsock_send_change(deletion, NULL);
     if (err == 0) {
         flush->n_removed++;
     } else if (flush->first_err == 0 && err != -ESRCH && err != -ENOENT) {
@@ -422,7 +422,7 @@ static int flush_marked_in_family(int dump_type, uint8_t family, uint8_t mark)
     return flush.first_err;
 }
 
-int gateway_flush(uint8_t mark)
+int gateway_flush_marked(uint8_t mark)
 {
     static const struct
     {

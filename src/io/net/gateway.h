@@ -30,7 +30,7 @@ struct gateway
  *
  * Returns 0, GATEWAY_EXISTS, -ENODEV if the route's VRF does not exist, or another -errno. If `ret_reason` is
  * not NULL, it receives the kernel's explanation of an error. */
-NODISCARD int gateway_set(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason);
+NODISCARD int gateway_set_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason);
 
 /* Adds or removes a policy routing rule of the family 4 or 6. Removing a rule that does not exist is no
  * error.
@@ -42,6 +42,6 @@ NODISCARD int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool
 
 /* Removes all rules, and the routes of all tables, whose protocol number is `mark`. Returns 0 or the first
  * -errno. */
-NODISCARD int gateway_flush(uint8_t mark);
+NODISCARD int gateway_flush_marked(uint8_t mark);
 
 #endif

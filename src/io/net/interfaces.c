@@ -202,7 +202,7 @@ static void fill_prefixes(const struct netlink *nl, int ifindex, struct link *re
  * in its files. */
 static bool refuses_ipv6(const struct netlink *nl, const char *dev)
 {
-    int value = device_switch(6, dev, "disable_ipv6");
+    int value = device_read_sysctl(6, dev, "disable_ipv6");
 
     if (value == -ENOENT) {
         return clock_ms() >= nl->renamed_ms;

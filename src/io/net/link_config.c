@@ -39,7 +39,7 @@ int link_config_set_ipv4(int ifindex, const struct link_ipv4_setting *settings, 
     if (err < 0) {
         return err;
     }
-    return nlsock_change(request, ret_reason);
+    return nlsock_send_change(request, ret_reason);
 }
 
 int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_reason)
@@ -61,7 +61,7 @@ int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_rea
     nla_nest_end(request, ipv6);
     nla_nest_end(request, families);
 
-    int err = nlsock_change(request, ret_reason);
+    int err = nlsock_send_change(request, ret_reason);
     return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err;
 }
 
@@ -70,14 +70,14 @@ int link_config_set_up(int ifindex, struct kernel_reason *ret_reason)
     const struct ifinfomsg header = {.ifi_index = ifindex, .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_SETLINK, 0, &header, sizeof header);
 
-    return nlsock_change(request, ret_reason);
+    return nlsock_send_change(request, ret_reason);
 }
 
 int link_config_delete(int ifindex, struct kernel_reason *ret_reason)
 {
     const struct ifinfomsg header = {.ifi_index = ifindex};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_DELLINK, 0, &header, sizeof header);
-    int err = nlsock_change(request, ret_reason);
+    int err = nlsock_send_change(request, ret_reason);
 
     return err == -ENODEV ? 0 : err;
 }

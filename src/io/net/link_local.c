@@ -273,7 +273,7 @@ static int send_route_copy_request(const struct route_copy *copy, int type, int 
     if (err < 0) {
         return err;
     }
-    return nlsock_change(request, NULL);
+    return nlsock_send_change(request, NULL);
 }
 
 /* Adds a route to LINK_LOCAL_TABLE. If the kernel rejects the route, a `throw` route is added instead, so
@@ -398,7 +398,7 @@ static int read_installed_and_desired_copies(bool wanted, struct route_copies *i
     return read_ipv6_routes(RT_TABLE_MAIN, &sources, desired);
 }
 
-int link_local_set(bool wanted)
+int link_local_sync_source_routes(bool wanted)
 {
     AUTO_FREE struct route_copies *installed = HEAP_NEW(struct route_copies, 1);
     AUTO_FREE struct route_copies *desired = HEAP_NEW(struct route_copies, 1);

@@ -79,7 +79,7 @@ static int put_destination_filter(struct nl_msg *request, const struct addr *ser
     return 0;
 }
 
-int masquerade_list(const struct addr *server, masquerade_cb *cb, void *ud)
+int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, void *ud)
 {
     const struct nfgenmsg header = {.nfgen_family = socket_family(server->family), .version = NFNETLINK_V0};
     struct masquerade_search search = {.server = server, .cb = cb, .ud = ud};
@@ -100,6 +100,6 @@ int masquerade_list(const struct addr *server, masquerade_cb *cb, void *ud)
     if (server->family == 4 && put_destination_filter(request, server) < 0) {
         return -EMSGSIZE;
     }
-    int err = nlsock_query(NETLINK_NETFILTER, request, report_if_masqueraded, &search);
+    int err = nlsock_send_query(NETLINK_NETFILTER, request, report_if_masqueraded, &search);
     return MIN(err, 0);
 }

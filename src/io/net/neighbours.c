@@ -20,7 +20,7 @@ static struct nl_msg *build_request(int type, unsigned ifindex, const struct add
 int neighbours_forget(unsigned ifindex, const struct addr *addr)
 {
     AUTO_NLMSG struct nl_msg *deletion = build_request(RTM_DELNEIGH, ifindex, addr);
-    int err = nlsock_change(deletion, NULL);
+    int err = nlsock_send_change(deletion, NULL);
 
     return err == -ENOENT ? 0 : err;
 }
@@ -54,7 +54,7 @@ int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *
     AUTO_NLMSG struct nl_msg *request = build_request(RTM_GETNEIGH, ifindex, addr);
 
     ret->is = NEIGHBOUR_NONE;
-    int err = nlsock_query(NETLINK_ROUTE, request, read_neighbour, ret);
+    int err = nlsock_send_query(NETLINK_ROUTE, request, read_neighbour, ret);
     return err == -ENOENT ? 0 : err;
 }
 
@@ -127,7 +127,7 @@ static int find_all(struct search *search)
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETNEIGH, NLM_F_DUMP, &header, sizeof header);
 
     search->found->n = 0;
-    int err = nlsock_query(NETLINK_ROUTE, request, look_at, search);
+    int err = nlsock_send_query(NETLINK_ROUTE, request, look_at, search);
     return MIN(err, 0);
 }
 

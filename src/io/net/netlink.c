@@ -252,7 +252,7 @@ int netlink_dump(struct netlink *nl)
     for (int i = 0; i < JOURNAL_MAX && (err == 0 || err == -ENOBUFS); i++) {
         err = rtsock_read(&nl->monitor, skip, NULL);
     }
-    err = requester_ask(nl->config.requester, read_all, &dump, sizeof dump);
+    err = requester_run_request(nl->config.requester, read_all, &dump, sizeof dump);
     if (err == REQUESTER_LATE) {
         netlink_pause(nl, dumped_late);
     }
@@ -444,7 +444,7 @@ static int open_sockets(struct netlink *nl)
     if (err < 0) {
         return err;
     }
-    /* libnl owns the descriptor, so handles_poll() must not take it over. */
+    /* libnl owns the descriptor, so handles_add_poll() must not take it over. */
     err = uv_poll_init(nl->handles.loop, &nl->poll, nl_socket_get_fd(nl->monitor.sock));
     if (err < 0) {
         return err;
@@ -468,7 +468,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
     for (int i = 0; i < config->n; i++) {
         TEXT_COPY(nl->interfaces[i], config->interfaces[i]);
     }
-    handles_timer(nl, &nl->timer);
+    handles_add_timer(nl, &nl->timer);
     int err = open_sockets(nl);
     if (err < 0) {
         handles_close(nl);
@@ -484,7 +484,7 @@ int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_con
         handles_close(nl);
         return err;
     }
-    if (route_read_list(&nl->on_link) < 0) {
+    if (route_read_subnets_and_gateways(&nl->on_link) < 0) {
         nl->on_link.n = 0; /* then addresses alone tell of subnets */
     }
     nl->n_changes = 0; /* what is there at the start is no change */

@@ -79,7 +79,7 @@ const struct mirror_link *netlink_link(const struct netlink *netlink, const char
 /* Whether there is an interface of that name, among all that the host has, that is up and has a carrier. */
 bool netlink_is_up(const struct netlink *netlink, const char *name);
 
-/* The host's on-link routes as they are now (route_read_list): an interface has their subnets, too, where it has no address of them. Read once by
+/* The host's on-link routes as they are now (route_read_subnets_and_gateways): an interface has their subnets, too, where it has no address of them. Read once by
  * netlink_init(); the kernel is not asked again, for a router may have a million routes. */
 void netlink_take_routes(struct netlink *netlink, const struct route_list *on_link);
 

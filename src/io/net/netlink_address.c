@@ -98,7 +98,7 @@ static int enable_promote_secondaries(const struct submission *submission, struc
         if (!submission->requests[i].has_secondaries || if_indextoname((unsigned)ifindex, dev) == NULL) {
             continue;
         }
-        if (device_switch_in_effect(dev, PROMOTE_SECONDARIES) > '0') {
+        if (device_read_effective_sysctl(dev, PROMOTE_SECONDARIES) > '0') {
             continue;
         }
         int err = set_promote_secondaries(ifindex, true);
@@ -180,9 +180,9 @@ static int submit_address_batch(struct netlink *nl)
     int err = 0;
 
     if (submission->n > 0) {
-        err = requester_ask(nl->config.requester, send_address_batch, submission, size);
+        err = requester_run_request(nl->config.requester, send_address_batch, submission, size);
     }
-    if (!requester_is_unanswered(err)) {
+    if (!requester_is_late_or_busy(err)) {
         apply_batch_results_to_cache(nl, submission, err);
         netlink_arm(nl);
         if (err < 0) {
@@ -439,7 +439,7 @@ static int refresh_cached_ipv6_address(struct netlink *nl, const struct addr *ad
             return 0;
         }
     }
-    int err = requester_ask(nl->config.requester, query_ipv6_address, &query, sizeof query);
+    int err = requester_run_request(nl->config.requester, query_ipv6_address, &query, sizeof query);
     if (err == 0) {
         netlink_take_address(nl, &query.found, false);
     }

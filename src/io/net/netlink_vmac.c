@@ -69,7 +69,7 @@ static int create_macvlan(struct vmac_change *change)
     if (put_macvlan_attributes(request, change) < 0) {
         return -ENOMEM;
     }
-    return nlsock_change(request, &change->reason);
+    return nlsock_send_change(request, &change->reason);
 }
 
 /* Configures a new macvlan, and sets it up.
@@ -126,14 +126,14 @@ static int apply_vmac_change(void *arg)
     }
     if (err == 0 && change->lower_name[0] != '\0') {
         /* An error is ignored, because /proc/sys is read-only in containers. */
-        (void)!device_set_switch(4, change->lower_name, ARP_ANNOUNCE, change->lower_arp_announce);
+        (void)!device_write_sysctl(4, change->lower_name, ARP_ANNOUNCE, change->lower_arp_announce);
     }
     return err;
 }
 
 static int submit_vmac_change(struct netlink *nl, struct vmac_change *change)
 {
-    int err = requester_ask(nl->config.requester, apply_vmac_change, change, sizeof *change);
+    int err = requester_run_request(nl->config.requester, apply_vmac_change, change, sizeof *change);
     int sync_err = netlink_sync(nl);
 
     if (err < 0) {
@@ -158,17 +158,17 @@ static bool is_vmac_on_interface(const struct mirror_link *link, int lower_ifind
  * original is read from an existing macvlan. Any other current value is new, and is saved in all macvlans. */
 static int sync_original_arp_announce(const struct mirror *mirror, const struct mirror_link *lower)
 {
-    int current = device_switch(4, lower->name, ARP_ANNOUNCE);
+    int current = device_read_sysctl(4, lower->name, ARP_ANNOUNCE);
 
     FOR_MIRROR_LINKS(macvlan, mirror) {
         if (!is_vmac_on_interface(macvlan, lower->ifindex)) {
             continue;
         }
         if (current == ARP_ANNOUNCE_BEST_LOCAL) {
-            return device_switch(4, macvlan->name, ARP_ANNOUNCE);
+            return device_read_sysctl(4, macvlan->name, ARP_ANNOUNCE);
         }
         /* If the write fails, the macvlan keeps the older saved value. */
-        (void)!device_set_switch(4, macvlan->name, ARP_ANNOUNCE, current);
+        (void)!device_write_sysctl(4, macvlan->name, ARP_ANNOUNCE, current);
     }
     return current;
 }
@@ -187,10 +187,10 @@ static bool is_last_vmac_on_interface(const struct mirror *mirror, const struct 
  * sets both arp_ignore and arp_announce, so arp_ignore shows whether the value was saved. */
 static int read_saved_arp_announce(const struct mirror_link *macvlan)
 {
-    if (device_switch(4, macvlan->name, "arp_ignore") != ARP_IGNORE_OTHER_INTERFACES) {
+    if (device_read_sysctl(4, macvlan->name, "arp_ignore") != ARP_IGNORE_OTHER_INTERFACES) {
         return 0;
     }
-    return device_switch(4, macvlan->name, ARP_ANNOUNCE);
+    return device_read_sysctl(4, macvlan->name, ARP_ANNOUNCE);
 }
 
 /* Deletes a macvlan. With the last macvlan, the lower interface gets its original arp_announce back, unless
@@ -203,7 +203,7 @@ static int delete_macvlan(struct netlink *nl, const struct mirror_link *macvlan)
     bool needs_restoring =
         saved > 0 && saved != ARP_ANNOUNCE_BEST_LOCAL && is_last_vmac_on_interface(&nl->mirror, macvlan);
 
-    if (needs_restoring && device_switch(4, lower_name, ARP_ANNOUNCE) == ARP_ANNOUNCE_BEST_LOCAL) {
+    if (needs_restoring && device_read_sysctl(4, lower_name, ARP_ANNOUNCE) == ARP_ANNOUNCE_BEST_LOCAL) {
         TEXT_COPY(change.lower_name, lower_name);
     }
     return submit_vmac_change(nl, &change);
@@ -279,7 +279,7 @@ int netlink_vmac_tidy(struct netlink *nl)
         char name[DEV_SIZE];
         TEXT_COPY(name, link->name);
         int err = delete_macvlan(nl, link);
-        if (err < 0 && !requester_is_unanswered(err)) {
+        if (err < 0 && !requester_is_late_or_busy(err)) {
             log_write(LOG_NETLINK, "what=\"removing a virtual MAC address\" dev=%s error=\"%s\"", name,
                       strerror(-err));
         }

@@ -78,7 +78,7 @@ static int create_netlink_socket(int protocol, int type_flags, struct nl_sock **
         nl_socket_free(sock);
         return -EBADF;
     }
-    (void)fd_take(&fd); /* libnl closes the descriptor from now on. */
+    (void)fd_take_ownership(&fd); /* libnl closes the descriptor from now on. */
 
     nl_socket_disable_auto_ack(sock);
     nl_socket_disable_msg_peek(sock);
@@ -228,7 +228,7 @@ static int send_request_and_wait(struct nl_sock *sock, struct nl_msg *request,
     return pending->interrupted ? NLSOCK_INTERRUPTED : 0;
 }
 
-int nlsock_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler, void *ud)
+int nlsock_send_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler, void *ud)
 {
     struct pending_request pending = {.handler = handler, .ud = ud};
 
@@ -254,7 +254,7 @@ static int send_request_on_new_socket(int protocol, struct nl_msg *request, stru
     return send_request_and_wait(sock, request, pending);
 }
 
-int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason)
+int nlsock_send_change(struct nl_msg *request, struct kernel_reason *ret_reason)
 {
     struct pending_request pending = {.handler = NULL};
 
@@ -268,7 +268,7 @@ int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason)
     return err;
 }
 
-int nlsock_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud)
+int nlsock_send_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud)
 {
     struct pending_request pending = {.handler = handler, .ud = ud};
 
@@ -319,7 +319,7 @@ int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_han
     dump.family = get_message_family(nlmsg_hdr(request));
     nlmsg_hdr(request)->nlmsg_flags |= NLM_F_DUMP;
 
-    int err = nlsock_query(NETLINK_ROUTE, request, skip_other_families, &dump);
+    int err = nlsock_send_query(NETLINK_ROUTE, request, skip_other_families, &dump);
     if (err == NLSOCK_INTERRUPTED || err == -EAFNOSUPPORT || err == -EOPNOTSUPP) {
         return 0;
     }

@@ -75,7 +75,8 @@ NODISCARD int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void
  *
  * The kernel starts no second dump on a socket, so a handler that stops a dump makes the socket useless.
  * Returns 0, NLSOCK_INTERRUPTED or -errno. */
-NODISCARD int nlsock_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler, void *ud);
+NODISCARD int nlsock_send_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler,
+                                  void *ud);
 
 /* Receives the kernel's ack of the request with the given index. `err` is 0 or -errno. */
 typedef void nlsock_ack_handler(void *ud, size_t index, int err, const struct kernel_reason *reason);
@@ -93,11 +94,11 @@ NODISCARD int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requ
  *
  * Returns 0 or -errno. If `ret_reason` is not NULL, it receives the kernel's error message, which may be
  * empty. */
-NODISCARD int nlsock_change(struct nl_msg *request, struct kernel_reason *ret_reason);
+NODISCARD int nlsock_send_change(struct nl_msg *request, struct kernel_reason *ret_reason);
 
 /* Sends a query or a dump request, and passes each reply to the handler. Returns 0, NLSOCK_INTERRUPTED or
  * -errno. */
-NODISCARD int nlsock_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud);
+NODISCARD int nlsock_send_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud);
 
 /* Dumps the routes or rules of the address family that the request's header names.
  *

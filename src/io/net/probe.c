@@ -134,7 +134,7 @@ int probe_init(struct probe **ret, uv_loop_t *loop, const struct probe_ops *ops,
     }
     probe->ops = *ops;
     probe->ud = ud;
-    handles_timer(probe, &probe->timer);
+    handles_add_timer(probe, &probe->timer);
     int err = handles_adopt_fd(probe, socket_open(AF_PACKET, SOCK_RAW, 0));
     if (err < 0) {
         handles_close(probe);

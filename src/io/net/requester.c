@@ -53,25 +53,25 @@ int requester_open(struct requester **ret, uv_loop_t *loop, void (*on_idle)(void
 void requester_close(struct requester *requester)
 {
     if (requester != NULL) {
-        requester_settle(requester);
+        requester_wait_until_idle(requester);
         worker_stop(requester->worker);
         free(requester);
     }
 }
 
-bool requester_is_late(const struct requester *requester)
+bool requester_has_late_request(const struct requester *requester)
 {
     return requester != NULL && requester->is_late;
 }
 
-void requester_set_patience(struct requester *requester, int timeout_ms)
+void requester_set_timeout(struct requester *requester, int timeout_ms)
 {
     if (requester != NULL) {
         requester->timeout_ms = timeout_ms;
     }
 }
 
-void requester_settle(struct requester *requester)
+void requester_wait_until_idle(struct requester *requester)
 {
     if (requester != NULL) {
         (void)worker_await(requester->worker, NO_TIMEOUT); /* A wait without a timeout cannot fail. */
@@ -104,7 +104,7 @@ static void on_request_completed(void *ud)
     completed.on_idle(completed.on_idle_ud, clock_ms() - completed.started_ms);
 }
 
-int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size)
+int requester_run_request(struct requester *requester, int (*request)(void *arg), void *arg, size_t size)
 {
     if (requester == NULL) {
         return request(arg);

@@ -29,28 +29,29 @@ NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop,
 void requester_close(struct requester *requester);
 
 /* Returns whether a request has exceeded the timeout and is still running. `requester` may be NULL. */
-bool requester_is_late(const struct requester *requester);
+bool requester_has_late_request(const struct requester *requester);
 
 /* Sets how long the loop waits for one request. The default of -1 means no limit. `requester` may be NULL. */
-void requester_set_patience(struct requester *requester, int timeout_ms);
+void requester_set_timeout(struct requester *requester, int timeout_ms);
 
 /* Blocks until the running request, if any, has completed and its callbacks have been called.
  * `requester` may be NULL. */
-void requester_settle(struct requester *requester);
+void requester_wait_until_idle(struct requester *requester);
 
 /* Runs request() in the requester's thread on a copy of the `size` bytes at `arg`. If the request completes
  * in time, the modified copy is written back to `arg`. If `requester` is NULL, request(arg) runs directly.
  *
  * Returns the result of request(), REQUESTER_LATE, REQUESTER_BUSY or -ENOMEM. */
-NODISCARD int requester_ask(struct requester *requester, int (*request)(void *arg), void *arg, size_t size);
+NODISCARD int requester_run_request(struct requester *requester, int (*request)(void *arg), void *arg,
+                                    size_t size);
 
 /* Registers a callback for the request that has just returned REQUESTER_LATE. When that request completes,
  * the loop calls `on_late_result` with the request's copy of its argument and with its result. */
 void requester_set_late_callback(struct requester *requester,
                                  void (*on_late_result)(void *ud, void *arg, int result), void *ud);
 
-/* Returns whether a result of requester_ask() is REQUESTER_LATE or REQUESTER_BUSY. */
-static inline bool requester_is_unanswered(int result)
+/* Returns whether a result of requester_run_request() is REQUESTER_LATE or REQUESTER_BUSY. */
+static inline bool requester_is_late_or_busy(int result)
 {
     return result == REQUESTER_LATE || result == REQUESTER_BUSY;
 }

@@ -47,7 +47,7 @@ static bool report_next_hops(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud)
+int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud)
 {
     const struct rtmsg header = {.rtm_family = socket_family(family), .rtm_protocol = mark};
     struct route_reader reader = {.table = table, .cb = cb, .ud = ud};
@@ -127,14 +127,14 @@ static bool collect_subnet_or_gateway(void *ud, const struct route *route)
     return true;
 }
 
-int route_read_list(struct route_list *ret)
+int route_read_subnets_and_gateways(struct route_list *ret)
 {
     memset(ret, 0, sizeof *ret);
-    int err = route_each(4, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
+    int err = route_for_each_hop(4, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
     if (err < 0) {
         return err;
     }
-    return route_each(6, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
+    return route_for_each_hop(6, ROUTE_TABLE_MAIN, 0, collect_subnet_or_gateway, ret);
 }
 
 /* ------------------------------------------------------------------ the host's default gateways */
@@ -157,12 +157,12 @@ static bool collect_default_gateway(void *ud, const struct route *route)
     return true;
 }
 
-int route_gateways(void *gateways)
+int route_read_default_gateways(void *gateways)
 {
     struct gateways *found = gateways;
 
     found->n = 0;
-    return route_each(found->family, ROUTE_TABLE_MAIN, 0, collect_default_gateway, found);
+    return route_for_each_hop(found->family, ROUTE_TABLE_MAIN, 0, collect_default_gateway, found);
 }
 
 /* ------------------------------------------------------------------ the route lookup for one packet */
@@ -187,13 +187,14 @@ static int put_route_lookup_attributes(struct nl_msg *request, const struct rout
     if (nlsock_put_addr(request, RTA_SRC, &packet->from) < 0) {
         return -EMSGSIZE;
     }
-    if (packet->comes_by != 0 && nla_put_u32(request, RTA_IIF, (uint32_t)packet->comes_by) < 0) {
+    if (packet->incoming_ifindex != 0 &&
+        nla_put_u32(request, RTA_IIF, (uint32_t)packet->incoming_ifindex) < 0) {
         return -EMSGSIZE;
     }
     return 0;
 }
 
-int route_follow(void *arg)
+int route_look_up_next_hop(void *arg)
 {
     struct route_packet *packet = arg;
     const struct rtmsg header = {
@@ -210,7 +211,7 @@ int route_follow(void *arg)
     if (put_route_lookup_attributes(request, packet) < 0) {
         return -ENOMEM;
     }
-    return nlsock_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
+    return nlsock_send_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
 }
 
 /* ------------------------------------------------------------------ the table of a VRF */
@@ -232,7 +233,7 @@ static bool match_vrf_by_name(void *ud, const struct nlmsghdr *message)
     return search->table == 0;
 }
 
-int vrf_table(const char *name, uint32_t *ret)
+int route_find_vrf_table(const char *name, uint32_t *ret)
 {
     const struct ifinfomsg header = {.ifi_family = AF_UNSPEC};
     struct vrf_search search = {.name = name};
@@ -251,7 +252,7 @@ int vrf_table(const char *name, uint32_t *ret)
     }
     nla_nest_end(request, info);
 
-    int err = nlsock_query(NETLINK_ROUTE, request, match_vrf_by_name, &search);
+    int err = nlsock_send_query(NETLINK_ROUTE, request, match_vrf_by_name, &search);
     if (err < 0) {
         return err;
     }
@@ -335,8 +336,8 @@ static bool collect_host_rule(void *ud, const struct nlmsghdr *message)
      * means that the table has no gateway. */
     uint8_t family = parsed.source.addr.family;
     int32_t *main_ifindex = family == 6 ? &rules->main[1] : &rules->main[0];
-    (void)!route_each(family, RT_TABLE_MAIN, 0, find_default_route_interface, main_ifindex);
-    (void)!route_each(family, parsed.table, 0, find_gateway_interface, &entry->ifindex);
+    (void)!route_for_each_hop(family, RT_TABLE_MAIN, 0, find_default_route_interface, main_ifindex);
+    (void)!route_for_each_hop(family, parsed.table, 0, find_gateway_interface, &entry->ifindex);
     return true;
 }
 

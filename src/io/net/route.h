@@ -38,7 +38,8 @@ struct next_hop
 {
     int ifindex;
     struct addr via; /* the gateway, or an address of family 0 if the destination is on-link */
-    bool everywhere; /* A default route uses this next hop. Only route_read_list() sets the field. */
+    bool everywhere; /* A default route uses this next hop. Only route_read_subnets_and_gateways() sets the
+                        field. */
 };
 
 /* The on-link subnets and the gateways of the main table. Two lists are compared with memcmp(). */
@@ -59,14 +60,14 @@ typedef bool route_cb(void *ud, const struct route *route);
 
 /* Calls `cb` for each next hop of the unicast routes in `table` whose protocol number is `mark`. If `mark` is
  * 0, the first ROUTE_DUMP_MESSAGES_MAX routes of any protocol are read. Returns 0 or -errno. */
-NODISCARD int route_each(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
+NODISCARD int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
 
 /* Reads the on-link subnets and all gateways of the main table, up to the capacity of the list. Host routes,
  * default routes, and routes to link-local or multicast addresses do not count as subnets. Returns 0 or
  * -errno. */
-NODISCARD int route_read_list(struct route_list *ret);
+NODISCARD int route_read_subnets_and_gateways(struct route_list *ret);
 
-/* The input and output of route_gateways(). */
+/* The input and output of route_read_default_gateways(). */
 struct gateways
 {
     uint8_t family; /* input: the address family, 4 or 6 */
@@ -76,28 +77,28 @@ struct gateways
 };
 
 /* Finds the first default route that has gateways, and stores them in `gateways`, which points to a struct
- * gateways. Returns 0 or -errno. The function has the signature of a callback of requester_ask(). */
-NODISCARD int route_gateways(void *gateways);
+ * gateways. Returns 0 or -errno. The function has the signature of a callback of requester_run_request(). */
+NODISCARD int route_read_default_gateways(void *gateways);
 
-/* The input and output of route_follow(): an outgoing packet with a local source, or an incoming
+/* The input and output of route_look_up_next_hop(): an outgoing packet with a local source, or an incoming
  * IPv4 packet. */
 struct route_packet
 {
     struct addr from;
     struct addr to;
-    int comes_by;        /* the index of the incoming interface, or 0 for an outgoing packet */
-    struct next_hop hop; /* output: the next hop that the kernel chooses */
+    int incoming_ifindex; /* the index of the incoming interface, or 0 for an outgoing packet */
+    struct next_hop hop;  /* output: the next hop that the kernel chooses */
 };
 
 /* Looks up the next hop of `packet`, which points to a struct route_packet, as `ip route get` does.
  *
  * Returns 0, or -errno if there is no route. The error is -EINVAL or -EXDEV for an incoming packet that a
- * strict rp_filter would drop. The function has the signature of a callback of requester_ask(). */
-NODISCARD int route_follow(void *packet);
+ * strict rp_filter would drop. The function has the signature of a callback of requester_run_request(). */
+NODISCARD int route_look_up_next_hop(void *packet);
 
 /* Looks up the routing table of the VRF `name`. Returns 0, -ENODEV if there is no such VRF, or another
  * -errno. */
-NODISCARD int vrf_table(const char *name, uint32_t *ret);
+NODISCARD int route_find_vrf_table(const char *name, uint32_t *ret);
 
 /* ------------------------------------------------------------------ the host's policy routing rules
  *

@@ -247,7 +247,7 @@ int rtsock_dump(struct rtsock *rt, uint16_t type, rtsock_cb *cb, void *ud)
     static const struct ifinfomsg ALL = {.ifi_family = AF_UNSPEC}; /* A struct ifaddrmsg is shorter, and all zeros too. */
     size_t header_size = type == RTM_GETLINK ? sizeof(struct ifinfomsg) : sizeof(struct ifaddrmsg);
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, NLM_F_DUMP, &ALL, header_size);
-    return nlsock_request(rt->sock, request, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
+    return nlsock_send_request(rt->sock, request, tell, &(struct reader){.rt = rt, .cb = cb, .ud = ud});
 }
 
 /* ------------------------------------------------------------------ requests */
@@ -363,7 +363,7 @@ int rtsock_lookup6(struct rtsock *rt, const struct addr *addr, int ifindex, stru
     if (question == NULL || nlsock_put_addr(question, IFA_ADDRESS, addr) < 0) {
         return -ENOMEM;
     }
-    int err = nlsock_request(rt->sock, question, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
+    int err = nlsock_send_request(rt->sock, question, tell, &(struct reader){.rt = rt, .cb = keep_address, .ud = &found});
     if (err == -EADDRNOTAVAIL || err == -ENODEV) {
         return RTSOCK_NONE;
     }

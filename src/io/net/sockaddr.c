@@ -34,7 +34,7 @@ void socket_room(int fd, int option, int bytes)
 int socket_to(const struct addr *from, const struct endpoint *to, int type)
 {
     struct sockaddr_storage name;
-    socklen_t len = sockaddr_from(to, &name);
+    socklen_t len = sockaddr_from_endpoint(to, &name);
     AUTO_CLOSE int fd = -1;
 
     if (from) {
@@ -48,7 +48,7 @@ int socket_to(const struct addr *from, const struct endpoint *to, int type)
     if (connect(fd, (struct sockaddr *)&name, len) < 0 && errno != EINPROGRESS) {
         return -errno;
     }
-    return fd_take(&fd);
+    return fd_take_ownership(&fd);
 }
 
 int socket_await(int fd, int ms)
@@ -83,7 +83,7 @@ bool sockaddr_is_local(const struct addr *addr)
 int sockaddr_bound(const struct endpoint *at, int type)
 {
     struct sockaddr_storage name;
-    socklen_t len = sockaddr_from(at, &name);
+    socklen_t len = sockaddr_from_endpoint(at, &name);
     bool six = at->addr.family == 6, stream = type == SOCK_STREAM;
     const struct
     {
@@ -115,7 +115,7 @@ int sockaddr_bound(const struct endpoint *at, int type)
     if (bind(fd, (const struct sockaddr *)&name, len) < 0) {
         return -errno;
     }
-    return fd_take(&fd);
+    return fd_take_ownership(&fd);
 }
 
 int sockaddr_own(int fd, struct endpoint *ret)
@@ -126,7 +126,7 @@ int sockaddr_own(int fd, struct endpoint *ret)
     if (getsockname(fd, (struct sockaddr *)&address, &len) < 0) {
         return -errno;
     }
-    if (!sockaddr_to(&address, ret)) {
+    if (!sockaddr_to_endpoint(&address, ret)) {
         return -EAFNOSUPPORT;
     }
     return 0;

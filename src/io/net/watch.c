@@ -248,7 +248,7 @@ static void close_socket(void *ud)
 
 static void forget(void *port)
 {
-    handles_drop(((struct port *)port)->watch);
+    handles_release_ref(((struct port *)port)->watch);
     free(port);
 }
 
@@ -317,7 +317,7 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
     }
     fd = -1;
     watch->ports = port;
-    handles_hold(watch);
+    handles_add_ref(watch);
     return uv_poll_start(&port->poll, UV_READABLE, on_readable);
 }
 

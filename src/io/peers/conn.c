@@ -362,7 +362,7 @@ static void stream_closed(void *ud)
 
     LIST_REMOVE(conn, others);
     free(conn);
-    handles_drop(peers);
+    handles_release_ref(peers);
 }
 
 static const struct stream_ops STREAM_OPS = {
@@ -453,7 +453,7 @@ struct conn *conn_new(struct peers *peers, bool dialled, uint64_t id)
     conn->id = id;
     conn->due_ms = PEERS_NEVER;
     LIST_INSERT_HEAD(&peers->conns, conn, others);
-    handles_hold(peers);
+    handles_add_ref(peers);
     stream_init(&conn->stream, peers->handles.loop, peers->tls, peers->scratch, &STREAM_OPS, conn, 0);
     return conn;
 }

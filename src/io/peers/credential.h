@@ -13,7 +13,7 @@
 struct credential;
 
 /* Generates a private key in the form in which it is stored. Returns 0, or -EIO if OpenSSL fails. */
-NODISCARD int credential_make(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len);
+NODISCARD int credential_generate_key(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len);
 
 /* Loads a stored private key. Returns 0, -ENOMEM, or -EBADMSG if the bytes are not a key. The caller frees
  * *ret with credential_close(). */
@@ -23,7 +23,7 @@ NODISCARD int credential_open(struct credential **ret, const uint8_t *der, size_
 void credential_close(struct credential *credential);
 
 /* Returns the public key: CREDENTIAL_SIZE bytes that are never all zero. The credential owns the memory. */
-const uint8_t *credential_public(const struct credential *credential);
+const uint8_t *credential_get_public_key(const struct credential *credential);
 
 /* Signs `data` with the private key. The signature has *ret_len bytes. Returns 0, or -EIO if OpenSSL fails.
  */
@@ -31,7 +31,7 @@ NODISCARD int credential_sign(const struct credential *credential, const void *d
                               uint8_t ret[PROOF_MAX], size_t *ret_len);
 
 /* Returns whether `proof` is a valid signature of `data` for the public key `public`. */
-bool credential_signed(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,
-                       const uint8_t *proof, size_t proof_len);
+bool credential_verify_signature(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,
+                                 const uint8_t *proof, size_t proof_len);
 
 #endif

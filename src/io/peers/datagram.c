@@ -70,7 +70,7 @@ static void deliver(struct datagram *datagram, unsigned i)
     note_overflow(datagram, &header->msg_hdr);
     if (header->msg_len > PACKET_MAX) {
         datagram->counters.oversize++;
-    } else if (!sockaddr_to(&datagram->names[i], &from)) {
+    } else if (!sockaddr_to_endpoint(&datagram->names[i], &from)) {
         datagram->counters.failed++;
     } else {
         datagram->counters.received++;
@@ -149,7 +149,7 @@ bool datagram_send(struct datagram *datagram, const struct endpoint *to, const v
         datagram->counters.failed++;
         return false;
     }
-    socklen_t name_len = sockaddr_from(to, &name);
+    socklen_t name_len = sockaddr_from_endpoint(to, &name);
     do {
         n = sendto(datagram->handles.fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL, (const struct sockaddr *)&name, name_len);
     } while (n < 0 && errno == EINTR);
@@ -186,7 +186,7 @@ int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *w
 static int open_socket(struct datagram *datagram, const struct endpoint *at)
 {
     int fd = sockaddr_bound(at, SOCK_DGRAM);
-    int err = handles_poll(datagram, &datagram->poll, fd, readable);
+    int err = handles_add_poll(datagram, &datagram->poll, fd, readable);
 
     if (err < 0) {
         return err;

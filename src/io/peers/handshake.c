@@ -59,7 +59,7 @@ void proof_give(struct conn *conn, struct hello *hello)
     if (credential_sign(own, &secret, sizeof secret, hello->proof, &len) != 0) {
         return;
     }
-    memcpy(hello->credential, credential_public(own), sizeof hello->credential);
+    memcpy(hello->credential, credential_get_public_key(own), sizeof hello->credential);
     hello->proof_len = (uint8_t)len;
 }
 
@@ -73,7 +73,8 @@ bool tls_session_proves(struct tls_session *session, bool dialled, const struct 
     if (export_proof_secret(session, dialled, &secret) != 0) {
         return false;
     }
-    return credential_signed(hello->credential, &secret, sizeof secret, hello->proof, hello->proof_len);
+    return credential_verify_signature(hello->credential, &secret, sizeof secret, hello->proof,
+                                       hello->proof_len);
 }
 
 void proof_take(struct conn *conn, struct hello *hello)

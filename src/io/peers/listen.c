@@ -169,7 +169,7 @@ int peers_listen(struct peers *peers)
         return err;
     }
     handles_add(peers, &peers->listener);
-    handles_timer(peers, &peers->timer);
+    handles_add_timer(peers, &peers->timer);
     err = uv_tcp_open(&peers->listener, fd);
     if (err < 0) {
         return err;

@@ -6,7 +6,7 @@
 #include "io/peers/seal.h"
 #include "io/peers/tls_key.h"
 
-const char *openssl_lacks(void)
+const char *openssl_find_missing_algorithm(void)
 {
     uint8_t private_key[CREDENTIAL_PRIVATE_MAX];
     size_t len;
@@ -15,9 +15,9 @@ const char *openssl_lacks(void)
     struct tls *tls = NULL;
     const char *missing = NULL;
 
-    if (!tls_key_derives()) {
+    if (!tls_key_is_hkdf_available()) {
         missing = "HKDF with SHA-384";
-    } else if (credential_make(private_key, &len)) {
+    } else if (credential_generate_key(private_key, &len)) {
         missing = "ECDSA with P-256";
     } else if (seal_put(&seal, "", 0, sealed)) {
         missing = SEAL_CIPHER;

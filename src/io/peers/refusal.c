@@ -55,5 +55,5 @@ void peers_tell_refused(struct conn *conn, enum refusal refusal, const struct he
         return;
     }
     const char *name = hello != NULL ? hello->name : "";
-    peers->ops.refused(peers->ud, PHRASE("%s%s%s", name, name[0] != '\0' ? " at " : "", ENDPOINT_TEXT(&conn->remote)), reason, before == UINT32_MAX ? before : before + 1);
+    peers->ops.refused(peers->ud, FORMAT_TEMP("%s%s%s", name, name[0] != '\0' ? " at " : "", ENDPOINT_TEXT(&conn->remote)), reason, before == UINT32_MAX ? before : before + 1);
 }

@@ -279,7 +279,7 @@ int stream_dial(struct stream *stream, const struct endpoint *from, const struct
     if (r < 0) {
         return r;
     }
-    sockaddr_from(to, &address);
+    sockaddr_from_endpoint(to, &address);
     return uv_tcp_connect(&stream->connect, &stream->tcp, (const struct sockaddr *)&address, connect_done);
 }
 
@@ -300,7 +300,7 @@ int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_time
     if (err < 0) {
         return err;
     }
-    if (!sockaddr_to(&address, ret_from)) {
+    if (!sockaddr_to_endpoint(&address, ret_from)) {
         return -EAFNOSUPPORT;
     }
     return start(stream);

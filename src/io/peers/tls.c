@@ -90,7 +90,7 @@ static int find_invitation(SSL *ssl, const unsigned char *id, SSL_SESSION **ret)
     struct tls_key key;
 
     for (unsigned i = 0; i < session->tls->n_keys; i++) {
-        if (tls_key_invited(&session->tls->keys[i], session->tls->cluster, id, &session->invited_until_s, &key)) {
+        if (tls_key_match_invitation(&session->tls->keys[i], session->tls->cluster, id, &session->invited_until_s, &key)) {
             session->offer = TLS_FAILURE_NONE;
             session->key = key.id;
             *ret = make_psk(ssl, &key);
@@ -187,7 +187,7 @@ void tls_free(struct tls *tls)
 void tls_set_invitation(struct tls *tls, const struct invitation *invitation)
 {
     explicit_bzero(tls->keys, sizeof tls->keys);
-    tls_key_of_invitation(invitation, &tls->keys[0]);
+    tls_key_derive_from_invitation(invitation, &tls->keys[0]);
     tls->n_keys = 1;
 }
 

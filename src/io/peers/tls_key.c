@@ -45,7 +45,7 @@ static bool run_hkdf(const uint8_t key[TLS_KEY_SIZE], const char *purpose, const
     return ok;
 }
 
-/* HKDF is not expected to fail here, because openssl_lacks() has tested it at startup. */
+/* HKDF is not expected to fail here, because openssl_find_missing_algorithm() has tested it at startup. */
 static void derive_or_abort(const uint8_t key[TLS_KEY_SIZE], const char *purpose, const char *cluster,
                             uint8_t *ret, size_t len)
 {
@@ -79,7 +79,7 @@ void tls_key_derive(const uint8_t key[TLS_KEY_SIZE], const char *cluster, struct
     ret->id = read_nonzero_u64(ret->identity);
 }
 
-bool tls_key_derives(void)
+bool tls_key_is_hkdf_available(void)
 {
     static const uint8_t KEY[TLS_KEY_SIZE] = {1};
     uint8_t bytes[TLS_KEY_HALF];
@@ -90,7 +90,8 @@ bool tls_key_derives(void)
 static void derive_invitation_secret(const uint8_t inviting[TLS_KEY_SIZE], const char *cluster,
                                      uint64_t until_s, uint8_t ret[INVITATION_SECRET_SIZE])
 {
-    derive_or_abort(inviting, PHRASE("vipd 1 invitation %ju", until_s), cluster, ret, INVITATION_SECRET_SIZE);
+    derive_or_abort(inviting, FORMAT_TEMP("vipd 1 invitation %ju", until_s), cluster, ret,
+                    INVITATION_SECRET_SIZE);
 }
 
 void tls_invite(const uint8_t key[TLS_KEY_SIZE], struct invitation *invitation)
@@ -103,7 +104,7 @@ void tls_invite(const uint8_t key[TLS_KEY_SIZE], struct invitation *invitation)
     explicit_bzero(&derived, sizeof derived);
 }
 
-void tls_key_of_invitation(const struct invitation *invitation, struct tls_key *ret)
+void tls_key_derive_from_invitation(const struct invitation *invitation, struct tls_key *ret)
 {
     *ret = (struct tls_key){
         .id = invitation->key, .identity_len = TLS_INVITED_SIZE, .identity = {INVITATION_IDENTITY_TAG}};
@@ -112,8 +113,8 @@ void tls_key_of_invitation(const struct invitation *invitation, struct tls_key *
     derive_or_abort(invitation->secret, "vipd 1 psk", invitation->cluster, ret->secret, sizeof ret->secret);
 }
 
-bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8_t *identity,
-                     uint64_t *ret_until_s, struct tls_key *ret)
+bool tls_key_match_invitation(const struct tls_key *key, const char *cluster, const uint8_t *identity,
+                              uint64_t *ret_until_s, struct tls_key *ret)
 {
     struct invitation invitation = {.until_s = read_nonzero_u64(identity + 1),
                                     .key = read_nonzero_u64(identity + 1 + 8)};
@@ -124,7 +125,7 @@ bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8
     }
     TEXT_COPY(invitation.cluster, cluster);
     derive_invitation_secret(key->inviting, cluster, invitation.until_s, invitation.secret);
-    tls_key_of_invitation(&invitation, ret);
+    tls_key_derive_from_invitation(&invitation, ret);
     *ret_until_s = invitation.until_s;
     explicit_bzero(&invitation, sizeof invitation);
     return true;
@@ -150,7 +151,7 @@ static int encode_private_key(const EVP_PKEY *key, uint8_t ret[CREDENTIAL_PRIVAT
     return i2d_PrivateKey(key, &ret);
 }
 
-int credential_make(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len)
+int credential_generate_key(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len)
 {
     EVP_PKEY *key = EVP_EC_gen(CURVE_NAME);
     int len = -1;
@@ -212,7 +213,7 @@ void credential_close(struct credential *credential)
     }
 }
 
-const uint8_t *credential_public(const struct credential *credential)
+const uint8_t *credential_get_public_key(const struct credential *credential)
 {
     return credential->public;
 }
@@ -255,8 +256,8 @@ static EVP_PKEY *decode_public_key(const uint8_t public[CREDENTIAL_SIZE])
     return key;
 }
 
-bool credential_signed(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,
-                       const uint8_t *proof, size_t proof_len)
+bool credential_verify_signature(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,
+                                 const uint8_t *proof, size_t proof_len)
 {
     EVP_PKEY *key = decode_public_key(public);
     EVP_MD_CTX *context = NULL;

@@ -25,17 +25,17 @@ struct tls_key
 
 /* Returns whether OpenSSL, as this host configures it, provides HKDF with SHA-384. The other functions abort
  * if it does not. */
-bool tls_key_derives(void);
+bool tls_key_is_hkdf_available(void);
 
 /* Derives the pre-shared key for connections between the nodes of a cluster. */
 void tls_key_derive(const uint8_t key[TLS_KEY_SIZE], const char *cluster, struct tls_key *ret);
 
 /* Derives the pre-shared key with which a joining host presents its invitation. */
-void tls_key_of_invitation(const struct invitation *invitation, struct tls_key *ret);
+void tls_key_derive_from_invitation(const struct invitation *invitation, struct tls_key *ret);
 /* Returns whether `identity`, which has TLS_INVITED_SIZE bytes, names an invitation made from `key`. If so,
  * `ret` receives the invitation's pre-shared key, and `ret_until_s` its expiry as Unix time, which is never
  * 0. */
-bool tls_key_invited(const struct tls_key *key, const char *cluster, const uint8_t *identity,
-                     uint64_t *ret_until_s, struct tls_key *ret);
+bool tls_key_match_invitation(const struct tls_key *key, const char *cluster, const uint8_t *identity,
+                              uint64_t *ret_until_s, struct tls_key *ret);
 
 #endif

@@ -43,7 +43,7 @@ static void tell(struct child *child, enum child_end end, int code)
         return;
     }
     handles_close(child);
-    utf8_clean(child->output, ' '); /* its last character may have been cut */
+    utf8_replace_controls(child->output, ' '); /* its last character may have been cut */
     for (size_t n = strlen(child->output); n > 0 && child->output[n - 1] == ' '; n--) {
         child->output[n - 1] = '\0';
     }
@@ -95,7 +95,7 @@ static void handle_process_exit(struct child *child, enum child_end end, int cod
     child->id = 0;
     (void)take_output(child); /* what it wrote just before; more is not waited for */
     tell(child, end, code);
-    handles_drop(child);
+    handles_release_ref(child);
 }
 
 static void on_report(void *ud, const struct launcher_report *report)
@@ -178,7 +178,7 @@ static int open_input(const struct child_spec *spec)
     if (n != (ssize_t)spec->input_len) {
         return -ENOSPC;
     }
-    return fd_take(&in);
+    return fd_take_ownership(&in);
 }
 
 /* Connects the program's input and output, and passes the program to the launcher. Returns 0 or -errno. */
@@ -190,7 +190,7 @@ static int launch_program(struct child *child, struct launcher *launcher, const 
         return -errno;
     }
     AUTO_CLOSE int out = ends[1];
-    int err = handles_poll(child, &child->out, ends[0], on_output); /* This makes only the read end non-blocking. */
+    int err = handles_add_poll(child, &child->out, ends[0], on_output); /* This makes only the read end non-blocking. */
     if (err < 0) {
         return err;
     }
@@ -216,8 +216,8 @@ int child_start(struct child **ret, struct launcher *launcher, const struct chil
     child->launcher = launcher;
     child->ops = *ops;
     child->ud = ud;
-    handles_hold(child);
-    handles_timer(child, &child->timer);
+    handles_add_ref(child);
+    handles_add_timer(child, &child->timer);
     uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
     *ret = child;
     return 0;

@@ -27,7 +27,7 @@ void handles_add(void *self, void *handle)
     handles->n_refs++;
 }
 
-void handles_timer(void *self, uv_timer_t *timer)
+void handles_add_timer(void *self, uv_timer_t *timer)
 {
     const struct handles *handles = self;
 
@@ -43,7 +43,7 @@ int handles_adopt_fd(void *self, int fd)
     return MIN(fd, 0);
 }
 
-int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable)
+int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable)
 {
     const struct handles *handles = self;
     int err = handles_adopt_fd(self, fd);
@@ -72,14 +72,14 @@ int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd)
     return err;
 }
 
-void handles_hold(void *self)
+void handles_add_ref(void *self)
 {
     struct handles *handles = self;
 
     handles->n_refs++;
 }
 
-void handles_drop(void *self)
+void handles_release_ref(void *self)
 {
     struct handles *handles = self;
 
@@ -96,7 +96,7 @@ void handles_drop(void *self)
 
 static void on_handle_closed(uv_handle_t *handle)
 {
-    handles_drop(handle->data);
+    handles_release_ref(handle->data);
 }
 
 void handles_close(void *self)
@@ -110,5 +110,5 @@ void handles_close(void *self)
     FOR_FIRST(handle, handles->uv_handles, handles->n_uv_handles) {
         uv_close(*handle, on_handle_closed);
     }
-    handles_drop(self);
+    handles_release_ref(self);
 }

@@ -25,7 +25,7 @@ struct handles
     unsigned n_uv_handles;
 
     /* The object has one reference until handles_close(), one for each open handle, and one for each
-     * handles_hold(). */
+     * handles_add_ref(). */
     unsigned n_refs;
 
     bool closed; /* handles_close() has been called. */
@@ -40,24 +40,24 @@ void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self));
 void handles_add(void *self, void *handle);
 
 /* Initialises a timer, and registers it with the object. */
-void handles_timer(void *self, uv_timer_t *timer);
+void handles_add_timer(void *self, uv_timer_t *timer);
 
 /* Makes the object the owner of the descriptor `fd`. Returns 0, or `fd` if that is a -errno. */
 NODISCARD int handles_adopt_fd(void *self, int fd);
 
 /* Registers a poll handle that calls on_readable() for `fd`. The object owns the descriptor even after a
  * failure. Returns 0 or -errno. `fd` may itself be a -errno, which is then returned. */
-NODISCARD int handles_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
+NODISCARD int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
 
 /* Registers a pipe handle for the descriptor `fd`, which the caller no longer owns, even after a failure.
  * Returns 0 or -errno. */
 NODISCARD int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd);
 
 /* Takes a reference, which keeps the object's memory valid after handles_close(). */
-void handles_hold(void *self);
+void handles_add_ref(void *self);
 
 /* Releases a reference, and frees the object if that reference was the last. */
-void handles_drop(void *self);
+void handles_release_ref(void *self);
 
 /* Closes all handles of the object, which is freed when no reference remains. `self` may be NULL. A repeated
  * call does nothing, provided that a reference still keeps the object alive. */

@@ -57,7 +57,7 @@ static int fork_launcher_process(struct launcher *launcher)
         launcher_serve_requests(launcher_end, &launcher->open_files_limit);
     }
     if (launcher->handles.fd < 0) {
-        return fd_take(&daemon_end);
+        return fd_take_ownership(&daemon_end);
     }
     int fd = dup3(daemon_end, launcher->handles.fd, O_CLOEXEC);
     return fd < 0 ? -errno : fd;
@@ -182,7 +182,7 @@ int launcher_open(struct launcher **ret, uv_loop_t *loop)
     (void)getrlimit(RLIMIT_NOFILE, &launcher->open_files_limit);
 
     int fd = fork_launcher_process(launcher);
-    int err = handles_poll(launcher, &launcher->poll, fd, on_launcher_socket_ready);
+    int err = handles_add_poll(launcher, &launcher->poll, fd, on_launcher_socket_ready);
     if (err < 0) {
         handles_close(launcher);
         return err;
@@ -201,7 +201,7 @@ void launcher_close(struct launcher *launcher)
  * the strings do not fit. */
 static size_t encode_start_request(struct launcher_request *request, const struct launcher_program *program)
 {
-    struct buffer strings = buffer_of(request->strings, sizeof request->strings);
+    struct buffer strings = buffer_from_array(request->strings, sizeof request->strings);
     int n_variables = DEFAULT_ENV_VARIABLES;
 
     buffer_print(&strings,

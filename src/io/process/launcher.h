@@ -40,7 +40,7 @@ struct launcher_program
     const char *path; /* the absolute path of the program, which gets no arguments */
     const char *const
         *env;     /* environment variables besides PATH and LANG; a NULL-terminated array, or NULL */
-    bool trusted; /* The program is started only if it passes program_trusted(). */
+    bool trusted; /* The program is started only if it passes program_verify_trusted(). */
 
     /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
     int (*instead)(const char *path);

@@ -137,7 +137,7 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
     if (request->instead != NULL) {
         _exit(request->instead(path));
     }
-    if (request->trusted && program_trusted(path, message, sizeof message) < 0) {
+    if (request->trusted && program_verify_trusted(path, message, sizeof message) < 0) {
         report_start_failure_and_exit(request->id, message);
     }
     parse_request_environment(request, size, env);

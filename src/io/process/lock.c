@@ -2,7 +2,7 @@
 
 #include "io/process/lock.h"
 
-int lock_init(pthread_mutex_t *mutex)
+int lock_init_priority_inheriting(pthread_mutex_t *mutex)
 {
     pthread_mutexattr_t attributes;
     int err = pthread_mutexattr_init(&attributes);

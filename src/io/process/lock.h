@@ -7,6 +7,6 @@
 
 /* Initialises a mutex with priority inheritance. Its holder runs with the priority of any thread that waits
  * for it, even if the holder has lost its own real-time priority (priority.h). Returns 0 or -errno. */
-int lock_init(pthread_mutex_t *mutex);
+int lock_init_priority_inheriting(pthread_mutex_t *mutex);
 
 #endif

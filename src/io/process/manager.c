@@ -17,7 +17,7 @@ void manager_stopping(void)
 /* epoll reports an error for every table of the kernel's programs, and a service manager that polls closes what has one: FDPOLL=0. */
 void manager_keep(const char *name, int fd)
 {
-    (void)sd_pid_notify_with_fds(0, 0, PHRASE("FDSTORE=1\nFDPOLL=0\nFDNAME=%s", name), &fd, 1);
+    (void)sd_pid_notify_with_fds(0, 0, FORMAT_TEMP("FDSTORE=1\nFDPOLL=0\nFDNAME=%s", name), &fd, 1);
 }
 
 void manager_forget(const char *name)

@@ -123,7 +123,7 @@ static int expand_symlink(struct path_walk *walk, size_t end)
     return 0;
 }
 
-int program_trusted(const char *path, char *ret_why, size_t size)
+int program_verify_trusted(const char *path, char *ret_why, size_t size)
 {
     const struct rejection_message message = {.text = ret_why, .size = size};
     struct path_walk walk = {.verified_len = 0};

@@ -10,6 +10,6 @@
  *
  * Returns 0, or -errno with a message of at most `size` bytes in `ret_why`. The function may block on a slow
  * file system. */
-NODISCARD int program_trusted(const char *path, char *ret_why, size_t size);
+NODISCARD int program_verify_trusted(const char *path, char *ret_why, size_t size);
 
 #endif

@@ -74,7 +74,7 @@ int worker_start(struct worker **ret, uv_loop_t *loop)
         return -ENOMEM;
     }
     int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    int err = handles_poll(worker, &worker->back, fd < 0 ? -errno : fd, on_back);
+    int err = handles_add_poll(worker, &worker->back, fd < 0 ? -errno : fd, on_back);
     uv_unref((uv_handle_t *)&worker->back);
     if (err == 0) {
         err = uv_sem_init(&worker->wake, 0);

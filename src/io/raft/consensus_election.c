@@ -136,8 +136,9 @@ static bool should_keep_term(const struct consensus *c)
     if (n_voters - n_missing <= n_voters / 2) {
         return true;
     }
-    uint64_t backoff_ms = (uint64_t)c->options.election_ms << MIN(election->n_lost, BACKOFF_DOUBLINGS_MAX);
-    return c->now_ms - election->started_ms < MIN(backoff_ms, BACKOFF_MAX_MS);
+    uint64_t backoff_delay_ms = (uint64_t)c->options.election_ms
+                                << MIN(election->n_lost, BACKOFF_DOUBLINGS_MAX);
+    return c->now_ms - election->started_ms < MIN(backoff_delay_ms, BACKOFF_MAX_MS);
 }
 
 bool consensus_election_extend(struct consensus *c)

@@ -200,7 +200,7 @@ int consensus_receive(struct consensus *c, uint64_t from, const void *frame, siz
         c->stats.strangers++;
         return 0;
     }
-    if (read_round_is(frame, len)) {
+    if (read_round_matches_frame(frame, len)) {
         struct read_round round;
         int rv = read_round_decode(frame, len, &round);
         if (rv < 0) {

@@ -14,7 +14,7 @@ void replica_start(struct replica *replica, const struct consensus_state *state,
     replica->timing = *timing;
 }
 
-void replica_disk(struct replica *replica, uint64_t last_term, uint64_t last_index)
+void replica_record_disk_progress(struct replica *replica, uint64_t last_term, uint64_t last_index)
 {
     if (last_index < replica->target && RULE(V2_LOWER)) {
         replica->target = last_index; /* The log was truncated (rule V2). */
@@ -23,12 +23,12 @@ void replica_disk(struct replica *replica, uint64_t last_term, uint64_t last_ind
     replica->last_index = last_index;
 }
 
-bool replica_arrives(const struct replica *replica, const struct table *table)
+bool replica_has_just_caught_up(const struct replica *replica, const struct table *table)
 {
     return !replica->caught_up && table->applied >= replica->target && table->cluster_id != 0;
 }
 
-struct event replica_disk_event(const struct replica *replica)
+struct event replica_make_disk_event(const struct replica *replica)
 {
     struct event event = {.type = EV_DISK};
 
@@ -41,9 +41,10 @@ struct event replica_disk_event(const struct replica *replica)
 
 /* The timing in the table overrides that of this node's file. Raft's timeouts may differ between nodes for a
  * while, which at worst causes a needless election. */
-int replica_follow_timing(struct replica *replica, const struct table *table, struct consensus *consensus)
+int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
+                                 struct consensus *consensus)
 {
-    struct timing timing = timing_in_transit(table);
+    struct timing timing = timing_get_effective(table);
 
     if (table->cluster_id == 0 || consensus == NULL || timing_equal(&timing, &replica->timing)) {
         return 0;
@@ -55,7 +56,7 @@ int replica_follow_timing(struct replica *replica, const struct table *table, st
     return 1;
 }
 
-struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id)
+struct event replica_make_role_event(bool leader, uint64_t term, uint64_t leader_id)
 {
     struct event event = {.type = EV_ROLE};
 
@@ -65,8 +66,8 @@ struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id)
     return event;
 }
 
-void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers,
-                        unsigned n)
+void replica_apply_configuration(struct table *table, uint64_t index, const struct consensus_server *servers,
+                                 unsigned n)
 {
     struct server list[CONSENSUS_SERVERS_MAX];
 
@@ -76,8 +77,9 @@ void replica_configured(struct table *table, uint64_t index, const struct consen
     table_configure(table, index, list, n);
 }
 
-unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name,
-                         enum configure_role role, struct consensus_server servers[CONSENSUS_SERVERS_MAX])
+unsigned replica_build_configuration(const struct consensus *consensus, uint64_t id, const char *name,
+                                     enum configure_role role,
+                                     struct consensus_server servers[CONSENSUS_SERVERS_MAX])
 {
     unsigned n = consensus_servers(consensus, servers, CONSENSUS_SERVERS_MAX);
     unsigned at = 0;
@@ -106,7 +108,7 @@ unsigned replica_servers(const struct consensus *consensus, uint64_t id, const c
     return n;
 }
 
-int replica_restore(uint64_t index, const void *data, size_t len, struct table *ret)
+int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret)
 {
     int err = snapshot_decode(data, len, ret);
 
@@ -116,7 +118,7 @@ int replica_restore(uint64_t index, const void *data, size_t len, struct table *
     return ret->applied == index ? 0 : -EBADMSG;
 }
 
-int replica_snapshot(const struct table *table, void **ret_data, size_t *ret_len)
+int replica_encode_snapshot(const struct table *table, void **ret_data, size_t *ret_len)
 {
     size_t len;
 

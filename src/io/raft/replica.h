@@ -25,36 +25,37 @@ void replica_start(struct replica *replica, const struct consensus_state *state,
 
 /* Records the last entry on disk, for consensus_ops.disk. A truncation of the log lowers the catch-up target.
  */
-void replica_disk(struct replica *replica, uint64_t last_term, uint64_t last_index);
+void replica_record_disk_progress(struct replica *replica, uint64_t last_term, uint64_t last_index);
 
 /* Returns whether the table has reached the catch-up target and replica->caught_up is not set yet. */
-bool replica_arrives(const struct replica *replica, const struct table *table);
+bool replica_has_just_caught_up(const struct replica *replica, const struct table *table);
 
 /* Returns the EV_DISK event that the core must get after each change of the replica's progress. */
-struct event replica_disk_event(const struct replica *replica);
+struct event replica_make_disk_event(const struct replica *replica);
 
 /* Passes the cluster's timing from the table to Raft. Returns 1 if it has changed, 0 if not, or -EINVAL. */
-NODISCARD int replica_follow_timing(struct replica *replica, const struct table *table,
-                                    struct consensus *consensus);
+NODISCARD int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
+                                           struct consensus *consensus);
 
 /* Returns the EV_ROLE event for the arguments of consensus_ops.role. */
-struct event replica_role_event(bool leader, uint64_t term, uint64_t leader_id);
+struct event replica_make_role_event(bool leader, uint64_t term, uint64_t leader_id);
 
 /* Applies a committed Raft configuration to the table, for consensus_ops.configured. */
-void replica_configured(struct table *table, uint64_t index, const struct consensus_server *servers,
-                        unsigned n);
+void replica_apply_configuration(struct table *table, uint64_t index, const struct consensus_server *servers,
+                                 unsigned n);
 
 /* Builds the configuration for an ACT_CONFIGURE: the current servers, with the server `id` added, removed or
  * given a new role. `name` is the address of an added server. Returns the number of servers. */
-unsigned replica_servers(const struct consensus *consensus, uint64_t id, const char *name,
-                         enum configure_role role, struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
+unsigned replica_build_configuration(const struct consensus *consensus, uint64_t id, const char *name,
+                                     enum configure_role role,
+                                     struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
 
 /* Decodes a snapshot into an empty table, for consensus_ops.restore. Returns the result of snapshot_decode(),
  * or -EBADMSG if the snapshot has another index. */
-NODISCARD int replica_restore(uint64_t index, const void *data, size_t len, struct table *ret);
+NODISCARD int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret);
 
 /* Encodes the table, for consensus_ops.snapshot. Returns 0, -ENOMEM or an error of snapshot_encode(). The
  * caller frees *ret_data. */
-NODISCARD int replica_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
+NODISCARD int replica_encode_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
 
 #endif

@@ -18,7 +18,7 @@
 /* So that the directory is still there after a power failure: nothing in it is worth more than its name. */
 static int sync_parent(const char *path)
 {
-    AUTO_CLOSE int fd = open(dirname(PHRASE("%s", path)), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    AUTO_CLOSE int fd = open(dirname(FORMAT_TEMP("%s", path)), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0 || fsync(fd) < 0) {
         return -errno;
@@ -112,7 +112,7 @@ int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
     if (r < 0) {
         return r;
     }
-    int fd = open(PHRASE("%s/lock", path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = open(FORMAT_TEMP("%s/lock", path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
         r = -errno;
         snprintf(text, STORE_TEXT_SIZE, "the lock file in the data directory %.400s cannot be opened: %s", path,

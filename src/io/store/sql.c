@@ -251,7 +251,7 @@ static void take_room(struct store *store)
         !store_dir_has_room(store->path, 2 * store->room)) {
         return;
     }
-    if (sql_execute(&store->sql, PHRASE("CREATE TABLE room(data BLOB); INSERT INTO room VALUES(zeroblob(%zu))", store->room)) == 0) {
+    if (sql_execute(&store->sql, FORMAT_TEMP("CREATE TABLE room(data BLOB); INSERT INTO room VALUES(zeroblob(%zu))", store->room)) == 0) {
         (void)!sql_checkpoint(&store->sql);
     }
     (void)!sql_execute(&store->sql, "DROP TABLE IF EXISTS room");

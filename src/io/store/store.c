@@ -287,8 +287,8 @@ int store_open(const struct store_options *options, struct store **ret, char tex
         return -ENOMEM;
     }
     store->lock_fd = -1;
-    (void)lock_init(&store->mutex);
-    (void)lock_init(&store->deferred.mutex);
+    (void)lock_init_priority_inheriting(&store->mutex);
+    (void)lock_init_priority_inheriting(&store->deferred.mutex);
     int r = lock_and_open(store, options, text);
     if (r < 0) {
         store_close(store);

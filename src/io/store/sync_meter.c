@@ -25,10 +25,10 @@ void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, ui
     }
     memmove(meter->samples_ms + 1, meter->samples_ms, sizeof meter->samples_ms - sizeof meter->samples_ms[0]);
     meter->samples_ms[0] = (uint32_t)MIN(took_us / 1000, UINT32_MAX);
-    histogram_note(&meter->histogram, took_us);
+    histogram_add_sample(&meter->histogram, took_us);
 }
 
-uint32_t sync_meter_sync_ms(const struct sync_meter *meter)
+uint32_t sync_meter_get_sync_ms(const struct sync_meter *meter)
 {
     uint32_t shortest_ms = UINT32_MAX;
 
@@ -40,7 +40,7 @@ uint32_t sync_meter_sync_ms(const struct sync_meter *meter)
 
 bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms)
 {
-    uint32_t sync_ms = sync_meter_sync_ms(meter);
+    uint32_t sync_ms = sync_meter_get_sync_ms(meter);
 
     if (meter->sampled_ms == 0 || meter->error != 0) {
         return true;

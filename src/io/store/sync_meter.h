@@ -25,7 +25,7 @@ void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, ui
 
 /* Returns the shortest duration of the last syncs, so that a single slow one does not count as the disk's
  * speed. */
-uint32_t sync_meter_sync_ms(const struct sync_meter *meter);
+uint32_t sync_meter_get_sync_ms(const struct sync_meter *meter);
 
 /* Returns whether it is time for a test write. */
 bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms);

@@ -144,7 +144,7 @@ static void on_worked(void *ud)
     bool has_failed = !job_is_pending(&thread->job) && thread->status < 0 && store_has_deferred(thread->store);
 
     go_on(thread);
-    handles_hold(thread); /* a callback may stop it */
+    handles_add_ref(thread); /* a callback may stop it */
     for (size_t end = thread->n_done; thread->n_reported < end && !thread->handles.closed;) {
         struct consensus_job *job = thread->first;
         thread->first = job->owner;
@@ -160,7 +160,7 @@ static void on_worked(void *ud)
         thread->failure_reported = true;
         thread->done(thread->ud, NULL, thread->status);
     }
-    handles_drop(thread);
+    handles_release_ref(thread);
 }
 
 static void on_value_queued(void *ud)
@@ -178,7 +178,7 @@ int store_thread_start(struct uv_loop_s *loop, struct store *store, store_thread
     thread->store = store;
     thread->done = done;
     thread->ud = ud;
-    (void)lock_init(&thread->meter_mutex); /* It needs no resources on Linux. */
+    (void)lock_init_priority_inheriting(&thread->meter_mutex); /* It needs no resources on Linux. */
 
     int err = store_defer_begin(store, on_value_queued, thread);
     if (err < 0) {

@@ -1,7 +1,7 @@
 /* Parses the delivery request of vipd-notify, and classifies its URL. This file does not use libcurl, so
  * that the unit tests and fuzzers can link it without that library. */
 
-#include "notify/order.h"
+#include "notify/delivery_request.h"
 #include "base/base.h"
 #include "base/buffer.h"
 
@@ -22,7 +22,7 @@ static bool starts_with_ignoring_case(const char *text, const char *prefix)
 
 /* Stores one "KEY VALUE" line in the request. Returns false if the line is malformed, or if its key is
  * unknown or occurs too often. */
-static bool parse_header_line(struct order *request, char *line)
+static bool parse_header_line(struct delivery_request *request, char *line)
 {
     const struct
     {
@@ -44,7 +44,7 @@ static bool parse_header_line(struct order *request, char *line)
     *space = '\0';
 
     if (streq(line, "to")) {
-        if (request->n_to >= ORDER_TO_MAX) {
+        if (request->n_to >= DELIVERY_RECIPIENTS_MAX) {
             return false;
         }
         request->to[request->n_to++] = value;
@@ -61,13 +61,13 @@ static bool parse_header_line(struct order *request, char *line)
 
 /* Returns true if the URL has a supported scheme, and the request has a sender and recipients exactly if it
  * is a mail. */
-static bool is_valid_request(const struct order *request)
+static bool is_valid_request(const struct delivery_request *request)
 {
     if (request->url == NULL) {
         return false;
     }
 
-    bool is_mail = order_is_mail(request);
+    bool is_mail = delivery_is_mail(request);
     bool is_webhook = starts_with_ignoring_case(request->url, "http://") ||
                       starts_with_ignoring_case(request->url, "https://");
     if (!is_mail && !is_webhook) {
@@ -82,7 +82,7 @@ static bool is_valid_request(const struct order *request)
     return request->n_to == 0 && request->from == NULL;
 }
 
-bool order_parse(char *bytes, size_t len, struct order *ret)
+bool delivery_request_parse(char *bytes, size_t len, struct delivery_request *ret)
 {
     char *line = bytes;
     char *end = bytes + len;
@@ -111,13 +111,13 @@ bool order_parse(char *bytes, size_t len, struct order *ret)
     return is_valid_request(ret);
 }
 
-bool order_is_mail(const struct order *request)
+bool delivery_is_mail(const struct delivery_request *request)
 {
     return starts_with_ignoring_case(request->url, "smtp://") ||
            starts_with_ignoring_case(request->url, "smtps://");
 }
 
-bool order_is_local(const struct order *request)
+bool delivery_is_to_localhost(const struct delivery_request *request)
 {
     const char *separator = strstr(request->url, SCHEME_SEPARATOR);
     if (separator == NULL) {
@@ -131,7 +131,7 @@ bool order_is_local(const struct order *request)
     char name[HOST_TEXT_SIZE];
     struct in_addr addr;
 
-    if (!text_fill(name, sizeof name, host, host_len)) {
+    if (!text_copy_padded(name, sizeof name, host, host_len)) {
         return false;
     }
 
@@ -145,15 +145,16 @@ bool order_is_local(const struct order *request)
     return ntohl(addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
 }
 
-bool order_hides_password(const struct order *request)
+bool delivery_may_send_password(const struct delivery_request *request)
 {
-    if (order_is_mail(request) || starts_with_ignoring_case(request->url, "https://")) {
+    if (delivery_is_mail(request) || starts_with_ignoring_case(request->url, "https://")) {
         return true;
     }
-    return order_is_local(request) && request->proxy == NULL;
+    return delivery_is_to_localhost(request) && request->proxy == NULL;
 }
 
-const char *order_greeting(const struct order *request, const char *host_name, char *ret, size_t size)
+const char *delivery_add_ehlo_name_to_url(const struct delivery_request *request, const char *host_name,
+                                          char *ret, size_t size)
 {
     const char *url = request->url;
     size_t authority_offset = strcspn(url, ":") + strlen(SCHEME_SEPARATOR);
@@ -185,7 +186,7 @@ static size_t measure_longest_match_in_url(const char *url, const char *text)
     return longest;
 }
 
-void order_cover(const struct order *request, char *response)
+void delivery_redact_url_in_response(const struct delivery_request *request, char *response)
 {
     const char *separator = strstr(request->url, SCHEME_SEPARATOR);
     const char *url = separator != NULL ? separator + strlen(SCHEME_SEPARATOR) : request->url;

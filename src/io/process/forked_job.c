@@ -1,6 +1,6 @@
 /* Runs a computation in a forked child, and collects the child's output from a pipe. */
 
-#include "io/process/aside.h"
+#include "io/process/forked_job.h"
 
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -15,7 +15,7 @@
  * to exit. */
 #define REAP_INTERVAL_MS 10
 
-struct aside
+struct forked_job
 {
     struct handles handles;
     uv_pipe_t pipe;
@@ -25,11 +25,11 @@ struct aside
     size_t output_bytes;
     size_t capacity_bytes;
     size_t max_bytes;
-    const struct aside_ops *ops;
+    const struct forked_job_ops *ops;
     void *ud;
 };
 
-static _Noreturn void run_job_in_child(pid_t parent, int fd, const struct aside_ops *ops, void *ud)
+static _Noreturn void run_job_in_child(pid_t parent, int fd, const struct forked_job_ops *ops, void *ud)
 {
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) {
@@ -52,7 +52,7 @@ static _Noreturn void run_job_in_child(pid_t parent, int fd, const struct aside_
 
 static void free_job_output(void *self)
 {
-    struct aside *job = self;
+    struct forked_job *job = self;
 
     if (job->output != NULL) {
         explicit_bzero(job->output, job->output_bytes); /* The output may contain a secret key. */
@@ -62,21 +62,21 @@ static void free_job_output(void *self)
 
 static void on_reap_timer(uv_timer_t *timer)
 {
-    struct aside *job = timer->data;
+    struct forked_job *job = timer->data;
 
     if (waitpid(job->pid, NULL, WNOHANG) != 0) {
         handles_close(job);
     }
 }
 
-static void stop_reading_and_reap_child(struct aside *job)
+static void stop_reading_and_reap_child(struct forked_job *job)
 {
     (void)uv_read_stop((uv_stream_t *)&job->pipe);
     uv_timer_start(&job->reap_timer, on_reap_timer, 0, REAP_INTERVAL_MS);
 }
 
 /* Doubles the output buffer, up to the job's size limit. Without memory the buffer stays as it is. */
-static void grow_output_buffer(struct aside *job, size_t initial_bytes)
+static void grow_output_buffer(struct forked_job *job, size_t initial_bytes)
 {
     size_t wanted_bytes = job->capacity_bytes > 0 ? 2 * job->capacity_bytes : initial_bytes;
     size_t capacity_bytes = MIN(wanted_bytes, job->max_bytes);
@@ -94,7 +94,7 @@ static void grow_output_buffer(struct aside *job, size_t initial_bytes)
 /* Gives libuv the free part of the output buffer. If that part is empty, libuv reports UV_ENOBUFS. */
 static void allocate_read_buffer(uv_handle_t *handle, size_t suggested_bytes, uv_buf_t *ret)
 {
-    struct aside *job = handle->data;
+    struct forked_job *job = handle->data;
 
     if (job->output_bytes == job->capacity_bytes) {
         grow_output_buffer(job, suggested_bytes);
@@ -105,7 +105,7 @@ static void allocate_read_buffer(uv_handle_t *handle, size_t suggested_bytes, uv
 
 static void on_child_output(uv_stream_t *stream, ssize_t n_read, const uv_buf_t *buf)
 {
-    struct aside *job = stream->data;
+    struct forked_job *job = stream->data;
 
     if (n_read >= 0) {
         job->output_bytes += (size_t)n_read;
@@ -113,13 +113,13 @@ static void on_child_output(uv_stream_t *stream, ssize_t n_read, const uv_buf_t 
         stop_reading_and_reap_child(job);
         job->ops->done(job->ud, job->output, job->output_bytes);
     } else {
-        aside_abandon(job);
+        forked_job_abandon(job);
         job->ops->done(job->ud, job->output, 0);
     }
 }
 
 /* Creates the pipe for the job's output, and forks the child. Returns 0 or -errno. */
-static int fork_child_with_pipe(struct aside *job)
+static int fork_child_with_pipe(struct forked_job *job)
 {
     const pid_t parent = getpid();
     int fds[2];
@@ -146,9 +146,10 @@ static int fork_child_with_pipe(struct aside *job)
     return 0;
 }
 
-int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const struct aside_ops *ops, void *ud)
+int forked_job_start(struct forked_job **ret, uv_loop_t *loop, size_t max_bytes,
+                     const struct forked_job_ops *ops, void *ud)
 {
-    struct aside *job = HANDLES_NEW(struct aside, loop, free_job_output);
+    struct forked_job *job = HANDLES_NEW(struct forked_job, loop, free_job_output);
 
     if (job == NULL) {
         return -ENOMEM;
@@ -156,7 +157,7 @@ int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const str
     job->ops = ops;
     job->ud = ud;
     job->max_bytes = max_bytes;
-    handles_timer(job, &job->reap_timer);
+    handles_add_timer(job, &job->reap_timer);
 
     int err = fork_child_with_pipe(job);
     if (err < 0) {
@@ -167,7 +168,7 @@ int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const str
     return 0;
 }
 
-void aside_abandon(struct aside *job)
+void forked_job_abandon(struct forked_job *job)
 {
     if (job != NULL) {
         kill(job->pid, SIGKILL);

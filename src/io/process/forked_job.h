@@ -1,5 +1,5 @@
-#ifndef VIPD_IO_ASIDE_H
-#define VIPD_IO_ASIDE_H
+#ifndef VIPD_IO_PROCESS_FORKED_JOB_H
+#define VIPD_IO_PROCESS_FORKED_JOB_H
 
 /* Runs a long computation in a forked child, so that the event loop does not wait for it. The child has a
  * copy-on-write snapshot of the daemon's memory, and returns its result as bytes through a pipe. Only the
@@ -12,9 +12,9 @@
 /* The forked child is killed after this time. */
 #define FORKED_JOB_TIMEOUT_S 60
 
-struct aside;
+struct forked_job;
 
-struct aside_ops
+struct forked_job_ops
 {
     /* Runs in the child, and writes the result to `fd`. The child has normal scheduling and none of the
      * daemon's sockets or files. The function must not use the event loop, a lock or the log. */
@@ -29,10 +29,10 @@ struct aside_ops
 
 /* Forks a child that runs ops->work() and whose output must be shorter than `max_bytes`. The job frees itself
  * after ops->done(). Returns 0, or -errno if no child was started. */
-NODISCARD int aside_start(struct aside **ret, uv_loop_t *loop, size_t max_bytes, const struct aside_ops *ops,
-                          void *ud);
+NODISCARD int forked_job_start(struct forked_job **ret, uv_loop_t *loop, size_t max_bytes,
+                               const struct forked_job_ops *ops, void *ud);
 
 /* Kills the child and frees the job, without calling ops->done(). `job` may be NULL. */
-void aside_abandon(struct aside *job);
+void forked_job_abandon(struct forked_job *job);
 
 #endif

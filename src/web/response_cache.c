@@ -9,7 +9,7 @@
 #include <malloc.h>
 
 #include "vipd/client.h"
-#include "web/answers.h"
+#include "web/response_cache.h"
 #include "web/health.h"
 
 /* An entry is dropped when no request has used it for this long. */

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "io/process/aside.h"
+#include "io/process/forked_job.h"
 
 static int shared_value; /* The parent changes this value after the fork. */
 static size_t result_len;
@@ -40,17 +40,17 @@ static void on_job_done(void *ud, const void *bytes, size_t len)
 
 static void run_forked_job(void (*work)(void *ud, int fd), bool abandoned)
 {
-    const struct aside_ops ops = {.work = work, .done = on_job_done};
-    struct aside *aside;
+    const struct forked_job_ops ops = {.work = work, .done = on_job_done};
+    struct forked_job *aside;
     uv_loop_t loop;
 
     n_done_calls = 0;
     shared_value = 7;
     assert_int_equal(uv_loop_init(&loop), 0);
-    assert_int_equal(aside_start(&aside, &loop, 4096, &ops, &shared_value), 0);
+    assert_int_equal(forked_job_start(&aside, &loop, 4096, &ops, &shared_value), 0);
     shared_value = 8;
     if (abandoned) {
-        aside_abandon(aside);
+        forked_job_abandon(aside);
     }
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0); /* uv_loop_close() fails if a handle of the job is left. */
@@ -72,7 +72,7 @@ static void test_abandoned_job_does_not_call_done(void **state)
 {
     run_forked_job(write_endless_output, true);
     assert_int_equal(n_done_calls, 0);
-    aside_abandon(NULL);
+    forked_job_abandon(NULL);
 }
 
 int main(void)

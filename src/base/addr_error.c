@@ -1,6 +1,6 @@
 /* Recognises common mistakes in IP addresses, for error messages. */
 
-#include "base/addr_trouble.h"
+#include "base/addr_error.h"
 
 #include <ctype.h>
 #include <stdbool.h>
@@ -20,7 +20,7 @@ static bool has_leading_zero(const char *text)
     return false;
 }
 
-const char *prefix_trouble(const char *text)
+const char *prefix_explain_error(const char *text)
 {
     const char *colon = strchr(text, ':');
 

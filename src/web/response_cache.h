@@ -1,5 +1,5 @@
-#ifndef VIPD_WEB_ANSWERS_H
-#define VIPD_WEB_ANSWERS_H
+#ifndef VIPD_WEB_RESPONSE_CACHE_H
+#define VIPD_WEB_RESPONSE_CACHE_H
 
 /* A cache of HTTP responses, with one entry per route. Clients that request the same route at the same time
  * share one response, and so cause only one request to the daemon. All functions run on the server's thread.
