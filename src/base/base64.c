@@ -2,6 +2,10 @@
 
 #include "base/base64.h"
 
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
 #define BITS_PER_DIGIT 6
 #define DIGIT_MASK 0x3fu
 #define DIGITS_PER_GROUP 4

@@ -2,6 +2,9 @@
 
 #include "base/buffer.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 struct buffer buffer_from_array(char *bytes, size_t size)

@@ -3,6 +3,8 @@
 #include "base/duration.h"
 #include "base/base.h"
 
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #define DIGITS "0123456789"

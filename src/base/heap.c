@@ -2,6 +2,8 @@
 
 #include "base/heap.h"
 
+#include <stdlib.h>
+
 /* A growable array starts with this many elements, and doubles whenever it is full. */
 #define INITIAL_CAPACITY 16
 

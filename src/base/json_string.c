@@ -2,6 +2,8 @@
 
 #include "base/json_string.h"
 
+#include <string.h>
+
 #include "base/base.h"
 #include "base/utf8.h"
 

@@ -1,5 +1,7 @@
 /* Finds and redacts invitation tokens and the secret parts of URLs. */
 
+#include <string.h>
+
 #include "base/secret.h"
 #include "base/buffer.h"
 

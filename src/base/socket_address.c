@@ -2,6 +2,8 @@
 
 #include "base/socket_address.h"
 
+#include <string.h>
+
 #define IPV4_MAPPED_OFFSET 12 /* position of the IPv4 address within ::ffff:a.b.c.d */
 
 socklen_t sockaddr_from_endpoint(const struct endpoint *endpoint, struct sockaddr_storage *ret)

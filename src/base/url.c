@@ -2,6 +2,8 @@
 
 #include "base/url.h"
 
+#include <string.h>
+
 #include "base/addr.h"
 
 static bool is_valid_port(const char *text, size_t len)

@@ -1,5 +1,7 @@
 /* Decoding of UTF-8, and classification of characters that are unsafe or misleading in output. */
 
+#include <string.h>
+
 #include "base/utf8.h"
 #include "base/base.h"
 

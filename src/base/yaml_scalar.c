@@ -3,6 +3,7 @@
 #include "base/yaml_scalar.h"
 
 #include <ctype.h>
+#include <string.h>
 #include <strings.h>
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._/-"

@@ -1,6 +1,11 @@
 /* The command line. The command's words come first among the words; the global options may stand anywhere, those of a
  * command behind its words. `--name=value`, `--name value`, `-o value`, `-ovalue`; `--` ends the options. */
 
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 /* ---------------------------------------------------------------------------------------------- commands and options */

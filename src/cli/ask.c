@@ -1,6 +1,10 @@
 /* Asking the daemon of this host; and what most commands do: one request, and its reply shown. */
 
+#include <errno.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/cli.h"

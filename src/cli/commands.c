@@ -1,6 +1,8 @@
 /* Every command and its options, as data. */
 
 
+#include <string.h>
+
 #include "cli/cli.h"
 
 #define ATTRIBUTES_MAX 32

@@ -1,4 +1,9 @@
 
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "base/utf8.h"
 #include "cli/cli.h"
 

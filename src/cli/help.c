@@ -1,6 +1,8 @@
 /* --help, `vipctl help`, and vipctl(1), a manual page made of the table of commands when vipctl is built: man(7). */
 
 #include <ctype.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "cli/cli.h"
 #include "import/import.h"

@@ -4,7 +4,11 @@
 #include "cli/host.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <ifaddrs.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <linux/in6.h>
 #include <netdb.h>
 

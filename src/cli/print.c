@@ -4,6 +4,10 @@
  * that removes all control sequences except the kinds that vipctl itself uses. */
 
 #include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/json_string.h"

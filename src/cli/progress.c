@@ -1,6 +1,10 @@
 /* How a rolling maintenance goes on, for a person who watches: on a terminal a block of lines that is drawn again and again, with the command's output
  * running by above it; elsewhere one line for each stage. */
 
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>

@@ -1,6 +1,8 @@
 /* `vipctl bgp` lists the BGP sessions between the nodes and their routers. `vipctl bgp router` prints the
  * matching router configuration for FRR and BIRD. */
 
+#include <string.h>
+
 #include "cli/cli.h"
 
 static void print_bgp_sessions(struct cli *cli, const struct vipd_value *result)

@@ -1,5 +1,8 @@
 /* vipctl check ... */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 #define TIME_MAX_MS 3600000u

@@ -1,6 +1,8 @@
 /* vipctl complete: what may stand next on a command line, for shells (vipctl.bash). All of it comes from the table of commands: its
  * placeholders tell what a word is, and nodes and VIPs have the names that the daemon of this host knows. */
 
+#include <string.h>
+
 #include <net/if.h>
 
 #include "cli/cli.h"

@@ -1,7 +1,11 @@
 /* vipctl apply, diff, export, rollback, revisions. What a document does not say of a cluster are pins, drains and roles given by hand: `export --state`
  * writes them as comments behind it, each the command that does it, and `apply --state` does them. */
 
+#include <errno.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -4,8 +4,11 @@
  * away is waited for, and the events of that time are told when it is back: other nodes brought them about, and this one
  * learned of them. What the cluster itself has forgotten by then is told as a number. */
 
+#include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "cli/cli.h"
 

@@ -1,5 +1,8 @@
 /* Implements the commands `vipctl group list`, `vipctl group show` and `vipctl hook list`. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 /* One user hook of one VIP. The strings point into the daemon's reply. */

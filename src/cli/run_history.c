@@ -1,5 +1,8 @@
 /* vipctl history */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 #define LIMIT 1000

@@ -1,8 +1,12 @@
 /* `vipctl import` converts configurations of keepalived and other programs to a cluster document. It contacts
  * no daemon and changes no cluster. */
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

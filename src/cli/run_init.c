@@ -2,6 +2,7 @@
  * token with which further hosts join. */
 
 #include <poll.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "cli/host.h"

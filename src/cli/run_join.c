@@ -5,7 +5,11 @@
  * invitation on its command line, so an unprivileged vipctl runs sudo itself and passes the invitation
  * through a pipe, too. */
 
+#include <limits.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/secret.h"

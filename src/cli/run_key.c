@@ -6,6 +6,9 @@
  * every node reads them from its own file. */
 
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "cli/cli.h"
 

@@ -1,6 +1,10 @@
 /* vipctl maintenance run, status, pause, resume, abort */
 
+#include <errno.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 #include <sys/random.h>
 #include <unistd.h>

@@ -2,6 +2,8 @@
  * (https://prometheus.io/docs/instrumenting/exposition_formats/). A state is a value and no label: a label that changes begins
  * another series. */
 
+#include <stdio.h>
+
 #include "cli/cli.h"
 
 #define LABELS_MAX 4

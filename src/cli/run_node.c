@@ -1,5 +1,8 @@
 /* vipctl node ..., drain, undrain, leader */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 static const char *role_of(const struct vipd_value *row)

@@ -1,6 +1,7 @@
 /* Implements the commands `vipctl notify add`, `set`, `del`, `test`, `list` and `show`. */
 
 #include <poll.h>
+#include <string.h>
 
 #include "cli/cli.h"
 

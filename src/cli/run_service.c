@@ -3,6 +3,9 @@
  * Option values are passed to the daemon as strings, and the daemon parses them like the values of a cluster
  * document. */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 #define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */

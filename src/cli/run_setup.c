@@ -1,7 +1,11 @@
 /* vipctl settings, keygen, version, web */
 
+#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
 

@@ -1,5 +1,9 @@
 /* vipctl vip ...: what changes VIPs. */
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "cli/cli.h"
 
 #define SO_ALREADY "was so already"

@@ -6,8 +6,12 @@
  * else is begun); another runner has taken over (then this one's word counts no more, and
  * it ends); the terminal is gone (the output goes nowhere). */
 
+#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 

@@ -1,6 +1,9 @@
 /* Handles the secrets that pass through vipctl: invitations, webhook URLs and the cluster key. The aim is
  * that other users of the host can read them neither in the process list nor in a file. */
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

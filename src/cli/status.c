@@ -3,6 +3,7 @@
  * The text output is meant to fit on one screen. It shows the problems first, and then which VIP is on which
  * node. */
 
+#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 

@@ -4,6 +4,9 @@
 #include <ctype.h>
 #include <libsmartcols/libsmartcols.h>
 #include <locale.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/cli.h"

@@ -1,6 +1,9 @@
 /* Values as people read and type them. */
 
 #include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/utf8.h"

@@ -6,6 +6,9 @@
  * NODE", and each match gets a score. No daemon is contacted. */
 
 #include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "cli/cli.h"

@@ -9,6 +9,9 @@
  * index asks for it and sends the change at once behind that, without one: it is the first time. Where no answer comes
  * any more although a daemon may have the request, the reply is `unknown`, whatever was lost. */
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "client/client_private.h"
 
 /* For which the index of an answer is good: far too short for the cluster to forget a client. That of a client which was idle may be so old

@@ -1,5 +1,7 @@
 /* Describes the attributes of VIPs and health checks (table/attribute.h) to users of the client library. */
 
+#include <stdlib.h>
+
 #include "table/attribute.h"
 
 #include "vipd/client.h"

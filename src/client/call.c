@@ -1,5 +1,8 @@
 /* The calls of the client library: one request, a list of many pages, and events as they come. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
 

@@ -1,5 +1,8 @@
 /* `wait`: a change that was committed is followed until it is real. */
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "client/client_private.h"
 
 #define WAIT_TURN_MS 3000 /* for one answer to "wait", which takes about a second */

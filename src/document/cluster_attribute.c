@@ -5,6 +5,10 @@
  * reader->key, and stores the value in `object`, the struct that the row's offset refers to. It returns 0, or
  * a negative errno after writing the message to reader->error. */
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "document/cluster_read_private.h"
 
 #include "base/addr_error.h"

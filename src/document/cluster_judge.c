@@ -4,6 +4,9 @@
  * what differs becomes an item of the command. Only what changes is held against the nodes: an interface that is gone
  * must not stand in the way of a document that is about something else. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "document/cluster_read_private.h"
 
 #include "table/vip_texts.h"

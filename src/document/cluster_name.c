@@ -1,6 +1,11 @@
 /* Validates the names in cluster documents and requests, and resolves them to the slots of nodes and VIPs.
  * The functions are declared in cluster_read_private.h and cluster_document.h. */
 
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "document/cluster_read_private.h"
 
 #include "table/upgrade.h"

@@ -1,5 +1,7 @@
 /* Checks whether the nodes that a document permits for a VIP have an interface for it. */
 
+#include <string.h>
+
 #include "base/buffer.h"
 #include "document/cluster_read_private.h"
 

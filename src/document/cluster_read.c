@@ -1,6 +1,10 @@
 /* The cluster's document, section by section, and the same objects one by one, as requests change them. What an attribute may be is in
  * cluster_attribute.c; here is what holds between the attributes of an object, and its name. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "document/cluster_read_private.h"
 
 #include "table/route.h"

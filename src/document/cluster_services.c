@@ -2,6 +2,9 @@
  * document changes. The attributes are defined in table/service_text.c. In a document, those of the health
  * check are in the nested map `check`; in a request they are next to the others. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "document/cluster_read_private.h"
 #include "table/service_text.h"
 

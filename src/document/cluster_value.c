@@ -1,5 +1,8 @@
 /* Values as they stand in a document: words, lists, and those of attributes, by their rows. What they write, cluster_attribute.c reads as the same. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/yaml_scalar.h"
 #include "document/cluster_document.h"
 #include "table/service_text.h"

@@ -1,5 +1,7 @@
 /* The table as a document. What it writes, cluster_read() reads as the same. */
 
+#include <string.h>
+
 #include "document/cluster_document.h"
 
 #include "table/service_text.h"

@@ -1,5 +1,7 @@
 /* The node's file: its keys as a table, and what must hold between them. */
 
+#include <string.h>
+
 #include "base/fnv.h"
 #include "document/config_schema.h"
 

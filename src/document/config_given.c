@@ -6,6 +6,8 @@
  * item points to the list's key; and a nested key points to the key of the enclosing map. All keys have line
  * 1, except for the object's name, which has line 0 and is not part of the path. */
 
+#include <string.h>
+
 #include "document/config_schema.h"
 
 #include "document/document_text.h"

@@ -1,5 +1,10 @@
 /* A map of a document by a table of its keys, and what is wrong in it at its place. */
 
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "document/config_schema.h"
 
 #include "base/buffer.h"

@@ -1,6 +1,8 @@
 /* Parses two sections of the node's file: `notify`, which configures how the node sends notifications, and
  * `bgp`, which configures how it announces routed VIPs. */
 
+#include <string.h>
+
 #include "base/url.h"
 #include "document/cluster_read_private.h"
 

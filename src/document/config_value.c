@@ -3,6 +3,8 @@
 #include "document/config_schema.h"
 
 #include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/duration.h"
 

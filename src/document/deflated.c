@@ -2,6 +2,9 @@
 
 #include "document/deflated.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <zlib.h>
 
 #include "base/big_endian.h"

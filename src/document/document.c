@@ -6,7 +6,12 @@
 
 #include "document/document_text.h"
 
+#include <errno.h>
 #include <search.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <yaml.h>
 
 #include "base/file.h"

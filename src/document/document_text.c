@@ -3,6 +3,9 @@
 #include "base/utf8.h"
 
 #include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Where the line (from 0) begins. */
 static const char *line_at(const char *bytes, const char *end, size_t line)

@@ -2,6 +2,10 @@
 
 #include "document/key_text.h"
 
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "base/utf16.h"
 
 #define DIGITS_PER_KEY ((size_t)2 * CONFIG_KEY_SIZE)

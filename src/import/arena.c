@@ -3,6 +3,11 @@
 
 #include "import/arena.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #define BLOCK_BYTES 65536
 #define LARGE_ALLOCATION_BYTES (BLOCK_BYTES / 4)
 #define ARRAY_FIRST_CAPACITY                                                                                 \

@@ -4,6 +4,8 @@
  * Each node has its own public_addresses, usually with the same content. CTDB spreads these addresses over
  * the nodes, as vipd does with VIPs that prefer no node. */
 
+#include <string.h>
+
 #include "import/import_private.h"
 
 #define BLANKS " \t"

@@ -1,5 +1,7 @@
 /* Adds nodes, VIPs, checks and generated programs to the draft, and makes valid, unique names for them. */
 
+#include <string.h>
+
 #include "import/import_private.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

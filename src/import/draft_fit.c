@@ -1,6 +1,8 @@
 /* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them, so that
  * the document can be applied as it is. */
 
+#include <string.h>
+
 #include "import/import_private.h"
 
 #define CHECK_TIME_MAX_MS 3600000 /* longest interval and timeout of a service's health check */

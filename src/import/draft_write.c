@@ -6,6 +6,8 @@
  *
  * The format_*() functions return strings that live in the import's arena. */
 
+#include <string.h>
+
 #include "base/buffer.h"
 #include "base/yaml_scalar.h"
 #include "import/import_private.h"

@@ -2,6 +2,8 @@
 
 #include "import/import.h"
 
+#include <stdlib.h>
+
 #include "import/import_private.h"
 
 struct import *import_new(const struct import_access *access, const char *cluster)

@@ -3,6 +3,9 @@
  * In keepalived each real server has its own checker, but a service has one check for all its backends. If no
  * built-in check tests the same, a program is generated, which identifies the backend by $VIPD_BACKEND. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/keepalived_service.h"
 
 /* These are keepalived's defaults for delay_loop, connect_timeout and delay_before_retry. */

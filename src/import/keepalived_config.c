@@ -2,6 +2,9 @@
 
 #include "import/keepalived_config.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #define VIRTUAL_ROUTER_ID_MAX 255
 
 /* ------------------------------------------------------------------ addresses */

@@ -2,6 +2,8 @@
  * and one for `after-release`. These call the scripts of the node that they run on, with keepalived's
  * arguments. */
 
+#include <string.h>
+
 #include "import/keepalived_unit.h"
 
 #define HOOK_TIMEOUT_S 300 /* time after which systemd kills a notify script that runs as another user */

@@ -2,6 +2,8 @@
  * the blocks that allow it, the block that it opens, and a description of what replaces it in vipd. The
  * importer's notes and vipctl(1) show that description. */
 
+#include <string.h>
+
 #include "base/near.h"
 #include "import/keepalived.h"
 

@@ -3,6 +3,9 @@
  * Instances belong to the same failover unit if they have an address in common, whatever their names are, if
  * they are in the same sync group, or if they have the same name and virtual_router_id on different nodes. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/keepalived_unit.h"
 #include "table/route.h"
 #include "table/zone.h"

@@ -1,6 +1,9 @@
 /* Parses keepalived.conf and the files that it includes into a tree of statements. A statement ends with its
  * line or at a brace, and the statements between two braces are the children of the statement before them. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/keepalived.h"
 
 #define BLOCK_DEPTH_MAX 16

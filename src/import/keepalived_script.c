@@ -4,6 +4,9 @@
  * privileges (`killall -0` needs some). Any other command becomes an `exec` check with a generated program.
  */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "import/keepalived_config.h"
 
 #define SHELL_SPECIAL_CHARS "$`|&;<>()*?'\"\\\n" /* characters that make a command need a shell */

@@ -7,6 +7,9 @@
 
 #include "import/keepalived_service.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #define IPVS_WEIGHT_MAX 65535
 #define IPV4_LOOPBACK_NETWORK 127
 

@@ -1,6 +1,8 @@
 /* Reads the parts of keepalived.conf that become cluster settings or go into the nodes' files: the addresses
  * of the nodes, the repetition of gratuitous ARP (announcements), and notification mails. */
 
+#include <string.h>
+
 #include "import/keepalived_unit.h"
 
 #define ANNOUNCE_COUNT_MAX 100

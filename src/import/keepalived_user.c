@@ -4,6 +4,8 @@
  * user hook connects to a socket unit, whose service runs the program again as that user. If these units are
  * not installed, the script runs as the daemon's user. */
 
+#include <string.h>
+
 #include "import/keepalived_config.h"
 
 #define USER_NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

@@ -10,6 +10,8 @@
  * subtracts its weight, whatever the sign was in keepalived. The VIP then moves to a node with a higher
  * preference, and `failback: auto` moves it back. */
 
+#include <string.h>
+
 #include "import/keepalived_unit.h"
 
 #define OWNER_PREFERENCE 60000 /* preference for priority 255; more than all failing checks can subtract */

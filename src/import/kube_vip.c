@@ -6,6 +6,9 @@
  *
  * The reader ignores everything else in the manifest. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/import_private.h"
 
 #define BLANKS " \t"

@@ -1,5 +1,9 @@
 /* Collects and sorts the importer's notes, warnings and errors, each of which has a file and a line. */
 
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/import_private.h"
 
 /* One message about one keyword is shown for at most this many lines. The last of these notes counts the

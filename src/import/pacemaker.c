@@ -4,6 +4,9 @@
  * positive score, form a failover unit and become a group of VIPs. A negative colocation score becomes
  * `apart-from`, and location scores become preferences. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "import/xml.h"
 #include "table/zone.h"
 

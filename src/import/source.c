@@ -1,6 +1,9 @@
 /* Prepares the input files: decodes their text, detects their kind from their content, and guesses the node
  * that each belongs to. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/utf16.h"
 #include "base/utf8.h"
 #include "import/import_private.h"

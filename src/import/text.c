@@ -2,6 +2,9 @@
 
 #include "import/text.h"
 
+#include <stdarg.h>
+#include <string.h>
+
 #define SPARE_BYTES 128 /* extra capacity, so that a short string is not reallocated for every append */
 
 void text_append_bytes(struct text *text, const char *bytes, size_t len)

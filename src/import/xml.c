@@ -3,6 +3,8 @@
 #include "import/xml.h"
 
 #include <expat.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/utf8.h"
 

@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 
 #include <arpa/inet.h>
+#include <string.h>
 #include <strings.h>
 
 #define SCHEME_SEPARATOR "://"

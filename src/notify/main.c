@@ -6,6 +6,9 @@
 
 #include "base/base.h"
 #include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <sys/mman.h>
 #include <unistd.h>

@@ -6,6 +6,8 @@
  * dropped at the same time); an address is removed by somebody else (put back); the kernel refuses one, or another host
  * has or announces it (contest.c). */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 #define RETRY (200 * MS)

@@ -17,6 +17,8 @@
  * What the cluster's own nodes announce, and what arrives within a lease of the move that brought the VIP here, is late
  * and no conflict: the gate closes, nothing else. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 #define PROBE_AGAIN (5000 * MS)

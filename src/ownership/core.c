@@ -1,3 +1,5 @@
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 size_t core_size(void)

@@ -6,6 +6,8 @@
  * When a node becomes able again, its time starts anew, and a node that fails repeatedly is held down.
  * This state is lost with the leadership: the next leader knows only which nodes are usable. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 #define SINCE_MS_MASK ((1ull << 48) - 1) /* the 48 bits of fitness.since_ms */

@@ -7,6 +7,8 @@
  * now, and heartbeats about other definitions than the table's are not counted); the leader dies (the next one hears the same heartbeats); the daemon
  * restarts (nothing is known of the node until its checks have been run again: no pass, but no failure either). */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* The checks that are about this node, or about a VIP that it may own. */

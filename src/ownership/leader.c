@@ -3,6 +3,8 @@
  * One decision at a time: nothing is judged before the table has reached the leader's own last entry, so every entry
  * names a state that this leader has seen (L0, L6). Whatever is lost with a leadership is judged anew by the next. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */

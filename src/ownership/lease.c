@@ -2,6 +2,8 @@
  * ended, the promises behind it are returned (V4). The answers also tell what is left of promises to fenced nodes (V3), and what was
  * released (N2). What a node may do with a lease is in agent.c. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than

@@ -7,6 +7,9 @@
  * fresh time-out); the runner is not heard (paused; nothing of the cluster's side waits for it); the node does not drain or
  * does not come back (failed: stopped, and it stays drained); the next turn would be unsafe, and stays so (stopped). */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */

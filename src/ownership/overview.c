@@ -1,5 +1,7 @@
 /* What the leader knows of the others: which moves are settled, who does not hold what it could, who can be given a VIP. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the

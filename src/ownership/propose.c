@@ -1,5 +1,7 @@
 /* Builds and proposes the commands that the leader decides on by itself, one at a time. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* Initialises the leader's single command buffer. Returns the command, which the caller fills in and

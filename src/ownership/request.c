@@ -1,6 +1,9 @@
 /* What the leader is asked to do: nodes report themselves, clients change the cluster. Each becomes a command, or is refused
  * with the reason. */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* The VIPs of the node that other hosts have; what the table knows already, or what was moved meanwhile, is left out. */

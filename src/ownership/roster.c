@@ -4,6 +4,8 @@
  * middle of a removal leaves a node that is being removed, and the next one goes on with it. The table of steps is in
  * docs/design/membership.md. */
 
+#include <stdio.h>
+
 #include "ownership/core_private.h"
 
 /* How dispensable a voter is. */

@@ -3,6 +3,8 @@
 
 #include "ownership/standing.h"
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 #define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */

@@ -1,5 +1,8 @@
 /* What is, for people and programs: read only, from the table and from what this node heard. */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/buffer.h"
 #include "ownership/core_private.h"
 

@@ -1,5 +1,7 @@
 /* The voter: promises and their reports (V1-V4). Every node also hears others here, voter or not. */
 
+#include <string.h>
+
 #include "ownership/core_private.h"
 
 /* V2: caught up since its start; V1: by its own table a voter; and its clock can keep a promise. */

@@ -4,6 +4,8 @@
  * networks that nodes are in are listed once, and VIPs of one family that lie in the same of them and want the same
  * interface get the same answer. When the nodes are in more networks than fit in the list, each VIP is looked up by itself. */
 
+#include <string.h>
+
 #include "table/lookup.h"
 #include "placement/plan_private.h"
 

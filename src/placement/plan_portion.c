@@ -6,6 +6,8 @@
  *
  * What belongs together is not torn: a group; and a VIP together with those that make way for it where it must be apart from them. */
 
+#include <string.h>
+
 #include "placement/plan_private.h"
 
 #define RANKS 5

@@ -14,6 +14,8 @@
  * failback is never.
  * VIPs do not leave a node for one that they prefer less, nor the node that they are pinned to. */
 
+#include <string.h>
+
 #include "placement/plan_private.h"
 
 #define COSTS 3         /* of sending a VIP on: back to where it belongs (-1), neither (0), away from there (+1) */

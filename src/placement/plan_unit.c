@@ -1,5 +1,7 @@
 /* What is placed as one: VIPs of their own, and groups. */
 
+#include <string.h>
+
 #include "placement/plan_private.h"
 
 /* ------------------------------------------------------------------ forming them */

@@ -3,6 +3,7 @@
 #include "placement/slots.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define TICKET_BITS 14
 #define TICKETS_N (1u << TICKET_BITS)

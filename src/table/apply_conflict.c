@@ -1,6 +1,8 @@
 /* Conflicts with foreign hosts, and kernels that refuse an address, as the VIPs' owners report them: to show, and to excuse an
  * owner that does not hold. Which kernels refused a VIP outlasts its moves: it goes on to another one while there is one. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 

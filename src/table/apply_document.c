@@ -3,6 +3,8 @@
  * Everything is judged before anything is changed, but for what can be taken back: groups that are made and VIPs that are
  * added come first, and show whether addresses are free and there is room. What follows cannot fail. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 

@@ -1,6 +1,8 @@
 /* Groups of VIPs. A group comes into being when a VIP or a command names it, and is forgotten when no VIP is in it and
  * says nothing of its own. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"

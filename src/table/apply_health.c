@@ -1,6 +1,8 @@
 /* Health checks come, change and go; what nodes say of them. One that runs something else than before is not known
  * anywhere, until the nodes have looked at what it says now; where only what is made of it was changed, they have. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"

@@ -4,6 +4,8 @@
  * a runner that was taken for lost, change nothing that has changed meanwhile; and no more than one node is under
  * maintenance, whatever the log says. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 

@@ -1,5 +1,7 @@
 /* Commands about nodes and about the cluster as a whole. */
 
+#include <string.h>
+
 #include "base/buffer.h"
 #include "table/apply.h"
 #include "table/detail.h"

@@ -1,6 +1,8 @@
 /* This file applies the commands that add, change and delete receivers of notifications, and those with
  * which the leader records the progress of deliveries. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"

@@ -1,6 +1,8 @@
 /* These helpers record the effects that many commands share: a new revision of the table, an event in the
  * history, a new owner of a VIP. */
 
+#include <string.h>
+
 #include "table/apply.h"
 
 #include "table/history.h"

@@ -1,5 +1,7 @@
 /* This file remembers the results of clients' requests, so that a retried request is executed only once. */
 
+#include <string.h>
+
 #include "table/apply.h"
 
 #include "table/detail.h"

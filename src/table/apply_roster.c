@@ -1,5 +1,7 @@
 /* Who is a member, who gets the log, who votes (L5). docs/design/membership.md has the whole. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 

@@ -3,6 +3,9 @@
  * A backend is identified by its address and port. It keeps its draining state and its age when its weight
  * or the other backends change. */
 
+#include <stdio.h>
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/service_judge.h"

@@ -1,6 +1,8 @@
 /* VIPs come, change and go. An address is unique over all VIPs, tombstones included; a name over those that are not
  * deleted. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"

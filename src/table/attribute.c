@@ -3,6 +3,9 @@
 
 #include "table/attribute.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/buffer.h"
 #include "table/format.h"
 #include "table/target.h"

@@ -2,6 +2,8 @@
 
 #include "table/bgp.h"
 
+#include <string.h>
+
 #include "table/lookup.h"
 
 static bool is_neighbor_equal(const struct neighbor *a, const struct neighbor *b)

@@ -1,5 +1,7 @@
 /* What may enter the table: names, node sets, preferences, timing, settings. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/target.h"

@@ -1,5 +1,7 @@
 /* What a VIP may be: its address, its name and its attributes, beside the others of the table. */
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/attribute.h"
 #include "table/detail.h"

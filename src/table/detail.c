@@ -1,5 +1,8 @@
 #include "table/detail.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 bool detail_say(struct outcome *outcome, enum outcome_code code, const char *format, ...)
 {
     va_list args;

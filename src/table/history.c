@@ -6,6 +6,8 @@
 
 #include "table/history.h"
 
+#include <string.h>
+
 /* NODE_BIAS is added to a node's slot, or to SLOT_NONE, so that the stored byte is never zero. */
 #define NODE_BIAS 2
 #define NODE_BYTES 2 /* the size of the two node slots of a packed event */

@@ -2,6 +2,8 @@
 
 #include "table/kernel_error.h"
 
+#include <string.h>
+
 #define NOT_FOUND (-1)
 
 static int find_error_index(const struct kernel_errors *errors, const struct addr *vip, bool is_about_address)

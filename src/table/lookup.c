@@ -1,6 +1,9 @@
 /* Who is where in the table: two hash indexes over the VIPs (linear probing, slot + 1, 0 = empty), and plain searches
  * over what is small. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/fnv.h"
 #include "table/lookup.h"
 #include "table/track.h"

@@ -2,6 +2,8 @@
 
 #include "table/node_fault.h"
 
+#include <string.h>
+
 #include "table/kernel_error.h"
 
 bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason)

@@ -2,6 +2,9 @@
 
 #include "table/receiver.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/secret.h"
 #include "base/url.h"
 #include "table/attribute.h"

@@ -4,6 +4,9 @@
  * the leases that they had have ended with them. The new cluster id keeps them out: heartbeats and connections of
  * another cluster are not listened to, and who says that it is of the old one is told that it is gone. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "table/apply.h"
 
 static void leave_out(const struct apply *apply, int node)

@@ -2,6 +2,8 @@
 
 #include "table/route.h"
 
+#include <string.h>
+
 #include "table/route_words.h"
 
 #define METRIC_MAX 65535

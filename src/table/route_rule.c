@@ -1,5 +1,7 @@
 /* This file parses one policy routing rule, in the syntax of ip-rule(8) and keepalived.conf(5). */
 
+#include <string.h>
+
 #include "table/route_words.h"
 
 #define PREFIX_LEN_MAX 128

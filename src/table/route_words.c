@@ -3,6 +3,9 @@
 
 #include "table/route_words.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #define BLANKS " \t"
 #define NUMBER_DIGITS_MAX 10 /* the length of UINT32_MAX in decimal */
 

@@ -3,6 +3,8 @@
 
 #include "table/service_judge.h"
 
+#include <string.h>
+
 #include "table/detail.h"
 #include "table/service_text.h"
 #include "table/target.h"

@@ -4,6 +4,8 @@
 
 #include "table/service_text.h"
 
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "base/duration.h"

@@ -1,5 +1,7 @@
 /* This file formats the attributes of a service as YAML values, and compares two services. */
 
+#include <string.h>
+
 #include "base/buffer.h"
 #include "table/service_text.h"
 

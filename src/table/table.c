@@ -3,6 +3,9 @@
 
 #include "table/table.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "table/format.h"
 #include "table/lookup.h"
 #include "table/service_pool.h"

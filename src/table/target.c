@@ -1,5 +1,7 @@
 #include "table/target.h"
 
+#include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 #include "base/utf8.h"

@@ -2,6 +2,8 @@
 
 #include "table/timing.h"
 
+#include <stdio.h>
+
 #include "base/buffer.h"
 #include "table/attribute.h"
 

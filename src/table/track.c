@@ -2,6 +2,8 @@
 
 #include "table/track.h"
 
+#include <string.h>
+
 #include "table/vip_texts.h"
 
 bool track_parse_next_interface(const char **cursor, char ret[DEV_SIZE])

@@ -2,6 +2,8 @@
 
 #include "table/upgrade.h"
 
+#include <stdio.h>
+
 uint32_t format_since(enum command_type type)
 {
     switch (type) {

@@ -2,6 +2,8 @@
 
 #include "table/valid.h"
 
+#include <string.h>
+
 #include "table/apply.h"
 #include "table/track.h"
 #include "table/vip_texts.h"

@@ -7,6 +7,8 @@
 
 #include "table/vip_texts.h"
 
+#include <string.h>
+
 #define FIRST_RECORD_OFFSET 1u        /* Offset 0 is reserved to mean that a VIP has no record. */
 #define TOLERATED_GARBAGE_BYTES 4096u /* This much garbage is never worth a compaction. */
 

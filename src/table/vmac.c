@@ -2,6 +2,8 @@
 
 #include "table/vmac.h"
 
+#include <stdlib.h>
+#include <string.h>
 #include <strings.h>
 
 #include "base/buffer.h"

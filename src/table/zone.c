@@ -2,6 +2,9 @@
 
 #include "table/zone.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "base/fnv.h"
 #include "table/lookup.h"
 

@@ -1,6 +1,8 @@
 /* Implements the Host header check and the password authentication of the web server. */
 
 #include <crypt.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/addr.h"
 #include "web/access.h"

@@ -4,7 +4,11 @@
  * Those are redundant, because the JSON output contains the error, so glibc's variable `stderr` is redirected
  * to /dev/null. No other code in this process can therefore use `stderr` once the thread has started. */
 
+#include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>

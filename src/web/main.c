@@ -1,6 +1,11 @@
 /* The main function of vipd-web, which `vipctl web` executes. It is a separate program so that vipctl does
  * not depend on the libraries for HTTP and TLS. */
 
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include <getopt.h>
 #include <netinet/in.h>
 #include <signal.h>

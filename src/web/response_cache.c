@@ -6,7 +6,9 @@
  */
 
 #include "base/base.h"
+#include <errno.h>
 #include <malloc.h>
+#include <stdlib.h>
 
 #include "vipd/client.h"
 #include "web/response_cache.h"

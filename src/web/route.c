@@ -1,5 +1,7 @@
 /* Contains the table of the HTTP API's paths, and matches requests against it. */
 
+#include <string.h>
+
 #include "base/base.h"
 
 #include "web/route.h"

@@ -3,7 +3,10 @@
  * One thread serves all connections. A request that needs the daemon is suspended until the command thread
  * has its result, so neither a slow client nor a slow daemon delays other clients. */
 
+#include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define MHD_NO_DEPRECATION 1
 

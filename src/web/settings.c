@@ -1,6 +1,8 @@
 /* Parses and validates the options of `vipctl web`. */
 
 #include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/buffer.h"
 #include "web/settings.h"

@@ -1,6 +1,10 @@
 /* Implements the streams of server-sent events. All streams share one reference-counted copy of each event.
  */
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/base.h"
 
 #include "web/stream.h"

@@ -1,5 +1,9 @@
 #include "wire/control.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 
 #define ENVELOPE_MAX ((size_t)64 << 10) /* arena for the envelope's own few values */

@@ -2,6 +2,8 @@
 
 #include "wire/fields.h"
 
+#include <string.h>
+
 #define ALIGNMENT _Alignof(max_align_t)
 
 uint32_t fields_count_values(const struct field *fields, uint32_t format)

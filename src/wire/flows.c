@@ -2,6 +2,9 @@
 
 #include "wire/flows.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 
 #define FLOWS_FORMAT 2

@@ -1,5 +1,9 @@
 #include "wire/frame.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 
 static const uint8_t MAGIC[4] = {'V', 'I', 'P', 'D'};

@@ -1,5 +1,9 @@
 #include "wire/hello.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "wire/fields.h"
 #include "wire/frame.h"
 

@@ -2,6 +2,9 @@
 
 #include "wire/invitation.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "base/base64.h"
 #include "base/big_endian.h"
 #include "base/fnv.h"

@@ -1,5 +1,9 @@
 #include "wire/raft_message.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #define FORMAT 1
 #define NUMBER_MAX ((uint64_t)1 << 62) /* of indexes and terms, so that sums of them cannot wrap */
 #define CONFIGURATION_FORMAT 1         /* the library's encoding of configurations */

@@ -2,6 +2,8 @@
 
 #include "wire/read_round.h"
 
+#include <errno.h>
+
 /* The first byte is 1 in the messages of the Raft library, and this value in a read round message. */
 #define READ_ROUND_FORMAT 2
 

@@ -1,5 +1,6 @@
 #include "wire/report.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "wire/table_fields.h"

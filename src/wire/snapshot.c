@@ -2,6 +2,9 @@
 
 #include "wire/snapshot.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "table/format.h"
 #include "table/history.h"
 #include "table/valid.h"

@@ -6,6 +6,8 @@
 
 #include "wire/table_fields.h"
 
+#include <string.h>
+
 #include "base/big_endian.h"
 #include "table/attribute.h"
 #include "table/vmac.h"

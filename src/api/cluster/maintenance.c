@@ -3,6 +3,9 @@
 
 #include "api/cluster/maintenance.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

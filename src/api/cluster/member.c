@@ -2,6 +2,9 @@
 
 #include "api/cluster/member.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

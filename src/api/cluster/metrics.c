@@ -3,6 +3,8 @@
 
 #include "api/cluster/metrics.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/call.h"
 #include "api/service/service.h"

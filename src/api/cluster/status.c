@@ -2,6 +2,8 @@
 
 #include "api/cluster/status.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/cluster/maintenance.h"
 #include "api/cluster/metrics.h"

@@ -6,6 +6,10 @@
 
 #include "api/document/document.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

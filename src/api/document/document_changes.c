@@ -1,5 +1,8 @@
 /* What a document changes, as the rows of a diff. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/document/document.h"
 #include "api/request/call.h"

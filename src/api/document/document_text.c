@@ -1,5 +1,9 @@
 /* The text of the cluster's document: what a request brings along, an earlier revision that is kept, the present one. */
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/document/document.h"
 #include "api/request/argument.h"

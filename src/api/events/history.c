@@ -6,6 +6,8 @@
 
 #include "api/events/history.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/notices.h"

@@ -1,6 +1,9 @@
 /* Composes a notification for a person who may be woken by it: what happened, the current state of the
  * cluster, and what to do. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/notices.h"

@@ -1,5 +1,7 @@
 /* Classifies the events of the history, and decides which of them a receiver of notifications gets. */
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/notices.h"

@@ -1,5 +1,7 @@
 /* Encodes a notification as mail, or as JSON for chat systems, programs and Alertmanager. */
 
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "api/events/event.h"

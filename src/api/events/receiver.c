@@ -2,6 +2,8 @@
 
 #include "api/events/receiver.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/events/notices.h"
 #include "api/problems/finding.h"

@@ -5,6 +5,8 @@
 
 #include "api/problems/doctor.h"
 
+#include <string.h>
+
 #include "api/cluster/metrics.h"
 #include "api/cluster/survey.h"
 #include "api/cluster/timing.h"

@@ -2,6 +2,8 @@
 
 #include "api/problems/finding.h"
 
+#include <stdarg.h>
+
 #include "api/events/notices.h"
 #include "api/request/call.h"
 #include "base/buffer.h"

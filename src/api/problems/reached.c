@@ -2,6 +2,8 @@
 
 #include "api/problems/reached.h"
 
+#include <stdio.h>
+
 #include "api/problems/finding.h"
 #include "api/request/call.h"
 #include "ownership/core.h"

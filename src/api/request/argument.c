@@ -2,6 +2,9 @@
 
 #include "api/request/argument.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"

@@ -2,6 +2,8 @@
 
 #include "api/request/attribute.h"
 
+#include <string.h>
+
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "document/cluster_document.h"

@@ -2,6 +2,9 @@
 
 #include "api/request/call.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "api/api.h"
 #include "wire/value.h"
 

@@ -3,6 +3,8 @@
 
 #include "api/request/command.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

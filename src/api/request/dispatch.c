@@ -1,6 +1,8 @@
 /* The entry points for requests: finds the handler of an operation, and does what all replies have in
  * common. */
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/document/document.h"
 #include "api/events/receiver.h"

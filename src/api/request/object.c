@@ -3,6 +3,8 @@
 
 #include "api/request/object.h"
 
+#include <string.h>
+
 #include "api/events/receiver.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

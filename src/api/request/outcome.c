@@ -1,5 +1,7 @@
 /* What became of a change, as its client is told. */
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/cluster/maintenance.h"
 #include "api/document/document.h"

@@ -2,6 +2,9 @@
 
 #include "api/request/refusal.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 #include "api/api.h"
 #include "api/request/call.h"
 #include "ownership/core.h"

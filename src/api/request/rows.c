@@ -2,6 +2,8 @@
 
 #include "api/request/rows.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/cluster/version.h"
 #include "api/events/event.h"

@@ -2,6 +2,9 @@
 
 #include "api/request/trial.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/call.h"
 #include "api/service/service_change.h"

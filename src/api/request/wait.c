@@ -3,6 +3,9 @@
 
 #include "api/request/wait.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/api.h"
 #include "api/cluster/maintenance.h"
 #include "api/cluster/member.h"

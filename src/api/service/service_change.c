@@ -2,6 +2,8 @@
 
 #include "api/service/service_change.h"
 
+#include <string.h>
+
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/object.h"

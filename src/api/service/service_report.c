@@ -2,6 +2,8 @@
 
 #include "api/service/service_report.h"
 
+#include <string.h>
+
 #include "api/request/call.h"
 #include "api/service/service.h"
 #include "table/service_text.h"

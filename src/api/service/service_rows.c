@@ -4,6 +4,8 @@
 
 #include "api/service/service_rows.h"
 
+#include <stdio.h>
+
 #include "api/api.h"
 #include "api/request/call.h"
 #include "api/request/object.h"

@@ -2,6 +2,8 @@
 
 #include "api/vip/bgp.h"
 
+#include <string.h>
+
 #include "api/problems/finding.h"
 #include "api/request/call.h"
 #include "table/bgp.h"

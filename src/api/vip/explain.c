@@ -2,6 +2,8 @@
 
 #include "api/vip/explain.h"
 
+#include <stdarg.h>
+
 #include "api/api.h"
 #include "api/cluster/timing.h"
 #include "api/problems/finding.h"

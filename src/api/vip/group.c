@@ -2,6 +2,8 @@
 
 #include "api/vip/group.h"
 
+#include <string.h>
+
 #include "api/request/argument.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"

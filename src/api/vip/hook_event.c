@@ -2,6 +2,8 @@
 
 #include "api/vip/hook_event.h"
 
+#include <string.h>
+
 #include "base/buffer.h"
 #include "table/history.h"
 #include "wire/value.h"

@@ -2,6 +2,8 @@
 
 #include "api/vip/vip_fit.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

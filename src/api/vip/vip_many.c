@@ -5,6 +5,8 @@
 
 #include "api/vip/vip_many.h"
 
+#include <string.h>
+
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"

@@ -2,6 +2,7 @@
 
 #include "daemon/cluster/fsm.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 

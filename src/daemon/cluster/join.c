@@ -9,6 +9,7 @@
 
 #include "daemon/cluster/join.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -7,6 +7,7 @@
 
 #include "daemon/cluster/keys.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

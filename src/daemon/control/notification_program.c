@@ -1,6 +1,8 @@
 #include "daemon/control/notification_program.h"
 
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

@@ -1,6 +1,7 @@
 #include "daemon/control/notifications.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 

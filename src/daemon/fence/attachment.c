@@ -7,6 +7,8 @@
 
 #include "daemon/fence/attachment.h"
 
+#include <errno.h>
+
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,9 @@
 
 #include "daemon/fence/map.h"
 
+#include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "daemon/timer.h"

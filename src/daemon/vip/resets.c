@@ -7,6 +7,7 @@
 
 #include "daemon/vip/resets.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,9 @@
 /* Attaches the load balancer's programs to interfaces, directly after the packet fence. If the fence is at
  * the tcx hook, the programs are attached there too; otherwise they are tc filters. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/balance/private.h"
 
 /* The daemon recognises the filters of its previous run by this name and handle. Do not change them. */

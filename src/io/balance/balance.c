@@ -1,6 +1,11 @@
 /* Loads and unloads the load balancer's eBPF programs, adopts the maps of a previous daemon, and reads the
  * counters. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "io/balance/private.h"
 
 #define PROGRAM_MAPS_MAX 32

@@ -1,6 +1,10 @@
 /* Scans the flow map: counts the flows of each backend, probes idle clients, and finds the clients that use
  * more than their fair share of ports or flow entries. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <netinet/in.h>

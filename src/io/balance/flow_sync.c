@@ -1,6 +1,8 @@
 /* Flow synchronisation: exports flows to other nodes and imports theirs, so that connections survive the node
  * that forwards them. */
 
+#include <errno.h>
+
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>

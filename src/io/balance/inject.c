@@ -22,6 +22,9 @@
  * Without a packet socket nothing is sent. If a RST is lost, the next packet of either end causes another
  * one. */
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <linux/if_packet.h>

@@ -3,6 +3,8 @@
 
 #include <fcntl.h>
 #include <mntent.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 

@@ -1,6 +1,8 @@
 /* Supports health checks that test whether a backend in mode direct has the VIP. Two entries in the map
  * `replies` rewrite a connection to the backend's own address into one to the VIP, and its replies back. */
 
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <netinet/in.h>

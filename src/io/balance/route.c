@@ -1,6 +1,9 @@
 /* Queries routes and interfaces. The eBPF program needs the outgoing interface to each backend for
  * bpf_redirect_neigh(). */
 
+#include <errno.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 #include "io/balance/private.h"
 

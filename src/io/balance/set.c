@@ -1,6 +1,9 @@
 /* Writes the services to the BPF maps. New entries are written first and stale ones are deleted last, so that
  * no packet finds a service without its slots, or a slot without its backend. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>

@@ -1,6 +1,10 @@
 /* A shadow copy of a BPF map. The caller lists the desired entries, and only the difference is written to the
  * kernel. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/balance/private.h"
 
 struct shadow_map shadow_map_create(const struct bpf_map *map)

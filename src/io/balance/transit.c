@@ -10,6 +10,8 @@
  * If no port is free, the other nodes get the client's own address. The connection then survives a move only
  * if they have a route to that address. */
 
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>

@@ -1,5 +1,7 @@
 /* Converts addresses, ports and flows between the daemon's types and those of the BPF maps. */
 
+#include <string.h>
+
 #include "io/balance/private.h"
 
 #include <arpa/inet.h>

@@ -5,6 +5,8 @@
 
 #include "io/bgp/bird.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/un.h>
 
 #include "io/net/sockaddr.h"

@@ -5,6 +5,8 @@
  * After the time comes the state of the BGP session, and then the last error, if there was one. */
 
 #include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "io/bgp/bird.h"
 

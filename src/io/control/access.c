@@ -1,6 +1,7 @@
 #include "io/control/access.h"
 
 #include <grp.h>
+#include <stdlib.h>
 
 #include "io/control/control.h"
 

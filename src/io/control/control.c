@@ -10,6 +10,10 @@
  * while its call is with the daemon: the call loses its client and the reply is thrown away. Replies that nobody takes:
  * over CONTROL_QUEUED_MAX the next one closes its connection instead. Connections that come faster than they are served: the rest waits. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/control/private.h"
 
 #define SWEEP_MS 1000

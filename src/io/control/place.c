@@ -1,5 +1,9 @@
 /* Which connections to the control socket have a place: of how many users, how many of each, and who gives way to whom. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
 #include "io/control/private.h"
 
 #include <linux/capability.h>

@@ -1,9 +1,12 @@
 #include "base/heap.h"
 #include "io/control/socket.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
+#include <unistd.h>
 
 static int make_directory(const char *path)
 {

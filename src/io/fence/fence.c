@@ -1,5 +1,10 @@
 /* The daemon's half of the kernel fence; fence.bpf.c is the kernel's. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "io/fence/private.h"
 
 #include <linux/capability.h>

@@ -1,5 +1,8 @@
 #include "io/fence/hook.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include <arpa/inet.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>

@@ -1,6 +1,9 @@
 /* Where the fence stands: at the tc hooks of interfaces, as filters that stay whatever becomes of the daemon, and where the kernel has it first at the
  * tcx hook, which comes before tc. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/fence/private.h"
 
 #include <net/if_arp.h>

@@ -3,6 +3,12 @@
 
 #include "io/fence/programs.h"
 
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/fence/verifier_log.h"
 
 static _Thread_local char error_text[512];

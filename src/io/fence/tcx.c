@@ -2,8 +2,11 @@
 
 #include "io/fence/programs.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 /* These constants and the arguments of BPF_PROG_ATTACH are from Linux 6.6, which is newer than the headers
  * that vipd is built with. */

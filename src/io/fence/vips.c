@@ -1,5 +1,9 @@
 /* The set of VIPs in the kernel. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/fence/private.h"
 
 #include "table/limits.h"

@@ -1,5 +1,8 @@
 #include "io/net/announce.h"
 
+#include <errno.h>
+#include <string.h>
+
 /* One AF_PACKET socket that never receives, one timer, one heap of VIPs by the time of their next announcement.
  *
  * Happy path: start sends the first announcement at once and puts the VIP into the heap; the timer, which stands at the

@@ -4,6 +4,10 @@
 
 #include "io/net/connections.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>

@@ -2,6 +2,9 @@
 
 #include "io/net/device.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include <fcntl.h>
 #include <linux/if_packet.h>
 #include <net/ethernet.h>

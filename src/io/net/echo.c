@@ -6,6 +6,9 @@
 
 #include "io/net/echo.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include <netinet/icmp6.h>
 #include <netinet/ip_icmp.h>
 

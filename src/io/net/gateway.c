@@ -2,6 +2,9 @@
 
 #include "io/net/gateway.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 

@@ -1,5 +1,9 @@
 /* What the mirror says: of addresses, and of the interfaces as the table wants them. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/net/device.h"
 #include "io/net/interfaces.h"
 #include "io/net/netlink_private.h"

@@ -2,6 +2,8 @@
 
 #include "io/net/link_config.h"
 
+#include <errno.h>
+
 #include <net/if.h>
 
 #include "io/net/nlsock.h"

@@ -3,6 +3,9 @@
 
 #include "io/net/link_local.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/net/gateway.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"

@@ -2,6 +2,8 @@
 
 #include "io/net/masquerade.h"
 
+#include <errno.h>
+
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 

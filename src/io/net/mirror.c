@@ -1,3 +1,6 @@
+#include <errno.h>
+#include <string.h>
+
 #include "base/fnv.h"
 #include "io/net/mirror.h"
 

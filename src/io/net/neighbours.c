@@ -1,5 +1,8 @@
 #include "io/net/neighbours.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 

@@ -15,6 +15,10 @@
  * - a request takes long (requester.h): the loop goes on, and reads the journal again when its answer is in the mirror;
  * - an interface goes: the kernel reports its addresses and then the link; what it did not report goes with it. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/net/netlink_private.h"
 
 #define READS_PER_TURN 1024 /* datagrams; the rest waits for the next turn */

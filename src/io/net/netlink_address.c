@@ -6,6 +6,9 @@
  * before any newer notification. After a transport error the results are unknown, and a dump rebuilds the
  * cache. */
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include <linux/ip.h>
 
 #include "io/net/device.h"

@@ -6,6 +6,10 @@
  * macvlan, and gets its original value back afterwards. The original value is saved as the arp_announce of
  * each macvlan, where it survives a crash of the daemon and disappears with a reboot. */
 
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
 #include <linux/ip.h>
 
 #include "io/net/device.h"

@@ -2,6 +2,9 @@
 
 #include "io/net/nlparse.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include <arpa/inet.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>

@@ -2,6 +2,8 @@
 
 #include "io/net/nlsock.h"
 
+#include <errno.h>
+
 #include <netlink/netlink.h>
 #include <sys/time.h>
 

@@ -1,5 +1,8 @@
 #include "io/net/probe.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 /* One AF_PACKET socket that never receives, one timer, and a queue of probes by the time of their next frame.
  *
  * Failure modes: the interface is gone or down, or its queue is full: that frame is lost, and a probe of which every frame

@@ -2,6 +2,10 @@
 
 #include "io/net/requester.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/process/clock.h"
 #include "io/process/worker.h"
 

@@ -2,6 +2,9 @@
 
 #include "io/net/route.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/net/gateway.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"

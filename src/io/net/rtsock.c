@@ -1,5 +1,9 @@
 #include "io/net/rtsock.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include <arpa/inet.h>
 #include <linux/if_addr.h>
 #include <linux/if_link.h>

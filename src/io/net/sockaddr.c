@@ -1,5 +1,7 @@
 #include "io/net/sockaddr.h"
 
+#include <errno.h>
+
 #include <netinet/tcp.h>
 #include <poll.h>
 

@@ -1,3 +1,7 @@
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 #include "io/net/watch.h"
 

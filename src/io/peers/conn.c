@@ -7,6 +7,10 @@
  * disconnected(), dialled anew at once. An own stall looks like the other's silence, so dead_ms is believed only when
  * the loop has read the sockets once more. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 
 #define DOUBT_MS 100 /* for the loop to read what came in during its own stall */

@@ -7,6 +7,10 @@
 
 #include "io/peers/datagram.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/net/sockaddr.h"
 #include "io/process/handles.h"
 

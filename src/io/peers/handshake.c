@@ -14,6 +14,12 @@
  * hello proves that the peer has lost the first: the hello is from a later incarnation, or names that link as
  * its last. */
 
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/big_endian.h"
 #include "io/peers/credential.h"
 #include "io/peers/private.h"

@@ -1,5 +1,8 @@
 /* What is known of the peers, and said to them in every hello. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 
 struct peer *peers_find(const struct peers *peers, uint64_t id)

@@ -7,6 +7,9 @@
  * bounded per turn of the loop. Without memory or descriptors the connection waits in the kernel, or
  * libuv turns it away. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 #include "io/net/sockaddr.h"
 

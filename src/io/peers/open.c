@@ -1,5 +1,8 @@
 /* The beginning and the end of the mesh. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 
 static void or_default(uint32_t *value, uint32_t otherwise)

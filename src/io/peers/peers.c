@@ -8,6 +8,10 @@
  * anew once: its first packet is lost, and the kernel would repeat it a second later only. For the same reason a connection
  * in use that had something to say during the silence is made anew: votes would wait in it for as long again. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 
 /* ----------------------------------------------------------------

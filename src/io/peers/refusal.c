@@ -2,6 +2,8 @@
  * of each kind one is told a minute, with how many there were; for each peer by itself, and once for all that are none,
  * so that no stranger can hide what is wrong with a peer. What a hello is refused for is told at once when it is new. */
 
+#include <stdio.h>
+
 #include "base/buffer.h"
 #include "io/peers/private.h"
 

@@ -6,8 +6,12 @@
 
 #include "io/peers/seal.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/big_endian.h"
 

@@ -9,6 +9,9 @@
  * the oldest when there are too many, and of these never the one that this end seals with or was last addressed by. The
  * peer starts anew (another run), or is no longer a member: all earlier ones go. */
 
+#include <errno.h>
+#include <string.h>
+
 #include "io/peers/private.h"
 
 #define LABEL_DIALLED "EXPORTER-vipd-1 datagrams of who dialled"

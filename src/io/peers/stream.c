@@ -10,6 +10,11 @@
 
 #include "io/peers/stream.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "io/net/sockaddr.h"
 
 #define ANSWER_MS 60 /* what an acknowledgement may take besides two round trips: kernels put it off, by 40 ms some of them */

@@ -11,8 +11,11 @@
 
 #include "io/peers/tls_key.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdlib.h>
+#include <string.h>
 
 #define SUITE "TLS_AES_256_GCM_SHA384"
 static const unsigned char SUITE_ID[2] = {0x13, 0x02};

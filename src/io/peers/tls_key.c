@@ -3,12 +3,15 @@
 
 #include "io/peers/tls_key.h"
 
+#include <errno.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
 #include <openssl/params.h>
+#include <stdlib.h>
+#include <string.h>
 #include <openssl/x509.h>
 
 #include "base/big_endian.h"

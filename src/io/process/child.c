@@ -5,7 +5,10 @@
 
 #include "io/process/child.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/utf8.h"
 

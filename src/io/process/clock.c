@@ -6,6 +6,7 @@
 
 #include "io/process/clock.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 #define READ_TRIES 4

@@ -1,5 +1,6 @@
 #include "io/process/confine.h"
 
+#include <errno.h>
 #include <sched.h>
 
 #include <seccomp.h>

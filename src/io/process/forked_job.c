@@ -2,9 +2,13 @@
 
 #include "io/process/forked_job.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "io/process/handles.h"
 #include "io/process/priority.h"

@@ -2,6 +2,8 @@
 
 #include "io/process/handles.h"
 
+#include <stdlib.h>
+
 #include "io/process/pages.h"
 
 void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self))

@@ -6,6 +6,8 @@
 
 #include "io/process/launcher_process.h"
 
+#include <errno.h>
+#include <string.h>
 #include <sys/wait.h>
 
 #include "base/buffer.h"

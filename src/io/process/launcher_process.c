@@ -3,10 +3,13 @@
 
 #include "io/process/launcher_process.h"
 
+#include <errno.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "io/process/priority.h"
 #include "io/process/privilege.h"

@@ -1,3 +1,5 @@
+#include <stdlib.h>
+
 #include "io/process/manager.h"
 #include "base/base.h"
 #include "base/buffer.h"

@@ -1,5 +1,6 @@
 #include "io/process/pages.h"
 
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 

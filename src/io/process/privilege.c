@@ -1,5 +1,6 @@
 #include "io/process/privilege.h"
 
+#include <errno.h>
 #include <grp.h>
 #include <sys/prctl.h>
 #include <unistd.h>

@@ -2,6 +2,7 @@
 
 #include "io/process/resident.h"
 
+#include <errno.h>
 #include <link.h>
 #include <malloc.h>
 #include <sys/mman.h>

@@ -3,7 +3,9 @@
 
 #include "io/process/worker.h"
 
+#include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <sys/eventfd.h>
 
 #include "io/process/clock.h"

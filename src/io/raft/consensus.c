@@ -1,5 +1,9 @@
 #include "io/raft/consensus.h"
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 _Static_assert(CONSENSUS_ENTRY_MAX == RAFT_MESSAGE_ENTRY_MAX, "an entry fits into a message");

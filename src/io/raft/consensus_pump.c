@@ -1,5 +1,8 @@
 /* What follows from steps of the library: the disk has written something, and callbacks are due. consensus_step.c tells the whole way. */
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "io/raft/consensus_private.h"
 
 /* ------------------------------------------------------------------ what was written */

@@ -1,3 +1,6 @@
+#include <errno.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 #include "wire/read_round.h"

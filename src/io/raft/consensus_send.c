@@ -1,3 +1,6 @@
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 #define SPARE_ONE_IN 3

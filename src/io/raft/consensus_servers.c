@@ -6,6 +6,10 @@
  * back to the one before the first. configuration_applied() in consensus_pump.c and consensus_configuration_mend() put that
  * right from the entries themselves. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 /* The library's decoder reads past the end of what is damaged: check first. */

@@ -1,4 +1,8 @@
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 /* ----------------------------------------------------------------

@@ -1,6 +1,10 @@
 /* Passes events to libraft and applies its updates. This file also has the accessors of struct consensus, and
  * the early first election after a start. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/raft/consensus_private.h"
 
 bool consensus_begin(struct consensus *c, uint64_t now_ms)

@@ -2,6 +2,9 @@
 
 #include "io/raft/replica.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "base/rule.h"
 #include "table/timing.h"
 #include "wire/snapshot.h"

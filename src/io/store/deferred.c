@@ -4,6 +4,10 @@
  * store's thread writes at the start of its next transaction. So a value is on disk no later than any job
  * that is queued after it. */
 
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/store/private.h"
 
 static struct store_value *allocate_value(const char *key, const void *data, size_t len)

@@ -1,3 +1,7 @@
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/store/private.h"
 
 #include "io/store/crc32c.h"

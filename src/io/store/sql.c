@@ -1,3 +1,8 @@
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "base/buffer.h"
 #include "io/store/sql.h"
 

@@ -2,6 +2,8 @@
 
 #include "io/store/sync_meter.h"
 
+#include <string.h>
+
 #include "base/base.h"
 
 #define IDLE_MIN_MS 10000 /* minimum time between two test writes */

@@ -7,6 +7,8 @@
 
 #include "io/store/thread.h"
 
+#include <errno.h>
+
 #include "io/process/clock.h"
 #include "io/process/lock.h"
 #include "io/process/worker.h"

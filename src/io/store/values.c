@@ -1,3 +1,8 @@
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "io/store/private.h"
 
 #include "io/store/crc32c.h"
