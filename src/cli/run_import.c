@@ -135,7 +135,7 @@ static int import_file_argument(struct cli *cli, struct import *import, const ch
 }
 
 /* Returns the name of a note's severity, as it appears in JSON or in a message on standard error. */
-static const char *get_note_severity_name(enum import_weight weight, bool for_json)
+static const char *get_note_severity_name(enum import_severity weight, bool for_json)
 {
     switch (weight) {
     case IMPORT_NOTE:
