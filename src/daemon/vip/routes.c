@@ -11,7 +11,7 @@
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 
-#define ENTRIES_MAX 4096 /* routes and rules of VIPs on one node */
+#define VIP_OBJECTS_MAX 4096 /* routes and rules of VIPs on one node */
 #define REPAIR_BUDGET_MS                                                                                     \
     4 /* A repair that has waited this long for the kernel continues in the next pass.                       \
        */
@@ -64,7 +64,7 @@ struct vip_routes
     char warning[WARNING_SIZE];
     int last_found; /* VIPs list their objects in the same order in every pass, so a search starts here. */
     int n_entries;
-    struct route_entry entries[ENTRIES_MAX];
+    struct route_entry entries[VIP_OBJECTS_MAX];
 };
 
 /* Says for whom objects are being installed. */
@@ -132,7 +132,7 @@ static struct route_entry *find_or_create_entry(struct vip_routes *routes, const
             return entry;
         }
     }
-    if (routes->n_entries == ENTRIES_MAX) {
+    if (routes->n_entries == VIP_OBJECTS_MAX) {
         return NULL;
     }
     struct route_entry *entry = &routes->entries[routes->n_entries++];
@@ -259,7 +259,7 @@ static void require_kernel_object(const struct object_owner *owner, const struct
         if (!routes->has_logged_full) {
             report_failure(
                 owner, object, setting,
-                FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", ENTRIES_MAX));
+                FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", VIP_OBJECTS_MAX));
         }
         routes->has_logged_full = true;
         return;
