@@ -5,6 +5,7 @@ Red when
 - an #include goes against the direction, or reaches into a layer by a path of its own;
 - the archive of a pure layer needs a symbol that it has no business with (nm -u against an allow-list);
 - the header of a third-party library, or of the system's side of I/O in a pure layer, is included where it may not be;
+- a module of daemon/ includes one above it or beside it, or is part of a cycle (DAEMON_LEVELS);
 - a file has a name that says nothing (util, common, misc, helpers);
 - a RULE() has no switch in tests/sim/rules.h, or is neither broken alone in tests/sim/broken.txt nor in tests/sim/README.md's table of
   those that are not noticed, with the reason.
@@ -15,6 +16,7 @@ A file above 500 lines is listed, not refused.
 
 import argparse
 import functools
+import graphlib
 import pathlib
 import re
 import subprocess
@@ -58,6 +60,11 @@ SUBFOLDERS = {
     "daemon": ("cluster", "vip", "fence", "reach", "services", "control", "tools"),
 }
 LAYER_OF_FOLDER = {layer: layer for layer in LAYERS} | {f"{layer}/{name}": layer for layer, names in SUBFOLDERS.items() for name in names}
+
+# A folder of daemon/ may include those of a lower level, and its own. The base is what every module uses; the rest of daemon/ itself
+# connects the modules.
+DAEMON_BASE = ("context", "timer", "own_report")
+DAEMON_LEVELS = {"base": 0, "fence": 1, "vip": 2, "cluster": 2, "reach": 3, "services": 3, "control": 4, "tools": 4, "top": 5}
 
 # Third-party headers: pattern -> (what it is, which files may include it; None: any one file).
 THIRD_PARTY = {
@@ -161,6 +168,42 @@ def include_problems(top):
         # A .c and the .h of the same noun are one place.
         if len({name.rsplit(".", 1)[0] for name in names}) > 1:
             yield f"{library} is included by more than one file: {', '.join(sorted('src/' + name for name in names))}"
+
+
+def daemon_includes(top):
+    """Returns for each module of daemon/, such as "vip/routes", the other modules that its C file and its header include."""
+    includes = {}
+    for layer, name, text in sources(top):
+        if layer == "daemon":
+            module = name.removeprefix("daemon/")[:-2]
+            targets = {target.removeprefix("daemon/")[:-2] for _, target in INCLUDE.findall(text) if target.startswith("daemon/")}
+            includes.setdefault(module, set()).update(targets - {module})
+    return includes
+
+
+def daemon_part(module):
+    """Returns the key of DAEMON_LEVELS to which a module belongs."""
+    if module in DAEMON_BASE:
+        return "base"
+    return module.rpartition("/")[0] or "top"
+
+
+def daemon_problems(top):
+    """A function is declared only in its module's header, so these includes are all the calls that there can be."""
+    includes = daemon_includes(top)
+    for module, targets in sorted(includes.items()):
+        part = daemon_part(module)
+        for target in sorted(targets):
+            other = daemon_part(target)
+            if other != part and DAEMON_LEVELS.get(other, 0) >= DAEMON_LEVELS.get(part, 0):
+                yield f"src/daemon/{module} includes {target}: calls in daemon/ go down only; use an event or a callback"
+    try:
+        graphlib.TopologicalSorter(includes).prepare()
+    except graphlib.CycleError as error:
+        yield f"src/daemon: these modules include each other in a cycle: {', '.join(error.args[1])}"
+    for layer, name, text in sources(top):
+        if layer == "daemon" and name != "daemon/daemon.c" and re.search(r"\bstruct daemon\b", text):
+            yield f"src/{name}: struct daemon is private to daemon.c"
 
 
 def name_problems(top):
@@ -269,6 +312,7 @@ def is_constant(archive, member, symbol):
 
 def problems(top, build=None):
     found = list(folder_problems(top)) + list(include_problems(top)) + list(name_problems(top)) + list(rule_problems(top))
+    found += list(daemon_problems(top))
     if build is not None:
         found += list(symbol_problems(build))
         if (build / "CMakeCache.txt").exists() and "VIPD_SANITIZE:BOOL=ON" not in (build / "CMakeCache.txt").read_text():

@@ -50,6 +50,11 @@ def test_a_tree_in_order_is_green(tree, tmp_path):
         ("src/new/a.c", "\n", "not one of the layers"),
         ("src/placement/a.c", '#include "ownership/core.h"\n', "placement may not use ownership"),
         ("src/api/a.c", '#include "io/net/netlink.h"\n', "api may not use io/net"),
+        ("src/api/vip/a.c", '#include "daemon/vip/links.h"\n', "api may not use daemon"),
+        ("src/daemon/vip/a.c", '#include "daemon/services/flows.h"\n', "go down only"),
+        ("src/daemon/vip/a.c", '#include "daemon/cluster/fsm.h"\n', "go down only"),
+        ("src/daemon/timer.c", '#include "daemon/modules.h"\n', "go down only"),
+        ("src/daemon/vip/a.c", "struct daemon *d;\n", "private to daemon.c"),
         ("tests/unit/helpers.c", "\n", "says nothing"),
     ],
 )
@@ -150,3 +155,10 @@ def test_constant_tables_are_no_globals(build):
 def test_long_files_are_only_listed(tree, tmp_path):
     tree("src/io/net/long.c", "\n" * (check.LONG + 1))
     assert check.problems(tmp_path) == [] and len(list(check.long_files(tmp_path))) == 1
+
+
+def test_cycle_within_a_folder_of_the_daemon_is_reported(tree, tmp_path):
+    tree("src/daemon/vip/links.c", '#include "daemon/vip/routes.h"\n#include "daemon/fence/map.h"\n')
+    assert check.problems(tmp_path) == []
+    tree("src/daemon/vip/routes.c", '#include "daemon/vip/links.h"\n')
+    assert ["in a cycle" in problem for problem in check.problems(tmp_path)] == [True]
