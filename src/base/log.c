@@ -139,7 +139,7 @@ static const char *level_text(enum log_level level)
     case LOG_INFO:
         return "info";
     case LOG_TRACE:
-        return "trace";
+        return "debug";
     }
     return "none";
 }
@@ -424,6 +424,11 @@ static void report_suppressed(int64_t now_ms)
     }
 }
 
+bool log_is_enabled(enum log_id id)
+{
+    return CATALOGUE[id].level <= state.level;
+}
+
 void log_write(enum log_id id, const char *fields, ...)
 {
     char text[FIELDS_SIZE];
@@ -437,7 +442,7 @@ void log_write(enum log_id id, const char *fields, ...)
     now_ms = monotonic_ms();
     report_suppressed(now_ms);
     if (CATALOGUE[id].level <= state.level &&
-        throttle_pass(&state.throttles[id], now_ms, LINES_MAX, WINDOW_MS)) {
+        (CATALOGUE[id].level == LOG_TRACE || throttle_pass(&state.throttles[id], now_ms, LINES_MAX, WINDOW_MS))) {
         va_start(args, fields);
         int n = vsnprintf(text, sizeof(text), fields, args);
         va_end(args);

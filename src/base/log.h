@@ -36,6 +36,9 @@ void log_stop(void);
  * one line that says how many more there were. */
 void log_write(enum log_id id, const char *fields, ...) PRINTF(2, 3);
 
+/* Returns whether the log level lets that message through. Messages of LOG_TRACE, which users know as `debug`, are not rate-limited. */
+bool log_is_enabled(enum log_id id);
+
 /* Text that others wrote, as a quoted value has it: with a backslash before quotes and backslashes. What does not fit is cut. Returns ret. */
 #define LOG_QUOTED_SIZE 512
 const char *log_quoted(const char *text, char ret[LOG_QUOTED_SIZE]);

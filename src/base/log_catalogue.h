@@ -94,3 +94,7 @@ X(GONE, LOG_ERROR, "this node is no member of the cluster any more; it ends", "t
 X(ELSEWHERE, LOG_WARN, "this node listens elsewhere than the cluster looks for it: its heartbeats are not heard", "stop vipd here; on another node: vipctl node set NODE --address ADDRESS:PORT; then start it")
 X(LOST, LOG_WARN, "messages were not written: the journal, or who reads standard error, took none for too long", "")
 X(LAUNCHER, LOG_WARN, "the process that starts health checks and hooks was ended by somebody, with all that it had started; there is another one", "")
+X(PROBE, LOG_TRACE, "reachability probe", "")
+X(PROBE_VERDICT, LOG_TRACE, "this node reports to the leader whether a VIP is reachable", "")
+X(PROBE_SILENCE, LOG_TRACE, "a VIP does not reply to probes; these facts decide what is reported", "")
+X(PROBE_LINK, LOG_TRACE, "this node reports to the leader whether any host replies on an interface", "")

@@ -182,14 +182,14 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
 
 int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    static const char *const words[] = {"error", "warn", "note", "info", "trace"};
-    _Static_assert(LENGTH(words) == LOG_TRACE - LOG_ERROR + 1, "each log level has a word");
+    static const char *const words[] = {"error", "warn", "note", "info", "debug", "trace"}; /* The last two mean the same. */
+    _Static_assert(LENGTH(words) == LOG_TRACE - LOG_ERROR + 2, "each log level has a word");
     int found = read_word(reader, value, "a log level", words, LENGTH(words));
 
     if (found < 0) {
         return found;
     }
-    *(enum log_level *)field = (enum log_level)(LOG_ERROR + found);
+    *(enum log_level *)field = (enum log_level)MIN(LOG_ERROR + found, LOG_TRACE);
     return 0;
 }
 

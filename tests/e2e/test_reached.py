@@ -52,6 +52,24 @@ def test_healthy_vips_are_reported_as_reached(cluster):
     assert "held and not reached" not in cluster.any().vipctl_raw("status").stdout
 
 
+def test_debug_log_shows_each_probe_and_the_verdict():
+    with Cluster(3, profile=CALM) as debugged:
+        owner, prober = debugged["a"], debugged["b"]
+        prober.extra["log"] = "debug"
+        debugged.start().wait_formed()
+        debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
+
+        def wait_logged(*texts):
+            wait_until(lambda: all(text in prober.log_text() for text in texts), WAIT_S, f"the log has {texts}", every=0.1)
+
+        wait_logged("vip=one to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
+        rules = "table ip closed {\nchain input {\ntype filter hook input priority 0\nip daddr 10.77.1.1 drop\n}\n}\n"
+        owner.exec("nft", "-f", "-", input=rules)
+        wait_logged("protocol=icmp event=timeout", "protocol=tcp event=no-reply", "vip=one other_hosts_reply=yes")
+        assert "suppressed=" not in prober.log_text()
+        assert "protocol=icmp" not in debugged["c"].log_text()
+
+
 def test_brief_loss_of_the_host_address_moves_no_vip(cluster):
     """The host briefly has no address in the subnet, as during a DHCP renewal. No VIP may move."""
     node, moved = cluster["a"], cluster.any().vipctl("vip", "show", "free")["moved"]

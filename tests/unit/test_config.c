@@ -183,7 +183,7 @@ static const struct wrong WRONG[] = {
     {"witness: 1\n", 1, 10, "expected true or false, found '1'"},
     {"fence: kernl\n", 1, 8, "'kernl' is not a fence: expected one of kernel, addresses; did you mean 'kernel'?"},
     {"fence: none\n", 1, 8, "'none' is not a fence: expected one of kernel, addresses"},
-    {"log: warning\n", 1, 6, "'warning' is not a log level: expected one of error, warn, note, info, trace"},
+    {"log: warning\n", 1, 6, "'warning' is not a log level: expected one of error, warn, note, info, debug, trace"},
 
     /* Timing */
     {"timing: quick\n", 1, 9, "'quick' is not a timing profile: expected one of fast, default, wan"},

@@ -60,10 +60,19 @@ static bool has_node_replied(const struct link_check *check, int link, uint32_t 
     return reach_neighbours_any_node_replied(check->deps.neighbours, link, self, max_age_ticks);
 }
 
+static const char *name_link_state(bool is_answered, bool is_alone)
+{
+    if (is_answered) {
+        return "yes";
+    }
+    return is_alone ? "no" : "unknown";
+}
+
 static void report_link_state(struct link_check *check, const char *dev, bool is_answered, bool is_alone)
 {
     if (own_report_set_link_answered(check->deps.own_report, dev, is_answered, is_alone)) {
         check->has_report_changed = true;
+        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev, name_link_state(is_answered, is_alone));
     }
 }
 

@@ -156,6 +156,16 @@ static void diagnose_silence(struct prober *prober)
     }
 }
 
+static void log_silence(const struct prober *prober, int vip, const struct silence *silence)
+{
+    log_write(LOG_PROBE_SILENCE,
+              "vip=%s other_hosts_reply=%s owner_replies=%s owner_replied_before=%s host_unreachable=%s "
+              "foreign_mac=%s",
+              prober->context->table->vips[vip].name, silence->others ? "yes" : "no",
+              silence->own ? "yes" : "no", silence->answered ? "yes" : "no", silence->unfound ? "yes" : "no",
+              silence->other_mac ? "yes" : "no");
+}
+
 /* Reports a VIP that has not replied at all, if enough is known about the cause. `has_owner_replied` says
  * that the owner has replied to this kind of probe before.
  *
@@ -187,6 +197,7 @@ static void report_silent_vip(struct prober *prober, const struct probe_target *
         .unfound = state->is_unreachable,
     };
     reach_neighbours_explain_silence(prober->neighbours, target->link, target->node, &target->addr, &silence);
+    log_silence(prober, target->vip, &silence);
     if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
         return; /* By the next timeout the kernel will have resolved the address again. */
     }
@@ -300,11 +311,11 @@ static void on_tcp_probe_finished(void *ud, const struct probe_target *target, b
     }
 }
 
-static void on_router_replied(void *ud, const struct echo_tag *tag)
+static void on_router_replied(void *ud, const struct addr *router, const struct echo_tag *tag)
 {
     struct prober *prober = ud;
 
-    self_check_handle_router_reply(prober->self_check, tag);
+    self_check_handle_router_reply(prober->self_check, router, tag);
 }
 
 static void on_own_reply_dropped(void *ud, const struct addr *own)

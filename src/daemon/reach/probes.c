@@ -69,6 +69,12 @@ void reach_probes_close(struct reach_probes *probes)
     }
 }
 
+static void log_probe_event(const struct reach_probes *probes, const struct probe_target *target,
+                            const char *protocol, const char *event)
+{
+    reach_round_log_probe(probes->round, target->vip, &target->addr, protocol, event);
+}
+
 /* ---------------------------------------------------------------- Sending */
 
 /* Returns the sequence number of the oldest echo in the ring for that target. */
@@ -91,6 +97,7 @@ bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_targ
     const struct echo_tag tag = {.number = (uint16_t)number, .token = probe->token, .repeated = is_repeated};
     int err = reach_round_send_echo(probes->round, &target->addr, NULL, &tag);
     probe->is_outstanding = err == 0;
+    log_probe_event(probes, target, "icmp", err == 0 ? "sent" : "cannot-send");
     return probe->is_outstanding;
 }
 
@@ -115,6 +122,7 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
         return false;
     }
     probe->fd = socket_to(NULL, &to, SOCK_STREAM);
+    log_probe_event(probes, target, "tcp", probe->fd >= 0 ? "sent" : "cannot-send");
     if (probe->fd < 0) {
         return false;
     }
@@ -185,6 +193,7 @@ static void finish_echo(struct reach_probes *probes, struct echo_probe *probe, b
 {
     if (probe && probe->is_outstanding) {
         probe->is_outstanding = false;
+        log_probe_event(probes, &probe->target, "icmp", is_local ? "reply-from-this-host" : "reply");
         probes->ops->echo_answered(probes->ud, &probe->target, is_local);
     }
 }
@@ -198,7 +207,7 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
     switch (outcome) {
     case ECHO_REPLIED:
         if ((tag->number & ECHO_TO_ROUTER) != 0) {
-            probes->ops->router_replied(probes->ud, tag);
+            probes->ops->router_replied(probes->ud, from, tag);
         }
         finish_echo(probes, probe, false);
         break;
@@ -207,6 +216,7 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
         break;
     case ECHO_UNREACHABLE:
         if (probe) {
+            log_probe_event(probes, &probe->target, "icmp", "host-unreachable");
             probes->ops->echo_unreachable(probes->ud, &probe->target);
         }
         break;
@@ -230,8 +240,9 @@ static void poll_tcp_probe(struct reach_probes *probes, struct tcp_probe *probe)
     }
     fd_close(&probe->fd);
     probe->is_outstanding = false;
-    probes->ops->tcp_finished(probes->ud, &probe->target,
-                              err == 0 || err == -ECONNREFUSED || err == -ECONNRESET);
+    bool is_answered = err == 0 || err == -ECONNREFUSED || err == -ECONNRESET;
+    log_probe_event(probes, &probe->target, "tcp", is_answered ? "reply" : "no-reply");
+    probes->ops->tcp_finished(probes->ud, &probe->target, is_answered);
 }
 
 void reach_probes_poll(struct reach_probes *probes)
@@ -240,6 +251,7 @@ void reach_probes_poll(struct reach_probes *probes)
     FOR_FIRST(probe, probes->echoes, ECHO_PROBES_MAX) {
         if (probe->is_outstanding && has_timed_out(probes, &probe->target)) {
             probe->is_outstanding = false;
+            log_probe_event(probes, &probe->target, "icmp", "timeout");
             probes->ops->echo_timed_out(probes->ud, &probe->target);
         }
     }

@@ -37,7 +37,7 @@ struct reach_probes_ops
     /* The attempt to connect is over. A refusal counts as an answer. */
     void (*tcp_finished)(void *ud, const struct probe_target *target, bool is_answered);
     /* A router has replied to an echo of reach/self_check.c. */
-    void (*router_replied)(void *ud, const struct echo_tag *tag);
+    void (*router_replied)(void *ud, const struct addr *router, const struct echo_tag *tag);
     /* This host's firewall has dropped the reply from `own` to another node's probe. */
     void (*own_reply_dropped)(void *ud, const struct addr *own);
 };

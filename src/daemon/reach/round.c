@@ -123,8 +123,60 @@ const uint64_t *reach_round_urgent_vips(const struct reach_round *round)
     return round->urgent_vips;
 }
 
+static const char *name_verdict(enum reach verdict)
+{
+    switch (verdict) {
+    case REACH_UNKNOWN:
+        return "unknown";
+    case REACH_ANSWERED:
+        return "replies";
+    case REACH_ANSWERED_FAR:
+        return "replies";
+    case REACH_SILENT:
+        return "stopped-replying";
+    case REACH_NO_NEIGHBOUR:
+        return "no-arp-or-nd-reply";
+    case REACH_FILTERED:
+        return "probes-may-be-filtered";
+    case REACH_OTHER_MAC:
+        return "mac-address-of-another-host";
+    case REACH_NOT_PASSED:
+        return "not-forwarded-by-network";
+    case REACH_CLOSED:
+        return "only-owner-address-replies";
+    case REACH_NO_ROUTE:
+        return "no-return-route";
+    case REACH_ALONE:
+        return "no-host-replies-on-link";
+    case REACH_NO_ARP:
+        return "arp-replies-disabled";
+    case REACH_DROPPED:
+        return "dropped-by-rp-filter";
+    case REACH_NO_GATEWAY:
+        return "no-route-beyond-subnet";
+    case REACH_GATEWAY_SILENT:
+        return "gateway-does-not-reply";
+    case REACH_MUTE:
+        return "replies-dropped-by-firewall";
+    }
+    abort();
+}
+
+void reach_round_log_probe(const struct reach_round *round, int vip, const struct addr *to,
+                           const char *protocol, const char *event)
+{
+    if (log_is_enabled(LOG_PROBE)) {
+        const char *name = vip == SLOT_NONE ? "-" : round->context->table->vips[vip].name;
+        log_write(LOG_PROBE, "vip=%s to=%s protocol=%s event=%s", name, ADDR_TEXT(to), protocol, event);
+    }
+}
+
 void reach_round_add_result(struct reach_round *round, int vip, enum reach result)
 {
+    if (log_is_enabled(LOG_PROBE_VERDICT)) {
+        log_write(LOG_PROBE_VERDICT, "vip=%s verdict=%s", round->context->table->vips[vip].name,
+                  name_verdict(result));
+    }
     if (round->n_results == RESULTS_MAX) {
         return; /* The VIP's next probe gives another result. */
     }

@@ -62,7 +62,11 @@ bool reach_round_is_due(const struct reach_round *round, int vip);
 /* Returns the set of urgent VIPs, as an array of bits. */
 const uint64_t *reach_round_urgent_vips(const struct reach_round *round);
 
-/* Adds a result about a VIP to those of this tick. */
+/* Logs at the level `debug` what has happened to a probe. `vip` is SLOT_NONE for a node's own address. */
+void reach_round_log_probe(const struct reach_round *round, int vip, const struct addr *to,
+                           const char *protocol, const char *event);
+
+/* Adds a result about a VIP to those of this tick, and logs it at the level `debug`. */
 void reach_round_add_result(struct reach_round *round, int vip, enum reach result);
 
 /* Sends an echo request. `source` may be NULL. Returns 0 or a negative errno. */

@@ -302,7 +302,8 @@ static uint64_t make_router_token(const struct self_check *check, int vip)
     return check->token_secret + reach_round_move_index(check->round, vip);
 }
 
-void self_check_handle_router_reply(struct self_check *check, const struct echo_tag *tag)
+void self_check_handle_router_reply(struct self_check *check, const struct addr *router,
+                                    const struct echo_tag *tag)
 {
     int vip = tag->number % VIPS_MAX;
     struct own_vip_state *state = &check->vips[vip];
@@ -311,6 +312,8 @@ void self_check_handle_router_reply(struct self_check *check, const struct echo_
         return; /* The reply is late or forged, or another router has replied already. */
     }
     state->has_own_reply = (tag->number & ECHO_FROM_OWN_ADDRESS) != 0;
+    reach_round_log_probe(check->round, vip, router, state->has_own_reply ? "icmp" : "icmp-from-vip",
+                          "reply");
     if (!state->has_own_reply) {
         state->n_unanswered = 0;
         reach_round_schedule(check->round, vip, PROBE_INTERVAL_TICKS, false);
@@ -332,8 +335,11 @@ static void send_router_echoes(struct self_check *check, int vip, bool is_from_o
         }
         const struct echo_source source = {.from = is_from_own_address ? (struct addr){0} : *addr,
                                            .ifindex = netlink_index(check->context->netlink, router->dev)};
+        int err = reach_round_send_echo(check->round, &router->at.addr, &source, &tag);
         /* An echo that cannot be sent counts as lost. */
-        (void)reach_round_send_echo(check->round, &router->at.addr, &source, &tag);
+        reach_round_log_probe(check->round, vip, &router->at.addr,
+                              is_from_own_address ? "icmp" : "icmp-from-vip",
+                              err == 0 ? "sent" : "cannot-send");
     }
 }
 

@@ -36,6 +36,7 @@ void self_check_note_neighbour(struct self_check *check, const struct addr *addr
                                const uint8_t mac[MAC_SIZE]);
 
 /* Handles the reply to an echo with the bit ECHO_TO_ROUTER. */
-void self_check_handle_router_reply(struct self_check *check, const struct echo_tag *tag);
+void self_check_handle_router_reply(struct self_check *check, const struct addr *router,
+                                    const struct echo_tag *tag);
 
 #endif
