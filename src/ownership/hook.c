@@ -15,7 +15,7 @@
 
 /* How long a planned release may wait for its hook, and then for its connections. A leader fences who does not release
  * within a lease (L1), and some of that is needed for the removal itself; and an address that is not renewed lives for at
- * least two seconds more (daemon/kernel.c). */
+ * least two seconds more (daemon/vip/kernel.c). */
 #define RELEASE_MAX (1500 * MS)
 #define RESET_MAX (250 * MS)
 

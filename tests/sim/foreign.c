@@ -49,7 +49,7 @@ void foreign_timer(int address, uint64_t number)
     }
 }
 
-/* ------------------------------------------------------------------ probes (daemon/foreign.c, io/net/probe.c) */
+/* ------------------------------------------------------------------ probes (daemon/vip/conflict.c, io/net/probe.c) */
 
 void foreign_probe(struct sim_node *node, const struct action *action)
 {
@@ -102,7 +102,7 @@ bool foreign_probe_due(struct sim_node *node, uint64_t own)
     return false;
 }
 
-/* ------------------------------------------------------------------ what a node hears (io/net/watch.c, daemon/foreign.c) */
+/* ------------------------------------------------------------------ what a node hears (io/net/watch.c, daemon/vip/conflict.c) */
 
 void foreign_heard(struct sim_node *node, int from, int address)
 {

@@ -1,4 +1,4 @@
-/* The node's half towards the consensus: io/raft/replica.c, which daemon/fsm.c uses, too, and what is seen of it here; the founding. */
+/* The node's half towards the consensus: io/raft/replica.c, which daemon/cluster/fsm.c uses, too, and what is seen of it here; the founding. */
 
 #include <errno.h>
 #include <stdlib.h>

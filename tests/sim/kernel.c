@@ -162,7 +162,7 @@ void kernel_sent(struct sim_node *node, int address)
     net_announce(node->slot, address);
 }
 
-/* ------------------------------------------------------------------ the daemon's hands (daemon/kernel.c) */
+/* ------------------------------------------------------------------ the daemon's hands (daemon/vip/kernel.c) */
 
 static bool has_vip(const struct sim_node *node, int address)
 {
@@ -170,7 +170,7 @@ static bool has_vip(const struct sim_node *node, int address)
     return table_vip_by_addr(node->table, &addr) != SLOT_NONE;
 }
 
-/* What an earlier run left behind its fence stays until the table is known (daemon/adopt.c); the rest goes at once. Whether
+/* What an earlier run left behind its fence stays until the table is known (daemon/vip/adopt.c); the rest goes at once. Whether
  * something was removed: each is a turn of its own. */
 bool kernel_flush_one(struct sim_node *node)
 {

@@ -1,5 +1,5 @@
 /* Who is a member: the hosts of a run, the ids that the cluster gives them, and their places in a table. What is
- * daemon/members.c and daemon/join.c in the product.
+ * daemon/cluster/members.c and daemon/cluster/join.c in the product.
  *
  * A host has an id while its disk has one. A host whose disk was emptied, or that was removed, has none: it asks the members
  * it reaches, as `join:` does, until one of them has its name under an id that no directory has joined yet. */
@@ -85,7 +85,7 @@ static bool reaches(const struct sim_node *node, const struct sim_node *other)
            world.cut_raft[other->slot][node->slot] == 0;
 }
 
-/* As daemon/join.c: the member that answers says which id it has for the name. */
+/* As daemon/cluster/join.c: the member that answers says which id it has for the name. */
 static void ask_who_i_am(struct sim_node *node, const struct sim_node *member)
 {
     int slot = members_named(member->table, node->slot);

@@ -1,4 +1,4 @@
-/* The process of a node, one small turn at a time: what the daemon's loop and pump do (daemon/pump.c, daemon.c), cut so
+/* The process of a node, one small turn at a time: what the daemon's loop and pump do (daemon/dispatch.c, daemon.c), cut so
  * that it can be stopped or killed between any two steps.
  *
  * A turn is one of: one action of the last step; one step of the core with a result of an action, or with an event; one
