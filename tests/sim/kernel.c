@@ -186,13 +186,13 @@ bool kernel_flush_one(struct sim_node *node)
     return false;
 }
 
-/* This run's fence takes the earlier one's place, in one step, with a set that has every address that is there. */
+/* This run's fence takes the earlier one's place, in one step, with a set that has every address that is there. The earlier lease stays in
+ * force until this run sets one: the daemon delays the replacement until then. */
 void kernel_adopt_attach(struct sim_node *node)
 {
     if (node->adopted) {
         node->fenced_changed = UINT64_MAX;
         node->attached = true;
-        kernel_lease(node, 0);
         kernel_table_changed(node);
     }
 }

@@ -65,6 +65,7 @@ struct attachment
     const struct attachment_ops *ops;
     void *ud;
     struct balance *balance;
+    bool has_begun; /* Until then the fence of an earlier run stays in force, if there is one. */
     bool again, anew;
     unsigned n_kept; /* programs that the service manager has */
     bool serves; /* the last round had the programs of services */
@@ -305,7 +306,7 @@ void attachment_start_round(struct attachment *attachment, bool checks_others)
 {
     const struct context *context = attachment->context;
 
-    if (!fence_map_fence(attachment->map) || !context->caught_up || context_is_stopping(context)) {
+    if (!fence_map_fence(attachment->map) || !attachment->has_begun || context_is_stopping(context)) {
         return;
     }
     if (attachment_is_busy(attachment)) {
@@ -331,6 +332,7 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
 
 void attachment_begin(struct attachment *attachment)
 {
+    attachment->has_begun = true;
     if (fence_map_fence(attachment->map)) {
         prepare(attachment);
         attachment->round.begins = true;
@@ -347,6 +349,9 @@ bool attachment_covers(const struct attachment *attachment, const char *dev)
 
     if (!fence_map_fence(attachment->map)) {
         return !node_faults_include_packet_fence(&own_report_get(attachment->own_report)->faults);
+    }
+    if (!attachment->has_begun) {
+        return fence_check_any(dev) == 0;
     }
     return place && place->in_force;
 }

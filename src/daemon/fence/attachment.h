@@ -37,7 +37,7 @@ void attachment_close(struct attachment *attachment);
 void attachment_begin(struct attachment *attachment);
 
 /* Starts a round on a worker thread. It visits new interfaces and those that carry VIPs and, with
- * `checks_others`, some of the remaining ones. */
+ * `checks_others`, some of the remaining ones. Before attachment_begin() it does nothing. */
 void attachment_start_round(struct attachment *attachment, bool checks_others);
 
 /* Starts a round that visits every interface, because there are new programs to attach. */
@@ -50,7 +50,8 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
 bool attachment_is_busy(const struct attachment *attachment);
 
 /* Returns whether the last round found the fence in force on the interface. With `fence: addresses` that is
- * true of every interface, and with a refused fence of none. */
+ * true of every interface, and with a refused fence of none. Before attachment_begin() it is about the fence
+ * of an earlier process. */
 bool attachment_covers(const struct attachment *attachment, const char *dev);
 
 /* Returns whether the last round attached the current programs of services. */

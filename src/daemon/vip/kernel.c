@@ -10,6 +10,7 @@
 
 #include "daemon/timer.h"
 #include "io/net/sockaddr.h"
+#include "table/timing.h"
 
 #define BACK_MS 10
 #define PATIENCE 4 /* of a heartbeat's interval */
@@ -28,8 +29,27 @@ struct kernel
     bool path_gone;   /* a route or rule of a VIP may have been removed */
     bool taken_away;  /* an address that this node may hold was removed */
     bool left_behind; /* the node ends and leaves addresses in the kernel: they could not be removed, or the next run takes them over */
+    bool keeps_earlier_fence; /* The table has caught up, but the earlier run's fence stays until this run has a lease. */
+    struct timer replace_timer;
     struct intruder intruder;
 };
+
+/* Puts this run's fence in the place of the earlier run's, if that is still in force. */
+static void replace_earlier_fence(struct kernel *kernel)
+{
+    if (!kernel->keeps_earlier_fence) {
+        return;
+    }
+    kernel->keeps_earlier_fence = false;
+    timer_stop(&kernel->replace_timer);
+    attachment_begin(kernel->deps.attachment);
+    links_update(kernel->deps.links);
+}
+
+static void on_replace_timer(void *ud)
+{
+    replace_earlier_fence(ud);
+}
 
 void kernel_set_lease(struct kernel *kernel, time_ns end)
 {
@@ -40,6 +60,7 @@ void kernel_set_lease(struct kernel *kernel, time_ns end)
     if (fence) {
         fence_set_lease(fence, end);
     }
+    replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
 /* ---------------------------------------------------------------- the node's own address */
@@ -171,6 +192,7 @@ static void on_links(void *ud)
     struct kernel *kernel = ud;
 
     fence_map_follow_interfaces(kernel->deps.map);
+    replace_earlier_fence(kernel); /* A new interface has no earlier fence. */
     links_update(kernel->deps.links);
     attachment_start_round(kernel->deps.attachment, false);
     host_refresh_routes(kernel->deps.host);
@@ -208,6 +230,9 @@ static void on_filter_gone(void *ud)
     struct kernel *kernel = ud;
 
     timer_within(&kernel->fence_timer, on_check, GONE_MS);
+    if (kernel->keeps_earlier_fence) {
+        timer_within(&kernel->replace_timer, on_replace_timer, 0);
+    }
 }
 
 void kernel_requester_freed(struct kernel *kernel, uint64_t ms)
@@ -290,7 +315,14 @@ void kernel_command_applied(struct kernel *kernel, const struct command *command
 
 void kernel_caught_up(struct kernel *kernel)
 {
-    attachment_begin(kernel->deps.attachment);
+    /* This run's first lease takes a round trip. Until then its fence would drop the packets of the adopted addresses, which the earlier
+     * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
+    if (adopt_count(kernel->deps.adopt) > 0) {
+        kernel->keeps_earlier_fence = true;
+        timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
+    } else {
+        attachment_begin(kernel->deps.attachment);
+    }
     addresses_renew_soon(kernel->deps.addresses); /* those that an earlier run left */
     links_update(kernel->deps.links);
 }
@@ -308,6 +340,7 @@ struct kernel *kernel_new(const struct context *context, const struct kernel_dep
     kernel->fenced_changed = UINT64_MAX;
     timer_init(&kernel->back_timer, context, kernel);
     timer_init(&kernel->fence_timer, context, kernel);
+    timer_init(&kernel->replace_timer, context, kernel);
     return kernel;
 }
 
@@ -397,6 +430,7 @@ void kernel_release(struct kernel *kernel)
         kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
     }
+    replace_earlier_fence(kernel); /* Only this run's fence can be sealed. */
     if (!fence_map_is_locked(kernel->deps.map)) {
         return; /* it never had the fence here: what there is belongs to another daemon, or is behind an earlier run's */
     }

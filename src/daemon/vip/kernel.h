@@ -84,7 +84,8 @@ void kernel_skip_command(struct kernel *kernel, const struct command *command, u
 /* Carries out what a successful command means for the VIPs that this node already holds. */
 void kernel_command_applied(struct kernel *kernel, const struct command *command);
 
-/* Replaces the fence of an earlier process by this one's, and builds the first report. */
+/* Attaches the fence, and builds the first report. If addresses were adopted, the earlier process's fence
+ * stays until the first kernel_set_lease(). */
 void kernel_caught_up(struct kernel *kernel);
 
 /* Repeats the requests that were refused while the requester was busy with one that took `ms`. */

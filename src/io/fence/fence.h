@@ -9,7 +9,7 @@
  *     fence_open            the earlier run's programs, with its old lease, stay in force
  *     fence_vips_replace    every VIP of the table as far as it is known
  *     (remove addresses that the earlier run left and that the table does not name: N4)
- *     fence_attach          for every interface: takes the earlier program's place in one step, with lease 0
+ *     fence_attach          for every interface: takes the earlier program's place in one step, with the lease as last set
  *     fence_set_lease       whenever the lease changes
  *
  * A VIP is added to the fence before its address is added to an interface, and taken out only after the address is
