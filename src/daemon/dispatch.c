@@ -34,6 +34,7 @@ struct dispatcher
     /* These are about the current iteration of the loop. */
     bool has_stepped;
     bool has_sent_heartbeat;
+    bool step_began_with_earlier_fence;
 
     struct actions actions;
     struct event_queue results; /* The results of actions come before all other events (rule N3). */
@@ -108,7 +109,15 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         kernel_set_lease(modules->kernel, action->lease_end);
         break;
     case ACT_ADDR_DEL:
+        kernel_replace_earlier_fence(modules->kernel);
+        return addresses_execute(modules->addresses, action, n_left);
     case ACT_ADDR_ADD:
+        if (dispatcher->step_began_with_earlier_fence) {
+            /* The core chose the interface while only the earlier fence was there. The replacement reports
+             * which interfaces have this process's fence, and the core then repeats the action. */
+            kernel_replace_earlier_fence(modules->kernel);
+            break;
+        }
         return addresses_execute(modules->addresses, action, n_left);
     case ACT_PROBE:
         conflict_start_probe(modules->conflict, action);
@@ -204,6 +213,11 @@ static void step_core(struct dispatcher *dispatcher, struct event *event)
     if (event->type == EV_APPLIED) {
         dispatcher->has_queued_applied = false;
     }
+    if (event->type == EV_FOREIGN) {
+        /* The core cannot close the earlier fence, as rule N6 may require now. */
+        kernel_replace_earlier_fence(dispatcher->modules->kernel);
+    }
+    dispatcher->step_began_with_earlier_fence = kernel_keeps_earlier_fence(dispatcher->modules->kernel);
     if (catches_up) {
         adopt_fill_event(dispatcher->modules->adopt, event);
     }

@@ -51,3 +51,21 @@ def test_earlier_lease_ends_before_another_node_takes_the_vip():
             restart_without_acks(owner)
             cluster.wait_served(witness, vip, but=[owner.name])
             witness.assert_single()
+
+
+def test_new_daemon_replaces_the_earlier_fence_before_it_releases_a_vip():
+    """The earlier fence would pass the packets of every adopted VIP, and the new one has no lease yet and passes none."""
+    with Cluster(3, profile=LONG_LEASE) as cluster:
+        cluster.start().wait_formed()
+        leader = cluster.leader()
+        owner = next(node for node in cluster if node is not leader)
+        kept, deleted = (cluster.vip4(number).split("/")[0] for number in range(2))
+        for number in range(2):
+            leader.vipctl("vip", "add", cluster.vip4(number), "--nodes", owner.name, "--wait")
+
+        restart_without_acks(owner)
+        assert client_can_ping(cluster, kept)
+
+        leader.vipctl("vip", "del", deleted)
+        wait_until(lambda: deleted not in owner.exec("ip", "-brief", "address").stdout, WAIT_S, "the address is removed")
+        assert not client_can_ping(cluster, kept)

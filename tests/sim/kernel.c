@@ -187,7 +187,7 @@ bool kernel_flush_one(struct sim_node *node)
 }
 
 /* This run's fence takes the earlier one's place, in one step, with a set that has every address that is there. The earlier lease stays in
- * force until this run sets one: the daemon delays the replacement until then. */
+ * force until this run sets one. The daemon keeps it for no longer, and only while the earlier set is still right (docs/design/fence.md). */
 void kernel_adopt_attach(struct sim_node *node)
 {
     if (node->adopted) {

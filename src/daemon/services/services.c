@@ -293,7 +293,7 @@ void services_caught_up(struct services *services)
     if (!services->load.balance && !services->load.has_failed) {
         run_load_job(&services->load);
     }
-    finish_loading(services); /* The first round of the attachment follows. */
+    finish_loading(services); /* They are attached together with the fence. */
 }
 
 void services_poll(struct services *services)

@@ -1,9 +1,9 @@
 /* What an earlier run left in the kernel (N4): taken over where that is safe, removed where not.
  *
  * Happy path: the earlier run died, or was told to make way for this one. Its addresses are still there, behind its fence,
- * which ends its lease whatever happens. They are left alone until this run's table has caught up: then this run's fence
- * takes the earlier one's place, the core learns of them in the very step in which it learns that it has caught up, and
- * with the lease of this run the gate opens: nothing was removed and nobody had to learn anything. Failure modes: no fence in force on one of
+ * which ends its lease whatever happens. They are left alone until this run's table has caught up. The core
+ * learns of them in the very step in which it learns that it has caught up, and with this run's first lease its fence
+ * takes the earlier one's place: nothing was removed and nobody had to learn anything. Failure modes: no fence in force on one of
  * the host's interfaces, or no data of this cluster: removed before the first word; an interface that appears meanwhile: removed then. Not caught up within the longest
  * lease: removed. An address that the table has no VIP for, or that another node owns: removed, by this file or by the core. */
 
@@ -146,6 +146,34 @@ int adopt_open(struct adopt *adopt, bool is_member)
     adopt->adopt_ms = MAX(adopt->context->config->timing.promise_ms, TIMING_RESTART_MS); /* The earlier run may have announced its restart. */
     timer_start(&adopt->adopt_timer, on_adopt_timer, adopt->adopt_ms);
     return 0;
+}
+
+bool adopt_table_agrees_with_kernel(const struct adopt *adopt)
+{
+    const struct context *context = adopt->context;
+    const struct table *table = context->table;
+    int self = context_own_slot(context);
+
+    if (self == SLOT_NONE || table->nodes[self].status != NODE_ADMITTED) {
+        return false;
+    }
+    FOR_ADDRESSES(at, netlink_mirror(context->netlink)) {
+        if (!at->marked) {
+            continue;
+        }
+        const struct addr addr = addr_with_zone(&at->addr, at->zone);
+        int slot = table_vip_by_addr(table, &addr);
+        if (slot == SLOT_NONE || table->vips[slot].owner != self) {
+            return false;
+        }
+    }
+    /* The earlier programs of services forward for a VIP even if somebody has removed its address. */
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->prev == self && vip->owner != self && table_service_of_vip(table, slot) != NULL) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void adopt_fill_event(struct adopt *adopt, struct event *event)

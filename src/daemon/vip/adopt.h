@@ -26,6 +26,9 @@ uint32_t adopt_count(const struct adopt *adopt);
 /* Returns whether the address waits to be passed to the core. */
 bool adopt_has(const struct adopt *adopt, const struct addr *addr);
 
+/* Returns whether the table lets this node keep everything that the earlier process may still serve. */
+bool adopt_table_agrees_with_kernel(const struct adopt *adopt);
+
 /* Adds the addresses of VIPs to the EV_DISK event with which the core catches up, and removes the other
  * addresses from the kernel. The event points to the list until adopt_forget(). */
 void adopt_fill_event(struct adopt *adopt, struct event *event);

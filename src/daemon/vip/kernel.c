@@ -34,21 +34,26 @@ struct kernel
     struct intruder intruder;
 };
 
-/* Puts this run's fence in the place of the earlier run's, if that is still in force. */
-static void replace_earlier_fence(struct kernel *kernel)
+bool kernel_keeps_earlier_fence(const struct kernel *kernel)
+{
+    return kernel->keeps_earlier_fence;
+}
+
+void kernel_replace_earlier_fence(struct kernel *kernel)
 {
     if (!kernel->keeps_earlier_fence) {
         return;
     }
     kernel->keeps_earlier_fence = false;
     timer_stop(&kernel->replace_timer);
+    kernel->ops->holdings_changed(kernel->ud); /* The programs of services must know the VIPs before they are attached. */
     attachment_begin(kernel->deps.attachment);
     links_update(kernel->deps.links);
 }
 
 static void on_replace_timer(void *ud)
 {
-    replace_earlier_fence(ud);
+    kernel_replace_earlier_fence(ud);
 }
 
 void kernel_set_lease(struct kernel *kernel, time_ns end)
@@ -60,7 +65,7 @@ void kernel_set_lease(struct kernel *kernel, time_ns end)
     if (fence) {
         fence_set_lease(fence, end);
     }
-    replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
+    kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
 /* ---------------------------------------------------------------- the node's own address */
@@ -192,7 +197,7 @@ static void on_links(void *ud)
     struct kernel *kernel = ud;
 
     fence_map_follow_interfaces(kernel->deps.map);
-    replace_earlier_fence(kernel); /* A new interface has no earlier fence. */
+    kernel_replace_earlier_fence(kernel); /* A new interface has no earlier fence. */
     links_update(kernel->deps.links);
     attachment_start_round(kernel->deps.attachment, false);
     host_refresh_routes(kernel->deps.host);
@@ -219,6 +224,9 @@ static void on_check(void *ud)
 {
     struct kernel *kernel = ud;
 
+    if (kernel->keeps_earlier_fence && !fence_map_earlier_is_everywhere()) {
+        kernel_replace_earlier_fence(kernel);
+    }
     fence_map_prune_strays(kernel->deps.map);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
@@ -255,6 +263,9 @@ void kernel_table_changed(struct kernel *kernel)
     }
     kernel->fenced_changed = kernel->context->table->changed;
     bool added = fence_map_table_changed(kernel->deps.map);
+    if (kernel->keeps_earlier_fence && !adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
+        kernel_replace_earlier_fence(kernel);
+    }
     if (conflict_table_changed(kernel->deps.conflict)) {
         links_update(kernel->deps.links);
     }
@@ -317,7 +328,7 @@ void kernel_caught_up(struct kernel *kernel)
 {
     /* This run's first lease takes a round trip. Until then its fence would drop the packets of the adopted addresses, which the earlier
      * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
-    if (adopt_count(kernel->deps.adopt) > 0) {
+    if (adopt_count(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_earlier_is_everywhere()) {
         kernel->keeps_earlier_fence = true;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
     } else {
@@ -430,7 +441,7 @@ void kernel_release(struct kernel *kernel)
         kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
     }
-    replace_earlier_fence(kernel); /* Only this run's fence can be sealed. */
+    kernel_replace_earlier_fence(kernel); /* Only this run's fence can be sealed. */
     if (!fence_map_is_locked(kernel->deps.map)) {
         return; /* it never had the fence here: what there is belongs to another daemon, or is behind an earlier run's */
     }

@@ -84,9 +84,16 @@ void kernel_skip_command(struct kernel *kernel, const struct command *command, u
 /* Carries out what a successful command means for the VIPs that this node already holds. */
 void kernel_command_applied(struct kernel *kernel, const struct command *command);
 
-/* Attaches the fence, and builds the first report. If addresses were adopted, the earlier process's fence
- * stays until the first kernel_set_lease(). */
+/* Attaches the fence, and builds the first report. If this node goes on holding all the addresses that it has
+ * adopted, the earlier process's fence stays until kernel_replace_earlier_fence(), or for one lease. */
 void kernel_caught_up(struct kernel *kernel);
+
+/* Returns whether the earlier process's fence is still attached although the table has caught up. */
+bool kernel_keeps_earlier_fence(const struct kernel *kernel);
+
+/* Attaches this process's fence in the place of the earlier one, unless that is done. The earlier fence knows
+ * only the earlier process's VIPs, so this must precede every change of the addresses that the node holds. */
+void kernel_replace_earlier_fence(struct kernel *kernel);
 
 /* Repeats the requests that were refused while the requester was busy with one that took `ms`. */
 void kernel_requester_freed(struct kernel *kernel, uint64_t ms);
