@@ -186,6 +186,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_LINKS:
         report_copy(&core->agent.report, event->report);
+        core->agent.report.leaving |= core->agent.shutdown; /* The daemon's report does not have this flag. */
         core->agent.has_report = core->agent.dirty = true;
         core->agent.report_at = 0;
         return;

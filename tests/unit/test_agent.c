@@ -492,6 +492,9 @@ static void test_the_end_waits_for_what_it_owns(void **state)
     bed_step(bed, (struct event){.type = EV_SHUTDOWN});
     assert_int_equal(bed_find(bed, ACT_REPORT)->to, 2);
     assert_true(core_report(bed->core)->leaving);
+    struct report links = bed_report(0, true);
+    bed_step(bed, (struct event){.type = EV_LINKS, .report = &links});
+    assert_true(core_report(bed->core)->leaving);
     bed_at(bed, 300);
     assert_null(bed_find(bed, ACT_EXIT));
     bed_acked(bed, 1);
