@@ -402,7 +402,7 @@ static struct vip_objects_input describe_vip(const struct vip_routes *routes, co
                                       .is_held = is_held};
 
     /* The search by name is too slow to be made needlessly for thousands of VIPs. */
-    if (host_rules->n > 0 || host_rules->n_left > 0) {
+    if (is_held && host_rules->n > 0) {
         input.ifindex = find_ifindex(routes, link->name);
     }
     return input;
@@ -687,7 +687,8 @@ static const struct vip *find_vip_for_rule(const struct vip_routes *routes, cons
         if (!link) {
             continue;
         }
-        const struct vip_objects_input input = describe_vip(routes, vip, link, true);
+        struct vip_objects_input input = describe_vip(routes, vip, link, false);
+        input.ifindex = find_ifindex(routes, link->name);
         if (vip_objects_match_host_rule(&input, rule)) {
             return vip;
         }
