@@ -45,7 +45,7 @@ enum daemon_phase
     PHASE_RESTARTING,    /* After SIGUSR2 the node announces its restart and keeps its VIPs. */
     PHASE_SHUTTING_DOWN, /* After SIGTERM the node moves its VIPs to other nodes. */
     PHASE_STOPPING,      /* The node adds no more addresses, and closes in the loop's next iteration. */
-    PHASE_CLOSED,        /* The modules are closed, and only hooks still run. */
+    PHASE_CLOSED,        /* The modules are being closed; after that, only hooks still run. */
 };
 
 /* Counts the messages from other nodes that the daemon has dropped. */

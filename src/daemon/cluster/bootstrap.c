@@ -165,7 +165,7 @@ void bootstrap_propose(struct bootstrap *bootstrap)
     command.found.settings.range = bootstrap->context->config->range;
     bootstrap->found_proposed = true;
     if (raft_node_propose_as_is(bootstrap->deps.raft, &command) == 0) {
-        bootstrap->found_proposed = false; /* tried again by the next turn of the pump */
+        bootstrap->found_proposed = false; /* tried again in the next iteration of the loop */
     }
 }
 

@@ -48,7 +48,7 @@ void raft_node_peer_connected(struct raft_node *node, uint64_t id);
 /* Ends the daemon with the message `what` if `result`, the result of a call of Raft, is negative. */
 void raft_node_check(struct raft_node *node, int result, const char *what);
 
-/* Sets the timer for Raft's next timeout. Whoever has called Raft calls this afterwards. */
+/* Sets the timer for Raft's next timeout. The dispatcher calls this before the loop waits. */
 void raft_node_arm_timer(struct raft_node *node);
 
 /* Handles Raft's timeout now if it is about to expire, which saves a wake-up after a heartbeat. */

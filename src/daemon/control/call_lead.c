@@ -317,7 +317,7 @@ static void handle_read(struct call_leader *leader, struct call *call)
 static void handle_wait(struct call_leader *leader, struct call *call)
 {
     struct api_view view = view_make(leader->deps.view, false);
-    bool is_hopeless = false;
+    bool has_bad_arguments = false;
 
     if (call->wait_until_ms == 0) {
         uint32_t wait_ms = api_wait_ms(&call->request);
@@ -327,11 +327,11 @@ static void handle_wait(struct call_leader *leader, struct call *call)
         }
         call->wait_until_ms = MIN(daemon_now_ms() + wait_ms, call->until_ms);
     }
-    if (api_settled(&view, &call->request, &is_hopeless)) {
+    if (api_settled(&view, &call->request, &has_bad_arguments)) {
         if (call_confirm(call)) { /* A deposed leader's heartbeats are as stale as its table. */
             call_answer(leader->deps.answerer, call, false);
         }
-    } else if (is_hopeless || daemon_now_ms() >= call->wait_until_ms) {
+    } else if (has_bad_arguments || daemon_now_ms() >= call->wait_until_ms) {
         call_answer(leader->deps.answerer, call, false);
     } else {
         call->confirmed = false;

@@ -1,6 +1,6 @@
 /* Resets the connections of VIPs that are about to move away, as the core asks.
  *
- * Happy path: what the core asked for in one turn of the pump is one sweep over the sockets of the host, by a thread; when it is over
+ * Happy path: what the core asked for in one iteration of the loop is one sweep over the sockets of the host, by a thread; when it is over
  * each VIP is reported, and the core has its address removed at once. Failure modes: this kernel cannot, or the sockets cannot
  * be listed (reported all the same, told); the core waits no longer (the sweep goes on, and is of no harm: the addresses are
  * gone, or the VIPs have come back and their clients connect anew). */
