@@ -279,6 +279,9 @@ int complain(struct cli *cli, enum vipd_code code, const char *hint, const char 
 /* The same of a reply that is not VIPD_DONE; the object says whether the change is "unknown" or "committed", where it was not refused. */
 int complain_of(struct cli *cli, const struct vipd_reply *reply);
 
+/* Asks a question and returns whether the user answers yes. With --yes, with JSON output or without a terminal, it returns true at once. */
+bool confirm(struct cli *cli, const char *question);
+
 /* text.c: of lines beside each other that differ in one word, the first few are shown. Begins as {0}. */
 struct alike
 {
@@ -441,6 +444,7 @@ int run_maintenance_abort(struct cli *cli);
 int run_init(struct cli *cli);
 int run_invite(struct cli *cli);
 int run_join(struct cli *cli);
+int run_reset(struct cli *cli);
 int run_keygen(struct cli *cli);
 int run_import(struct cli *cli);
 int run_key_list(struct cli *cli);

@@ -239,7 +239,15 @@ static const struct option_spec invite_options[] = {
 static const struct option_spec join_options[] = {
     { "address", 'a', "ADDRESS[:PORT]", "where the other nodes find this one (default: found out; port 7400)" },
     { "witness", 0, NULL, "it only votes, and never holds a VIP" },
+    { "replace", 0, NULL, "delete the files of the node that this host was, once the cluster has accepted it" },
     HOST_OPTIONS,
+};
+
+static const struct option_spec reset_options[] = {
+    { "yes", 'y', NULL, "do not ask" },
+    { "config", 0, "FILE", "the node's file (default /etc/vipd/vipd.yaml); the key is beside it" },
+    { "data", 0, "DIR", "its data directory (default /var/lib/vipd)" },
+    { 0 },
 };
 
 /* ----------------------------------------------------------------------------------------------------------- commands */
@@ -664,6 +672,13 @@ static const struct command table[] = {
         "up. It asks sudo for root's rights itself: sudo would write the token into the system's log.",
         "  vipctl join vipd1:...\n  vipctl join vipd1:... --witness\n  vipctl join - < token\n", join_options, 0, 1, true,
         run_join,
+    },
+    {
+        "reset", "", SETUP, "Delete the files of the node that this host was",
+        "Deletes the node's configuration file, the cluster's key, and vipd's files in the data directory, so that the\n"
+        "host can found or join a cluster again. It is refused (exit 3) while vipd runs. At a terminal it asks first.\n"
+        "The cluster is not told: vipctl node remove, on a member, does that.",
+        "  vipctl reset --dry-run\n  systemctl stop vipd && vipctl reset\n", reset_options, 0, 0, true, run_reset,
     },
     {
         "import", "[NODE=]FILE...", SETUP, "The configuration of keepalived, Pacemaker, CTDB or kube-vip as a document",

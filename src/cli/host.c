@@ -189,7 +189,7 @@ static bool is_node_data_file(const char *name)
     return true;
 }
 
-static bool directory_has_node_data(const char *path)
+bool host_directory_has_node_data(const char *path)
 {
     DIR *dir = opendir(path);
     bool has_data = false;
@@ -280,16 +280,15 @@ static int report_existing_config(struct cli *cli, const struct host *host)
     if (host_run_program(argv, NULL, output, sizeof output) != 0) {
         /* vipd has already printed what is wrong with the file. */
         return complain(cli, VIPD_CONFLICT,
-                        "if it is this node's, mend what vipd says of it; else remove it, and this command "
-                        "makes a new one",
+                        "if it is this node's, mend what vipd says of it; else vipctl reset removes it",
                         "there is a file %s already, which vipd does not take", host->config);
     }
     char *node = strstr(output, "node ");
     if (node != NULL) {
         node[strcspn(node, ",\n")] = '\0';
     }
-    const char *hint = FORMAT_TEMP("%s; to begin anew, stop vipd and remove %.1000s and all in %.1000s",
-                                   choose_existing_node_hint(host), host->config, host->data);
+    const char *hint =
+        FORMAT_TEMP("%s; to begin anew, stop vipd and run vipctl reset", choose_existing_node_hint(host));
     return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config,
                     node != NULL ? node : "one");
 }
@@ -320,11 +319,11 @@ static int check_host_is_not_a_node(struct cli *cli, const struct host *host)
     if (access(host->config, F_OK) == 0) {
         return report_existing_config(cli, host);
     }
-    if (directory_has_node_data(host->data)) {
+    if (host_directory_has_node_data(host->data)) {
         const char *hint =
             FORMAT_TEMP("put that node's %.1000s back, or, when nobody needs that data: vipctl "
-                        "node remove on its cluster, and here rm -r %.1000s/*",
-                        host->config, host->data);
+                        "node remove on its cluster, and vipctl reset here",
+                        host->config);
         return complain(cli, VIPD_CONFLICT, hint, "%s has the data of a node that this host was", host->data);
     }
     return 0;
@@ -368,9 +367,8 @@ static int derive_file_paths(struct cli *cli, struct host *host)
     return 0;
 }
 
-int host_prepare(struct cli *cli, struct host *ret)
+int host_locate_files(struct cli *cli, struct host *ret)
 {
-    const char *name = arguments_option(cli, "name");
     const char *config = arguments_option(cli, "config");
     const char *data = arguments_option(cli, "data");
 
@@ -380,6 +378,21 @@ int host_prepare(struct cli *cli, struct host *ret)
         .socket = cli->socket != NULL ? cli->socket : VIPD_SOCKET_DEFAULT,
         .start_requested = has_option(cli, "start"),
     };
+    int err = derive_file_paths(cli, ret);
+    if (err != 0) {
+        return err;
+    }
+    if (geteuid() != 0) {
+        return complain(cli, VIPD_FAILED, "become root first: sudo -s, or su -",
+                        "vipctl %s has to be run as root", cli->command->words);
+    }
+    return 0;
+}
+
+int host_prepare(struct cli *cli, struct host *ret)
+{
+    const char *name = arguments_option(cli, "name");
+
     int err = validate_name_option(cli, "name", "node");
     if (err != 0) {
         return err;
@@ -388,18 +401,14 @@ int host_prepare(struct cli *cli, struct host *ret)
     if (err != 0) {
         return err;
     }
+    err = host_locate_files(cli, ret);
+    if (err != 0) {
+        return err;
+    }
     if (name != NULL) {
         strcpy(ret->node, name);
     } else {
         derive_node_name_from_hostname(ret->node);
-    }
-    err = derive_file_paths(cli, ret);
-    if (err != 0) {
-        return err;
-    }
-    if (geteuid() != 0) {
-        return complain(cli, VIPD_FAILED, "become root first: sudo -s, or su -",
-                        "vipctl %s has to be run as root", cli->command->words);
     }
     if (!find_vipd_executable(ret->vipd)) {
         return complain(cli, VIPD_FAILED, "install it first: apt install ./vipd_*.deb",
@@ -408,6 +417,9 @@ int host_prepare(struct cli *cli, struct host *ret)
     err = check_systemd_can_execute_vipd(cli, ret);
     if (err != 0) {
         return err;
+    }
+    if (has_option(cli, "replace")) {
+        return 0;
     }
     return check_host_is_not_a_node(cli, ret);
 }

@@ -251,7 +251,7 @@ static int find_key_file_owner(struct cli *cli, const struct host *host, const s
 int host_check_no_key_file(struct cli *cli, const struct host *host)
 {
     if (access(host->key_file, F_OK) == 0) {
-        return complain(cli, VIPD_CONFLICT, FORMAT_TEMP("move it away: mv %.1000s /root/", host->key_file),
+        return complain(cli, VIPD_CONFLICT, "if nobody needs it, add --replace, which deletes it",
                         "there is a key %s already, perhaps of another cluster", host->key_file);
     }
     return 0;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/secret.h"
+#include "cli/earlier_node.h"
 #include "cli/host.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
@@ -143,8 +144,9 @@ static int report_join_failure(struct cli *cli, const struct host *host, int sta
 
     if (status == VIPD_CONFLICT && hint == NULL) {
         TEXT_PRINT(hint_buffer,
-                   "if that was this host, and its data is lost: vipctl node remove %s --wait on a member, "
-                   "and join again; else --name or --address gives it another one",
+                   "if that was this host, and its data is lost: on a member, run vipctl node remove %s "
+                   "--wait and then vipctl invite, and join with the new invitation; else choose another "
+                   "--name or --address",
                    host->node);
         hint = hint_buffer;
     }
@@ -176,9 +178,9 @@ static void parse_join_reply(const char *output, struct join_reply *reply)
 }
 
 /* Runs `vipd --join`, which presents the invitation to a member and has this host added to the cluster.
- * *reply must be zeroed. Returns 0 or an exit code. */
+ * The node's credential is created in `credential_dir`. *reply must be zeroed. Returns 0 or an exit code. */
 static int send_join_request(struct cli *cli, const struct host *host, const char *token,
-                             struct join_reply *reply)
+                             const char *credential_dir, struct join_reply *reply)
 {
     const char *address = arguments_option(cli, "address");
     char node_argument[256];
@@ -196,7 +198,7 @@ static int send_join_request(struct cli *cli, const struct host *host, const cha
         TEXT_PRINT(node_argument, "%s=%s", host->node, endpoint);
     }
 
-    const char *argv[] = {host->vipd, "--join", node_argument, "--data", host->data, NULL};
+    const char *argv[] = {host->vipd, "--join", node_argument, "--data", credential_dir, NULL};
     int status = host_run_program(argv, token, output, sizeof output);
     if (status != 0) {
         return report_join_failure(cli, host, status, output);
@@ -350,6 +352,60 @@ static int start_joined_node(struct cli *cli, struct host *host, const struct jo
     return 0;
 }
 
+/* Has the cluster add this host, which has no files of a node. Returns 0 or an exit code. */
+static int join_as_new_host(struct cli *cli, const struct host *host, const char *token,
+                            struct join_reply *reply)
+{
+    /* The local checks come first, so that the cluster does not add a host that cannot write its files. */
+    int err = host_check_no_key_file(cli, host);
+    if (err != 0) {
+        return err;
+    }
+    err = host_check_config_is_writable(cli, host);
+    if (err != 0) {
+        return err;
+    }
+    return send_join_request(cli, host, token, host->data, reply);
+}
+
+/* Has the cluster add this host, and only then deletes the earlier node's files, so that a refused invitation
+ * loses nothing. Returns 0 or an exit code. */
+static int join_in_place_of(struct cli *cli, const struct earlier_node *earlier, const char *token,
+                            struct join_reply *reply)
+{
+    char credential_dir[PATH_MAX];
+
+    int err = host_check_config_is_writable(cli, earlier->host);
+    if (err != 0) {
+        return err;
+    }
+    err = earlier_node_make_join_directory(cli, earlier, credential_dir);
+    if (err != 0) {
+        return err;
+    }
+    err = send_join_request(cli, earlier->host, token, credential_dir, reply);
+    if (err != 0) {
+        return err;
+    }
+    return earlier_node_replace(cli, earlier);
+}
+
+static int join_as_replacement(struct cli *cli, const struct host *host, const char *token,
+                               struct join_reply *reply)
+{
+    struct earlier_node earlier;
+
+    int err = earlier_node_open(cli, host, &earlier);
+    if (err == 0) {
+        err = join_in_place_of(cli, &earlier, token, reply);
+    }
+    if (err == 0 && earlier.n_files > 0 && !is_json(cli)) {
+        say(cli, "The files of the node that this host was are deleted.\n");
+    }
+    earlier_node_close(&earlier);
+    return err;
+}
+
 static int join_cluster(struct cli *cli, const char *token)
 {
     struct host host;
@@ -363,17 +419,11 @@ static int join_cluster(struct cli *cli, const char *token)
         host_print_dry_run(cli, &host, NULL);
         return 0;
     }
-
-    /* The local checks come first, so that the cluster does not add a host that cannot write its files. */
-    err = host_check_no_key_file(cli, &host);
-    if (err != 0) {
-        return err;
+    if (has_option(cli, "replace")) {
+        err = join_as_replacement(cli, &host, token, &reply);
+    } else {
+        err = join_as_new_host(cli, &host, token, &reply);
     }
-    err = host_check_config_is_writable(cli, &host);
-    if (err != 0) {
-        return err;
-    }
-    err = send_join_request(cli, &host, token, &reply);
     if (err != 0) {
         return err;
     }

@@ -194,18 +194,6 @@ static bool random_id(uint64_t *ret)
 
 /* ----------------------------------------------------------------------------------------------------------------- run */
 
-static bool agreed(struct cli *cli, const char *question)
-{
-    char answer[16] = "";
-
-    if (has_option(cli, "yes") || is_json(cli) || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
-        return true;
-    }
-    say(cli, "%s [y/N] ", question);
-    fflush(cli->out);
-    return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
-}
-
 static void say_dry_run(struct cli *cli)
 {
     if (is_json(cli)) {
@@ -285,7 +273,7 @@ int run_maintenance_run(struct cli *cli)
     if (r != 0 || cli->options.dry_run) {
         return r;
     }
-    if (!agreed(cli, "Begin?")) {
+    if (!confirm(cli, "Begin?")) {
         say(cli, "nothing was begun\n");
         return VIPD_FAILED;
     }
@@ -347,7 +335,7 @@ static int judge_command(struct cli *cli, const struct vipd_value *row, const ch
         if (cli->options.dry_run) {
             return 0;
         }
-        if (!agreed(cli, FORMAT_TEMP("Go on with the command \"%s\"?", progress_command(row, text, sizeof text)))) {
+        if (!confirm(cli, FORMAT_TEMP("Go on with the command \"%s\"?", progress_command(row, text, sizeof text)))) {
             return complain(cli, VIPD_FAILED, NULL, "nothing was resumed");
         }
         return 0;

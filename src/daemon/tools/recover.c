@@ -224,8 +224,8 @@ static int recover(struct recovery *r)
         fprintf(stderr, "vipd: %s: %s\n", r->config->data, rv == -ENOMEM ? "no memory" : store_error(r->store));
         return 1;
     }
-    printf("recovered: node %s is a cluster of its own. Start vipd here; empty the other nodes' data directories before\n"
-           "they start again, and add them anew: vipctl node add NODE ADDRESS:PORT\n",
+    printf("recovered: node %s is a cluster of its own. Start vipd here, and keep it stopped on the other hosts.\n"
+           "To add one of them again: vipctl invite here, and the line that it prints there, with --replace\n",
            r->config->node);
     return 0;
 }

@@ -1,0 +1,232 @@
+#include "cli/earlier_node.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/heap.h"
+
+#define JOIN_DIRECTORY "joining"
+#define BGP_DIRECTORY "bgp"
+
+/* The data directory belongs to the user vipd, so root follows no symbolic link in it. */
+#define SUBDIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
+
+/* Everything that vipd creates in its data directory. The database goes before its write-ahead log, because
+ * without the log it would open as an older state. */
+static const struct earlier_file DATA_FILES[] = {
+    {"vipd.db", false},    {"vipd.db-wal", false}, {"vipd.db-shm", false},
+    {"alive", false},      {"credential", false},  {"voters", false},
+    {BGP_DIRECTORY, true}, {JOIN_DIRECTORY, true}, {"lock", false},
+};
+_Static_assert(LENGTH(DATA_FILES) + 2 <= EARLIER_NODE_FILES_MAX, "the configuration and the key need room");
+
+/* The files that `vipd --join` creates. */
+static const char *const JOIN_FILES[] = {"credential", "voters"};
+
+static int refuse_running_daemon(struct cli *cli, const struct host *host)
+{
+    const char *hint = FORMAT_TEMP("check with vipctl status that this is the host that you mean, then %s",
+                                   host->uses_systemd ? "systemctl stop vipd" : "stop vipd");
+
+    return complain(cli, VIPD_UNSAFE, hint, "vipd is running on this host, so nothing was deleted");
+}
+
+/* The lock does not show a daemon whose configuration names another data directory. */
+static bool is_daemon_listening(const struct host *host)
+{
+    struct vipd_client *client = NULL;
+    int err = vipd_client_open(host->socket, &client);
+
+    if (err == 0) {
+        vipd_client_close(client);
+    }
+    return err == 0 || err == -EAGAIN;
+}
+
+static int lock_data_directory(struct cli *cli, struct earlier_node *node)
+{
+    const char *data = node->host->data;
+
+    node->data_fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (node->data_fd >= 0) {
+        node->lock_fd = openat(node->data_fd, "lock", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    }
+    if (node->lock_fd < 0 && errno == ENOENT) {
+        return 0;
+    }
+    if (node->lock_fd >= 0 && flock(node->lock_fd, LOCK_EX | LOCK_NB) == 0) {
+        return 0;
+    }
+    if (errno == EWOULDBLOCK) {
+        return refuse_running_daemon(cli, node->host);
+    }
+    return complain(cli, VIPD_FAILED, NULL, "%s cannot be locked: %s", data, strerror(errno));
+}
+
+static void list_if_present(struct earlier_node *node, const struct earlier_file *file)
+{
+    struct stat status;
+
+    if (fstatat(node->data_fd, file->name, &status, AT_SYMLINK_NOFOLLOW) == 0) {
+        node->files[node->n_files++] = (struct earlier_file){
+            .name = file->name,
+            .is_directory = file->is_directory && S_ISDIR(status.st_mode),
+        };
+    }
+}
+
+int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_node *ret)
+{
+    *ret = (struct earlier_node){.host = host, .data_fd = -1, .lock_fd = -1};
+    if (is_daemon_listening(host)) {
+        return refuse_running_daemon(cli, host);
+    }
+    int err = lock_data_directory(cli, ret);
+    if (err != 0) {
+        return err;
+    }
+
+    /* The configuration goes first: without it, systemd does not start vipd on what is left. */
+    list_if_present(ret, &(struct earlier_file){.name = host->config});
+    list_if_present(ret, &(struct earlier_file){.name = host->key_file});
+    FOR_ALL(file, DATA_FILES) {
+        list_if_present(ret, file);
+    }
+    return 0;
+}
+
+void earlier_node_close(struct earlier_node *node)
+{
+    fd_close(&node->lock_fd);
+    fd_close(&node->data_fd);
+}
+
+const char *earlier_node_format_path(const struct earlier_node *node, const struct earlier_file *file,
+                                     char ret[PATH_MAX])
+{
+    if (file->name[0] == '/') {
+        return text_format(ret, PATH_MAX, "%s", file->name);
+    }
+    return text_format(ret, PATH_MAX, "%s/%s", node->host->data, file->name);
+}
+
+/* Deletes a subdirectory and the files directly in it. Returns 0, or -1 with errno set. */
+static int delete_subdirectory(int parent_fd, const char *name)
+{
+    int fd = openat(parent_fd, name, SUBDIRECTORY_FLAGS);
+    if (fd < 0) {
+        return -1;
+    }
+    DIR *dir = fdopendir(fd);
+    if (dir == NULL) {
+        close(fd);
+        return -1;
+    }
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        (void)unlinkat(fd, entry->d_name, 0); /* A file that stays makes the next step fail. */
+    }
+    closedir(dir);
+    return unlinkat(parent_fd, name, AT_REMOVEDIR);
+}
+
+static int delete_file(struct cli *cli, const struct earlier_node *node, const struct earlier_file *file)
+{
+    static const char *const STOP_BIRD_ARGV[] = {"systemctl", "stop", "vipd-bgp.service", NULL};
+    char path[PATH_MAX];
+
+    if (node->host->uses_systemd && streq(file->name, BGP_DIRECTORY)) {
+        /* BIRD would go on with the earlier cluster's sessions. This fails if its unit is not installed. */
+        (void)host_run_program(STOP_BIRD_ARGV, NULL, NULL, 0);
+    }
+    int result = file->is_directory ? delete_subdirectory(node->data_fd, file->name)
+                                    : unlinkat(node->data_fd, file->name, 0);
+    if (result < 0 && errno != ENOENT) {
+        const char *reason = strerror(errno);
+        return complain(cli, VIPD_FAILED, NULL, "%s cannot be deleted: %s",
+                        earlier_node_format_path(node, file, path), reason);
+    }
+    return 0;
+}
+
+int earlier_node_delete(struct cli *cli, const struct earlier_node *node)
+{
+    FOR_FIRST(file, node->files, node->n_files) {
+        int err = delete_file(cli, node, file);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+/* `vipd --join` gives its files the owner of their directory, so that must be the data directory's owner.
+ * Returns 0, or -1 with errno set. */
+static int make_join_directory(const struct earlier_node *node)
+{
+    struct stat data;
+
+    /* A directory from an earlier attempt is used again, because a member may know the credential in it. */
+    if (mkdirat(node->data_fd, JOIN_DIRECTORY, 0700) < 0 && errno != EEXIST) {
+        return -1;
+    }
+    AUTO_CLOSE int fd = openat(node->data_fd, JOIN_DIRECTORY, SUBDIRECTORY_FLAGS);
+    if (fd < 0 || fstat(node->data_fd, &data) < 0) {
+        return -1;
+    }
+    return fchown(fd, data.st_uid, data.st_gid);
+}
+
+int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node *node, char ret[PATH_MAX])
+{
+    if (node->data_fd < 0) {
+        text_format(ret, PATH_MAX, "%s", node->host->data); /* `vipd --join` creates it. */
+        return 0;
+    }
+    text_format(ret, PATH_MAX, "%s/" JOIN_DIRECTORY, node->host->data);
+    if (make_join_directory(node) < 0) {
+        return complain(cli, VIPD_FAILED, NULL, "%s cannot be made: %s", ret, strerror(errno));
+    }
+    return 0;
+}
+
+/* Moves the new node's files into the data directory. Returns 0, or -1 with errno set. */
+static int move_join_files(const struct earlier_node *node)
+{
+    AUTO_CLOSE int fd = openat(node->data_fd, JOIN_DIRECTORY, SUBDIRECTORY_FLAGS);
+    if (fd < 0) {
+        return -1;
+    }
+    FOR_ALL(name, JOIN_FILES) {
+        if (renameat(fd, *name, node->data_fd, *name) < 0 && errno != ENOENT) {
+            return -1;
+        }
+    }
+    if (unlinkat(node->data_fd, JOIN_DIRECTORY, AT_REMOVEDIR) < 0) {
+        return -1;
+    }
+    return fsync(node->data_fd);
+}
+
+int earlier_node_replace(struct cli *cli, const struct earlier_node *node)
+{
+    FOR_FIRST(file, node->files, node->n_files) {
+        if (streq(file->name, JOIN_DIRECTORY)) {
+            continue;
+        }
+        int err = delete_file(cli, node, file);
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (node->data_fd >= 0 && move_join_files(node) < 0) {
+        return complain(cli, VIPD_FAILED, NULL, "the new credential cannot be moved into %s: %s",
+                        node->host->data, strerror(errno));
+    }
+    return 0;
+}

@@ -1,0 +1,51 @@
+#ifndef VIPD_CLI_EARLIER_NODE_H
+#define VIPD_CLI_EARLIER_NODE_H
+
+/* Deletes the files of the node that this host was, for `vipctl reset` and `vipctl join --replace`: the
+ * configuration file, the cluster's key, and vipd's files in the data directory. Any other file stays, so a
+ * mistyped --data does no damage.
+ *
+ * Where a function here returns an exit code, it has already printed the error. */
+
+#include "cli/host.h"
+
+#define EARLIER_NODE_FILES_MAX 16
+
+/* One existing file or directory of the earlier node. */
+struct earlier_file
+{
+    const char *name; /* an absolute path, or a name in the data directory */
+    bool is_directory;
+};
+
+struct earlier_node
+{
+    const struct host *host;
+    int data_fd; /* the data directory, or -1 if there is none */
+    int lock_fd; /* holds the lock of the data directory, so that no vipd starts with it; or -1 */
+    struct earlier_file files[EARLIER_NODE_FILES_MAX]; /* in the order in which they are deleted */
+    unsigned n_files;
+};
+
+/* Lists the files and locks the data directory. Returns 0, or an exit code if vipd is running. In both cases
+ * the caller calls earlier_node_close(). */
+int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_node *ret);
+
+void earlier_node_close(struct earlier_node *node);
+
+/* Writes the absolute path of one of the listed files to `ret`, and returns `ret`. */
+const char *earlier_node_format_path(const struct earlier_node *node, const struct earlier_file *file,
+                                     char ret[PATH_MAX]);
+
+/* Deletes the listed files. Returns 0 or an exit code. */
+int earlier_node_delete(struct cli *cli, const struct earlier_node *node);
+
+/* Makes a subdirectory of the data directory, in which `vipd --join` can create the new node's credential
+ * while the earlier node's files still exist. Writes its path to `ret`. Returns 0 or an exit code. */
+int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node *node, char ret[PATH_MAX]);
+
+/* Deletes the listed files, and moves the new node's files from that subdirectory into the data directory.
+ * Returns 0 or an exit code. */
+int earlier_node_replace(struct cli *cli, const struct earlier_node *node);
+
+#endif

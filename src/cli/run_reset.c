@@ -1,0 +1,99 @@
+/* `vipctl reset` deletes the files of the node that this host was, so that it can found or join a cluster. */
+
+#include <stdio.h>
+
+#include "cli/earlier_node.h"
+
+static void print_files_as_json(struct cli *cli, const struct earlier_node *node)
+{
+    char path[PATH_MAX];
+
+    print_open(cli, NULL, '{');
+    print_bool(cli, "changed", node->n_files > 0 && !cli->options.dry_run);
+    if (cli->options.dry_run) {
+        print_bool(cli, "dry_run", true);
+    }
+    print_open(cli, "files", '[');
+    FOR_FIRST(file, node->files, node->n_files) {
+        print_text(cli, NULL, earlier_node_format_path(node, file, path));
+    }
+    print_close(cli);
+    print_close(cli);
+}
+
+static void print_files(struct cli *cli, const struct earlier_node *node)
+{
+    char path[PATH_MAX];
+
+    say(cli, "These files hold the node's configuration, the cluster's key, and its copy of the VIPs:\n");
+    FOR_FIRST(file, node->files, node->n_files) {
+        say(cli, "  %s\n", earlier_node_format_path(node, file, path));
+    }
+}
+
+static int reset_for_program(struct cli *cli, const struct earlier_node *node)
+{
+    if (!cli->options.dry_run) {
+        int err = earlier_node_delete(cli, node);
+        if (err != 0) {
+            return err;
+        }
+    }
+    print_files_as_json(cli, node);
+    return 0;
+}
+
+static int delete_files_if_confirmed(struct cli *cli, const struct earlier_node *node)
+{
+    if (!confirm(cli, "Delete them? If no other node is left, the cluster's configuration is lost.")) {
+        return complain(cli, VIPD_FAILED, NULL, "nothing was deleted");
+    }
+    int err = earlier_node_delete(cli, node);
+    if (err != 0) {
+        return err;
+    }
+    say(cli, "They are deleted. If the cluster still lists this node, run vipctl node remove on a member.\n");
+    return 0;
+}
+
+static int reset_for_person(struct cli *cli, const struct earlier_node *node)
+{
+    const struct host *host = node->host;
+
+    if (node->n_files == 0) {
+        say(cli, "There is nothing to delete: %s does not exist, and %s holds no file of vipd.\n",
+            host->config, host->data);
+    } else if (cli->options.dry_run) {
+        print_files(cli, node);
+        say(cli, "Nothing was deleted (--dry-run).\n");
+        return 0;
+    } else {
+        print_files(cli, node);
+        int err = delete_files_if_confirmed(cli, node);
+        if (err != 0) {
+            return err;
+        }
+    }
+    if (host_directory_has_node_data(host->data)) {
+        say(cli, "%s has files that vipd did not make. Move them away before vipctl init or join.\n",
+            host->data);
+    }
+    return 0;
+}
+
+int run_reset(struct cli *cli)
+{
+    struct host host;
+    struct earlier_node node;
+
+    int err = host_locate_files(cli, &host);
+    if (err != 0) {
+        return err;
+    }
+    err = earlier_node_open(cli, &host, &node);
+    if (err == 0) {
+        err = is_json(cli) ? reset_for_program(cli, &node) : reset_for_person(cli, &node);
+    }
+    earlier_node_close(&node);
+    return err;
+}
