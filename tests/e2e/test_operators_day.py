@@ -152,11 +152,11 @@ def fill_disk(cluster, node):
 FAULTS = {
     "dead node": (kill_node, ["node {node} is down since", "not heard", "journalctl -u vipd, there"], None),
     "link of the cluster cut": (isolate_node, ["node {node} is down since", "not heard"],
-                                ["{node} is cut off since", "it hears no other node; others may hold the VIPs: look there"]),
+                                ["{node} has no quorum since", "it reaches 1 of 3 voters, and needs 2", "the VIPs may be up there"]),
     "interface for VIPs down": (
         take_vip_link_down, ["node {node}: interface eth0 is down", "node {node} can hold no VIP"], ["interface eth0 is down"]),
     "interface of the cluster down": (take_cluster_link_down, ["node {node} is down since"],
-                                      ["interface eth1 of {node} is down", "ip link set eth1 up", "{node} is cut off since"]),
+                                      ["interface eth1 of {node} is down", "ip link set eth1 up", "{node} has no quorum since"]),
     "network for VIPs dead, link up": (block_switch_port, ["{node} is not reached on eth0 since", "it gets no VIPs there"], []),
     "drain that nobody ended": (drain_node, ["node {node} is drained since", "by uid 0 on {node}", "vipctl undrain {node}"], []),
     "check fails on one node": (fail_check, ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"],
@@ -202,7 +202,7 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
     for node in lost:
         node.kill()
     killed = time.time() * 1000
-    words = [f"{left.name} is cut off since", "it hears no other node; others may hold the VIPs: look there"]
+    words = [f"{left.name} has no quorum since", "it reaches 1 of 3 voters, and needs 2", "all VIPs are down", "vipd --recover"]
     wait_until(lambda: all(word in run_vipctl_unwrapped(left) for word in words), WAIT_S, "it says so")
     assert {row["state"] for row in left.rows("vip", "list")} == {"unknown"}
     assert left.vipctl("status")["vips"]["unheld"] == 0

@@ -80,8 +80,8 @@ static void test_status_without_a_majority(void **state)
     assert_true(bench->reply.local);
     assert_false(value_as_bool(result(bench, "quorum"), true));
     const char *cut = value_as_string(value_first(result(bench, "warnings")), "");
-    assert_int_equal(strncmp(cut, "a is cut off", 12), 0);
-    assert_non_null(strstr(cut, ": it hears no other node; others may hold the VIPs: look there"));
+    assert_int_equal(strncmp(cut, "a has no quorum", 15), 0);
+    assert_non_null(strstr(cut, ": it reaches 1 of 3 voters, and needs 2"));
     assert_int_equal(result(bench, "warnings")->n, 1);
     /* b may well hold it: what a node that is cut off cannot know it does not claim */
     assert_int_equal(value_as_uint(value_get(result(bench, "vips"), "held"), 9), 0);

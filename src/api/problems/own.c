@@ -43,6 +43,60 @@ static bool diagnose_listen_address_mismatch(const struct api_call *call, int se
     return true;
 }
 
+/* Says what the loss of the quorum means for the VIPs. This node cannot tell whether the `silent` voters are
+ * down or only unreachable. */
+static const char *describe_effect_of_silent_voters(const struct api_call *call, uint64_t silent,
+                                                    int n_needed)
+{
+    int n_silent = __builtin_popcountll(silent);
+    const char *names = api_join_node_names(call, silent, LISTED_SILENT_NODES_MAX);
+
+    if (n_silent < n_needed) {
+        return api_format(call, "All VIPs may be down, because no majority is possible without %s.", names);
+    }
+    return api_format(
+        call,
+        "If %s %s down, all VIPs are down. If only the network to %s has failed, the VIPs may be up there.",
+        names, n_silent == 1 ? "is" : "are", n_silent == 1 ? "it" : "them");
+}
+
+/* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
+ * and the way out. `others` are the slots of all other nodes. */
+static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms)
+{
+    const struct api_daemon *daemon = call->daemon;
+    uint64_t silent = call->table->voters & others & ~daemon->heard;
+    int n_voters = __builtin_popcountll(call->table->voters);
+    int n_reached = n_voters - __builtin_popcountll(silent);
+    int n_needed = n_voters / 2 + 1;
+    const char *since = api_format_since_time(call, since_ms);
+    struct finding finding = {.check = "quorum", .since_ms = since_ms};
+
+    if (n_reached >= n_needed) {
+        finding.effect =
+            "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
+        finding.command =
+            api_format(call, "vipctl status, on %s", api_join_node_names(call, others, SUGGESTED_NODES_MAX));
+        api_add_finding(call,
+                        api_format(call,
+                                   "%s has no quorum%s: it hears %d of %d voters, but too few of them "
+                                   "acknowledge its heartbeats",
+                                   daemon->node, since, n_reached, n_voters),
+                        &finding);
+        return;
+    }
+    finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
+    finding.command =
+        api_format(call, "vipctl status, on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
+    finding.advice =
+        "Start the voters that are down, or repair the network. If they are lost for good, vipd --recover "
+        "makes a new cluster of one node: docs/recovery.md";
+    api_add_finding(call,
+                    api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
+                               daemon->node, since, n_reached, n_voters, n_needed),
+                    &finding);
+}
+
 /* Checks the address at which this node listens. If the node has no quorum, also adds problems that say why,
  * and which nodes it cannot reach. The other nodes may still hold every VIP. */
 static void diagnose_lost_quorum(const struct api_call *call)
@@ -78,34 +132,7 @@ static void diagnose_lost_quorum(const struct api_call *call)
                             .command = api_format(call, "ip link set %s up", daemon->dead_link),
                         });
     }
-
-    uint64_t silent = others & ~daemon->heard;
-    const char *since = api_format_since_time(call, since_ms);
-    const char *message;
-    const char *effect = NULL;
-    if (silent == others) {
-        message =
-            api_format(call, "%s is cut off%s: it hears no other node; others may hold the VIPs: look there",
-                       daemon->node, since);
-    } else {
-        message = api_format(
-            call,
-            "%s has no majority of the voters%s, and holds nothing; others may hold the VIPs: look there",
-            daemon->node, since);
-        if (silent != 0) {
-            effect =
-                api_format(call, "not heard: %s", api_join_node_names(call, silent, LISTED_SILENT_NODES_MAX));
-        }
-    }
-
-    api_add_finding(call, message,
-                    &(struct finding){
-                        .check = "quorum",
-                        .since_ms = since_ms,
-                        .effect = effect,
-                        .command = api_format(call, "vipctl status, on %s",
-                                              api_join_node_names(call, others, SUGGESTED_NODES_MAX)),
-                    });
+    add_no_quorum_problem(call, others, since_ms);
 }
 
 /* Adds problems for addresses and rules of the host that interfere with vipd, and for services that cannot

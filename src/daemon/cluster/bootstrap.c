@@ -177,6 +177,35 @@ void bootstrap_leadership_lost(struct bootstrap *bootstrap)
 /* ----------------------------------------------------------------
  * What a node without a table waits for. */
 
+/* The table is empty, so the voters are those of Raft's configuration. */
+static void describe_missing_quorum(const struct bootstrap *bootstrap, struct buffer *text)
+{
+    const struct consensus *consensus = raft_node_consensus(bootstrap->deps.raft);
+    const struct peers *peers = members_peers(bootstrap->deps.members);
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+    unsigned n_servers = 0, n_voters = 0, n_reached = 0;
+
+    if (consensus != NULL && peers != NULL) {
+        n_servers = MIN(consensus_servers(consensus, servers, LENGTH(servers)), (unsigned)LENGTH(servers));
+    }
+    FOR_FIRST(server, servers, n_servers) {
+        if (server->role != CONSENSUS_VOTER) {
+            continue;
+        }
+        n_voters++;
+        if (server->id == bootstrap->context->self || peers_is_connected(peers, server->id)) {
+            n_reached++;
+        }
+    }
+    unsigned n_needed = n_voters / 2 + 1;
+    if (n_voters == 0 || n_reached >= n_needed) {
+        buffer_append(text, "this node has no quorum yet: it waits for a leader, and knows nothing of the VIPs until there is one");
+        return;
+    }
+    buffer_print(text, "this node has no quorum: it reaches %u of %u voters, and needs %u; all VIPs may be down. Start the voters that are down, "
+                 "or repair the network; if they are lost for good: docs/recovery.md", n_reached, n_voters, n_needed);
+}
+
 const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret, size_t size)
 {
     struct buffer text = buffer_from_array(ret, size);
@@ -189,7 +218,7 @@ const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret
         buffer_print(&text, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, tells whether they have that address",
                      ENDPOINT_TEXT(&bootstrap->context->config->listen));
     } else if (storage_is_member(bootstrap->deps.storage)) {
-        buffer_append(&text, "this node reaches no majority of the voters yet, and knows nothing of the VIPs until it does: others may hold them");
+        describe_missing_quorum(bootstrap, &text);
         if (bootstrap->context->metrics->sync_ms >= API_SLOW_SYNC_MS || storage_writing_since(bootstrap->deps.storage, raft_node_writing_since_ms(bootstrap->deps.raft)) != 0) {
             buffer_append(&text, "; it is waiting for its disk, which delays an election");
         }

@@ -100,7 +100,7 @@ function formatHealthHeadline({ quorum, vips, nodes, problems }) {
       ? `${formatCount(missing, "node is", "nodes are")} missing`
       : `${formatCount(problems.length, "thing needs", "things need")} a look`;
   if (!quorum) {
-    return "What the other nodes do is not known here";
+    return "This node has no quorum: all VIPs may be down";
   }
   if (vips.unheld > 0) {
     return `${formatCount(vips.unheld, "VIP is", "VIPs are")} held by nobody`;
