@@ -60,8 +60,10 @@ static bool parse_header_line(struct delivery_request *request, char *line)
     return false;
 }
 
-/* Returns true if the URL has a supported scheme, and the request has a sender and recipients exactly if it
- * is a mail. */
+/*
+ * Returns true if the URL has a supported scheme, and the other fields suit it: a mail must have a sender
+ * and recipients, and a webhook must have neither.
+ */
 static bool is_valid_request(const struct delivery_request *request)
 {
     if (request->url == NULL) {

@@ -42,9 +42,11 @@ bool delivery_is_mail(const struct delivery_request *request);
  */
 bool delivery_is_to_localhost(const struct delivery_request *request);
 
-/* Returns true if a password from the credentials file may be sent with this request. A webhook must use
- * HTTPS, or go to this host without a proxy. Mail always qualifies, because main.c then requires a valid
- * certificate of any mail server on another host. */
+/*
+ * Returns true if a password from the credentials file may be sent with this request. A webhook must use
+ * HTTPS, or go to this host without a proxy. Mail always qualifies, because main.c sends a password to a
+ * mail server on another host only over TLS with a valid certificate.
+ */
 bool delivery_may_send_password(const struct delivery_request *request);
 
 /* Appends `host_name` as a path to the URL of a mail server. libcurl sends the path in its EHLO command;

@@ -32,10 +32,13 @@
 /* The exit status of vipd-notify. */
 enum delivery_status
 {
-    DELIVERY_SUCCEEDED = 0, /* Any output is a warning. */
+    DELIVERY_SUCCEEDED = 0, /* The message was delivered. Any output is a warning. */
     DELIVERY_FAILED_TEMPORARILY = 1,
     DELIVERY_REJECTED = 2,
-    /* The mail server deferred some recipients. The output begins with their bit mask, in hexadecimal. */
+    /*
+     * The mail server deferred some recipients with a 4xx reply. The output begins with a bit mask of these
+     * recipients, in hexadecimal.
+     */
     DELIVERY_PARTLY_DEFERRED = 3,
 };
 
@@ -296,7 +299,7 @@ static void configure_common_options(CURL *curl, struct transfer *transfer, char
     curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
     if (request->ca != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, request->ca);
-        /* The host's certificates stay trusted, because webhooks usually go to public servers. */
+        /* The host's own CA certificates stay trusted too, because webhooks usually go to public servers. */
         curl_easy_setopt(curl, CURLOPT_CAPATH, "/etc/ssl/certs");
     }
     if (request->credentials != NULL && delivery_may_send_password(request)) {

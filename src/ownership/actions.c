@@ -1,4 +1,7 @@
-/* Builds the list of actions that one step of the core returns to its caller. */
+/*
+ * Builds the list of actions, such as sending a message or proposing a command, that the ownership state
+ * machine (core.h) returns to its caller for one event.
+ */
 
 #include "ownership/core_private.h"
 
@@ -16,7 +19,10 @@ struct action *core_act(struct actions *actions, enum action_type type, uint64_t
     return action;
 }
 
-/* Appends a log message to the actions of this step. `node` and `vip` are slots or SLOT_NONE. */
+/*
+ * Appends a log message to the actions for the current event. `node` and `vip` are indexes in the node table
+ * and the VIP table, or SLOT_NONE.
+ */
 void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64_t value)
 {
     if (actions->n_logs == LOGS_MAX) {

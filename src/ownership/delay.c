@@ -17,25 +17,38 @@
 /* The longest delays are kept for two measuring windows of this length: the current one and the
  * previous one. */
 #define DELAY_WINDOW_NS (30000 * MS)
-/* A longer delay of the network or of a peer is ignored, because no timing would tolerate it. */
+/*
+ * A delay of the network or of a peer above this limit is ignored, because no heartbeat interval and
+ * timeouts would tolerate it.
+ */
 #define DELAY_MAX_NS (3000 * MS)
-/* The limit for a delay of the event loop is higher, as a host that stalls for seconds also has shorter
- * stalls. */
+/*
+ * A delay of this node's event loop is ignored only above this higher limit, because a host that stalls for
+ * seconds also has shorter stalls.
+ */
 #define LOOP_DELAY_MAX_NS (10000 * MS)
-/* A delay that exceeds both this time and `suspect` counts as a failure, and does not affect the timing. */
+/*
+ * A delay that exceeds both this time and the `suspect` timeout counts as a failure. `timing: auto` does not
+ * lengthen the heartbeat interval and timeouts for it.
+ */
 #define FAILURE_MIN_NS (500 * MS)
-/* The third network failure within this time counts as a delay, so it does affect the timing. */
+/* The third network failure within this time counts as a delay, to which `timing: auto` does adapt. */
 #define FAILURE_WINDOW_NS (10000 * MS)
-/* A longer delay of a process is a pause, which is remembered for PAUSE_MEMORY_DAYS. */
+/* A delay of a vipd process above this limit counts as a pause, which is remembered for PAUSE_MEMORY_DAYS. */
 #define PAUSE_MIN_NS (500 * MS)
 #define DAY_NS (86400000ull * MS)
 #define PAUSE_MEMORY_NS (PAUSE_MEMORY_DAYS * DAY_NS)
-/* More heartbeat intervals without an ack are a burst of losses, not random loss: after 2.25 intervals a node
- * sends its heartbeats four times as often (beat.c). */
+/*
+ * A gap between acks of more than this many heartbeat intervals counts as a burst of losses. Random loss is
+ * unlikely to cause it, because after 2.25 intervals without an ack a node sends its heartbeats four times
+ * as often (beat.c).
+ */
 #define BURST_MIN_INTERVALS 3
 
-/* Returns whether a delay is an isolated failure, which the timing ignores: a network that fails once must
- * not make every later failover slow. Records the time of each failure, to recognise repeated ones. */
+/*
+ * Returns whether a delay is an isolated failure, which `timing: auto` ignores: a network that fails once
+ * must not make every later failover slow. Records the time of each failure, to recognise repeated ones.
+ */
 static bool detect_isolated_failure(struct core *core, time_ns duration)
 {
     time_ns *failed_at = core->delays.outages;
@@ -99,8 +112,10 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
     }
 }
 
-/* Records by how much this node's event loop is late for the step that begins, and forgets an expired
- * pause. */
+/*
+ * Records the time `late` by which this node's event loop is behind schedule for the current event. Also
+ * forgets a remembered pause that has expired.
+ */
 void delay_record_loop_lag(struct core *core, time_ns late)
 {
     if (core->last_now >= core->delays.pause_until || !timing_is_auto(&core->table->settings)) {
@@ -142,7 +157,7 @@ void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
         return;
     }
     if (core->table->voters == 1ull << core->slot) {
-        return; /* The only voter does not wait for the network. */
+        return; /* A node that is the only voter gets no acks over the network. */
     }
     time_ns round_trip = core->last_now - acked;
     round_trip -= MIN(core->agent.kept, round_trip);
@@ -152,7 +167,10 @@ void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
     record_delay(core, core->delays.own, is_burst ? gap - interval : round_trip, DELAY_NETWORK, core->slot);
 }
 
-/* Returns the longer delay of the two measuring windows, with the sum of their counts. */
+/*
+ * Returns the longer delay of the two measuring windows. Its `times`, the number of delays that were too
+ * long for the timing in use, is the sum over both windows.
+ */
 static struct delay combine_delay_windows(const struct delay windows[2])
 {
     struct delay longest = windows[0].ms >= windows[1].ms ? windows[0] : windows[1];
@@ -170,10 +188,12 @@ void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat)
     beat->pause = core->delays.pause;
 }
 
-/* Merges a reported delay into the longest delay so far. When the cause is chosen, a late event loop
- * weighs double: it also makes its node look silent and its acks late, so it explains other delays of
- * about the same length. */
-static void merge_delay(struct delay *longest, const struct delay *delay, const struct core *core)
+/*
+ * Merges a reported delay into the longest delay so far. To choose the cause that is shown, the delay of an
+ * event loop counts double. A stalled loop also delays its node's heartbeats and acks, so it is the likely
+ * cause of other delays of about the same length.
+ */
+static void merge_into_longest_delay(struct delay *longest, const struct delay *delay, const struct core *core)
 {
     if (delay->cause == DELAY_NONE || delay->node < 0 || !core->table->nodes[delay->node].used) {
         return;
@@ -188,8 +208,8 @@ static void merge_delay(struct delay *longest, const struct delay *delay, const 
     longest->times = MAX(delay->times, longest->times);
 }
 
-/* Returns whether the slot has this node, or a member whose heartbeats are arriving. */
-static bool has_current_heartbeat(const struct core *core, int node, time_ns now)
+/* Returns whether `node` is this node, or a member whose heartbeats are arriving. */
+static bool is_self_or_sending_heartbeats(const struct core *core, int node, time_ns now)
 {
     if (!core->table->nodes[node].used) {
         return false;
@@ -202,9 +222,9 @@ void core_get_longest_delay(const struct core *core, time_ns now, struct delay *
     *ret = (struct delay){0};
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        if (has_current_heartbeat(core, i, now)) {
-            merge_delay(ret, &h->last.own_delay, core);
-            merge_delay(ret, &h->last.seen_delay, core);
+        if (is_self_or_sending_heartbeats(core, i, now)) {
+            merge_into_longest_delay(ret, &h->last.own_delay, core);
+            merge_into_longest_delay(ret, &h->last.seen_delay, core);
         }
     }
 }
@@ -215,8 +235,8 @@ struct delay core_get_longest_pause(const struct core *core, time_ns now)
 
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        if (has_current_heartbeat(core, i, now)) {
-            merge_delay(&pause, &h->last.pause, core);
+        if (is_self_or_sending_heartbeats(core, i, now)) {
+            merge_into_longest_delay(&pause, &h->last.pause, core);
         }
     }
     return pause;

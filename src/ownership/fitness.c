@@ -1,10 +1,12 @@
-/* Tracks since when each node has been able to hold each VIP, by the leader's clock
- * (docs/design/placement.md).
+/*
+ * Tracks since when each node has been able to hold each VIP, by the leader's clock
+ * (docs/design/placement.md). That time and a count of failures are the node's "fitness" for the VIP.
  *
- * plan_could_hold() covers every reason why a node cannot hold a VIP: missing heartbeats, a drain, a
- * failing health check, an interface that is down, a lost subnet, or a kernel that rejects the address.
- * When a node becomes able again, its time starts anew, and a node that fails repeatedly is held down.
- * This state is lost with the leadership: the next leader knows only which nodes are usable. */
+ * plan_could_hold() covers every reason why a node cannot hold a VIP: missing heartbeats, a drain, a failing
+ * health check, an interface that is down, a lost subnet, or a kernel that rejects the address. When a node
+ * becomes able to hold the VIP again, its time starts anew, and a node that fails repeatedly gets a
+ * hold-down. Only the leader has this state: the next leader knows only which nodes are usable.
+ */
 
 #include <string.h>
 
@@ -12,7 +14,7 @@
 
 #define SINCE_MS_MASK ((1ull << 48) - 1) /* the 48 bits of fitness.since_ms */
 
-/* Discards the fitness of all VIPs when this node becomes the leader. */
+/* Discards the recorded times and failure counts for all VIPs when this node becomes the leader. */
 void fitness_reset_all(struct core *core)
 {
     memset(core->lead.fit.known, 0, sizeof core->lead.fit.known);
@@ -37,9 +39,11 @@ static void reset_vip_fitness(struct core *core, int vip)
     }
 }
 
-/* Records that `node` has become unable to hold the VIP, and marks a node that fails repeatedly
- * as unsteady. */
-static void count_failure(struct core *core, int vip, int node, time_ns now)
+/*
+ * Records that `node` has become unable to hold the VIP. A node that fails repeatedly is added to
+ * `unsteady`, the set of nodes that have had a hold-down.
+ */
+static void count_node_failure_for_vip(struct core *core, int vip, int node, time_ns now)
 {
     struct fitness *fit = &core->lead.fit.of[vip][node];
 
@@ -57,14 +61,17 @@ static void update_vip_fitness(struct core *core, int vip, uint64_t could, time_
 {
     uint64_t before = core->lead.fit.could[vip];
     FOR_BITS(node, before & ~could) {
-        count_failure(core, vip, node, now);
+        count_node_failure_for_vip(core, vip, node, now);
     }
     FOR_BITS(node, could & ~before) {
         core->lead.fit.of[vip][node].since_ms = now / MS & SINCE_MS_MASK;
     }
 }
 
-/* Updates the fitness of all VIPs if the table or the set of usable nodes has changed. Runs on the leader. */
+/*
+ * Updates which nodes could hold each VIP, and since when, if the table or the set of usable nodes has
+ * changed. Runs on the leader.
+ */
 void fitness_update_all(struct core *core, const struct plan_input *input, time_ns now)
 {
     uint64_t tracked_vips[BIT_WORDS];

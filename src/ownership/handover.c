@@ -1,15 +1,22 @@
-/* Planned moves: the previous owner keeps a VIP until the next owner has applied the move.
+/*
+ * Planned moves: the previous owner keeps a VIP until the next owner has applied the move.
  *
- * The next owner applies the move only when the entry is on its own disk. If the previous owner released the
- * VIP earlier, nobody would hold it for that time. Waiting is safe, because the next owner needs `released`
- * (N2), which is not reported while the address is in the kernel (N3). For the VIP it is as if this node had
- * not applied the move yet: the address is renewed, and its routes stay. See docs/design/leases.md. */
+ * The next owner applies the move only when the log entry is on its own disk. If the previous owner released
+ * the VIP earlier, nobody would hold it for that time. Waiting is safe: unless the previous owner is fenced,
+ * the next owner takes the VIP only after the previous owner has reported the release (rule N2 in
+ * docs/safety.md), and no release is reported while the address is in the kernel (N3). Meanwhile the
+ * previous owner treats the VIP as if it had not applied the move yet: the address is renewed, and its
+ * routes stay. See docs/design/leases.md.
+ */
 
 #include "ownership/core_private.h"
 
-/* Returns whether a move for this reason may wait for the next owner. After a fault the VIP may be of no
- * use where it is, so such a move does not wait. */
-static bool is_planned_reason(enum reason reason)
+/*
+ * Returns whether a move with this reason is planned, so that the previous owner may keep the VIP until the
+ * next owner is ready. A move after a fault does not wait, because the VIP may not work on the previous
+ * owner.
+ */
+static bool is_planned_move_reason(enum reason reason)
 {
     switch (reason) {
     case REASON_DRAIN:
@@ -29,48 +36,54 @@ static bool is_planned_reason(enum reason reason)
 }
 
 /* Returns whether this node still serves a VIP that a planned move has given to another node. */
-static bool serves_moved_vip(const struct core *core, unsigned slot, time_ns now)
+static bool still_serves_vip_after_planned_move(const struct core *core, unsigned slot, time_ns now)
 {
     const struct vip *vip = &core->table->vips[slot];
 
     if (!vip->used || vip->owner == SLOT_NONE || vip->owner == core->slot || vip->prev != core->slot) {
         return false;
     }
-    if (!is_planned_reason(vip->reason) || !core_is_leased(core, now) || now >= core->agent.gate) {
+    if (!is_planned_move_reason(vip->reason) || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
     return bit_get(core->agent.present, slot) && !bit_get(core->agent.late, slot) &&
            bit_get(core->hook.taken, slot) && addr_equal(&vip->address.addr, &core->agent.where[slot]);
 }
 
-static bool next_owner_is_behind(const struct core *core, const struct vip *vip, time_ns now)
+static bool next_owner_has_yet_to_apply_move(const struct core *core, const struct vip *vip, time_ns now)
 {
     if (core->hearing[vip->owner].applied >= vip->moved ||
         core->table->nodes[vip->owner].status != NODE_ADMITTED) {
         return false;
     }
-    /* Only voters receive heartbeats regularly, so other nodes cannot conclude anything from silence. */
+    /*
+     * The wait ends if the next owner's heartbeats stop or its disk fails. Only a voter can detect that,
+     * because other nodes do not receive heartbeats regularly.
+     */
     return !core->voted || (!core_silent(core, vip->owner, now) && !disk_dead(core, vip->owner, now));
 }
 
-/* A node reports its releases as one log index, `released`, for all VIPs. So while one move waits for its
- * next owner, no VIP of that move or a later one could be taken over, and they all wait. A move that
- * handover_update() has not seen yet waits, too. */
+/*
+ * A node reports its releases as one log index, `released`, for all VIPs. While one move waits for its next
+ * owner, that index cannot pass the move, so no VIP of that move or of a later one could be taken over. This
+ * node therefore keeps all these VIPs. It also keeps a VIP whose move handover_update() has not examined
+ * yet.
+ */
 bool handover_waits_for_next_owner(const struct core *core, unsigned vip, time_ns now)
 {
     return core->table->format >= HANDOVER_FORMAT && core->table->vips[vip].moved > core->handover.cleared &&
-           serves_moved_vip(core, vip, now);
+           still_serves_vip_after_planned_move(core, vip, now);
 }
 
 /* Returns the log index of the first move that its next owner has not applied yet, or NEVER. */
-static uint64_t find_first_awaited_move(const struct core *core, time_ns now)
+static uint64_t find_first_move_awaiting_next_owner(const struct core *core, time_ns now)
 {
     uint64_t first = NEVER;
 
     FOR_VIP_BITS(slot, core, core->agent.present[w]) {
         const struct vip *vip = &core->table->vips[slot];
         if (vip->moved < first && handover_waits_for_next_owner(core, slot, now) &&
-            next_owner_is_behind(core, vip, now)) {
+            next_owner_has_yet_to_apply_move(core, vip, now)) {
             first = vip->moved;
         }
     }
@@ -78,11 +91,11 @@ static uint64_t find_first_awaited_move(const struct core *core, time_ns now)
 }
 
 /* Returns whether a fault has moved a VIP away from this node, at the log index `index` or later. */
-static bool has_urgent_move(const struct core *core, uint64_t index)
+static bool has_unplanned_move_since(const struct core *core, uint64_t index)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
         bool has_left = vip->prev == core->slot && vip->owner != core->slot && vip->owner != SLOT_NONE;
-        if (has_left && vip->moved >= index && !is_planned_reason(vip->reason)) {
+        if (has_left && vip->moved >= index && !is_planned_move_reason(vip->reason)) {
             return true;
         }
     }
@@ -94,10 +107,10 @@ void handover_update(struct core *core, time_ns now)
     uint64_t first = NEVER;
 
     if (core->moved > core->handover.cleared) {
-        first = find_first_awaited_move(core, now);
+        first = find_first_move_awaiting_next_owner(core, now);
     }
     bool has_expired = core->handover.waits && now >= core->handover.until;
-    if (first == NEVER || has_expired || has_urgent_move(core, first)) {
+    if (first == NEVER || has_expired || has_unplanned_move_since(core, first)) {
         core->handover.waits = false;
         core->handover.cleared = core->table->applied;
         return;

@@ -1,24 +1,34 @@
-/* Measures outages: how long VIPs were without a holder.
+/*
+ * Measures outages: how long VIPs were without a holder.
  *
- * The node that takes over a VIP measures from the last heartbeat of a fenced owner, from the release by
- * any other owner, or from the end of its own lease. It does not measure an outage that began before the
- * daemon started, or the time for which a VIP was disabled. A node that does not vote receives no
- * heartbeats from other owners, so it assumes that the previous owner did hold the VIP.
+ * The node that takes over a VIP measures the outage. If the previous owner was fenced, the outage starts at
+ * that owner's last heartbeat, and otherwise at its release of the VIP. If this node lost its own lease, the
+ * outage starts at the end of that lease. The node does not measure an outage that began before the daemon
+ * started, or the time for which a VIP was disabled. A node that does not vote receives no heartbeats from
+ * other owners, so it assumes that the previous owner did hold the VIP.
  *
  * The leader also records long outages in the history. Nothing can be committed without a majority, so the
- * first leader afterwards does that. It was a member before the outage, or its log would be too old for it
- * to be elected. It knows since when it has had no majority, after a restart from a timestamp on its disk. */
+ * first leader after the outage records it. That leader was a member before the outage, or its log would be
+ * too old for it to be elected. So it knows since when it has had no majority. If it was restarted
+ * meanwhile, it takes that time from a timestamp on its disk.
+ */
 
 #include "ownership/core_private.h"
 
 #include "table/history.h"
 
-/* This start time of an outage means that the previous owner has not released the VIP yet. */
+/*
+ * A special value for the start time of an outage: the VIP has moved, and the outage will start when the
+ * previous owner releases it.
+ */
 #define RELEASE_PENDING NEVER
-/* The leader scans all VIPs for outages at this interval, plus the time for each VIP. */
+/*
+ * The leader scans all VIPs for outages at this interval, which grows by SCAN_INTERVAL_PER_VIP_NS for each
+ * VIP.
+ */
 #define SCAN_INTERVAL_NS (250 * MS)
 #define SCAN_INTERVAL_PER_VIP_NS 20000u
-/* A shorter outage is not recorded in the history. */
+/* An outage shorter than this is not recorded in the history. */
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
@@ -26,7 +36,7 @@
 
 /* Records when the outage of a fenced node's VIPs began: at its last heartbeat or, if this node is the
  * fenced one, at the end of its lease. */
-static void record_fenced_node(struct core *core, int node, time_ns now)
+static void record_outage_start_of_fenced_node(struct core *core, int node, time_ns now)
 {
     time_ns heard = node == core->slot ? core->outage.lost : core->hearing[node].heard;
     time_ns silence = node == core->slot ? 0 : core_suspect(core);
@@ -34,8 +44,10 @@ static void record_fenced_node(struct core *core, int node, time_ns now)
     core->outage.silent[node] = heard != 0 && heard < now ? heard : now - silence;
 }
 
-/* Returns whether another node held the VIP after the last move that this node has seen. Returns false for
- * this node, which has ended the outage itself if it did hold the VIP. */
+/*
+ * Returns whether `node` held the VIP after the last move that this node has seen. Returns false if `node`
+ * is this node, because outage_end_on_hold() has already ended the outage if this node held the VIP.
+ */
 static bool node_held_vip(const struct core *core, int node, int vip)
 {
     const struct heartbeat *last = &core->hearing[node].last;
@@ -45,7 +57,7 @@ static bool node_held_vip(const struct core *core, int node, int vip)
 }
 
 /* Updates the start time of the outage of a VIP that was added or moved. */
-static void record_vip_move(struct core *core, const struct history_event *event, const struct history *entry,
+static void update_outage_start_on_vip_move(struct core *core, const struct history_event *event, const struct history *entry,
                             time_ns now)
 {
     int vip = table_vip_by_name(core->table, event->subject);
@@ -78,7 +90,10 @@ void outage_table_changed(struct core *core, time_ns now)
     struct history_iterator walk;
 
     if (!core->caught_up || core->outage.seen > history_get_next_event_number(table)) {
-        /* The events are older than this process, or a snapshot has replaced the table with an older one. */
+        /*
+         * Existing events are skipped if they are older than this process, or if a snapshot has replaced the
+         * table with an older one.
+         */
         core->outage.seen = history_get_next_event_number(table);
     }
     history_seek_event(&walk, table, core->outage.seen);
@@ -86,9 +101,9 @@ void outage_table_changed(struct core *core, time_ns now)
            history_read_next_event(&walk, &event)) {
         const struct history *entry = &table->history[event.entry % HISTORY_MAX];
         if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_ADD) {
-            record_vip_move(core, &event, entry, now);
+            update_outage_start_on_vip_move(core, &event, entry, now);
         } else if (entry->kind == HISTORY_FENCE && event.to != SLOT_NONE) {
-            record_fenced_node(core, event.to, now);
+            record_outage_start_of_fenced_node(core, event.to, now);
         } else if (entry->kind == HISTORY_ADMIT && event.to != SLOT_NONE) {
             core->outage.silent[event.to] = 0;
         }
@@ -211,7 +226,7 @@ static void start_tracking_outages(struct core *core)
 }
 
 /* Adds a VIP that is held again to the outage that the leader will record in the history. */
-static void add_recovered_vip(struct core *core, int vip)
+static void add_recovered_vip_to_outage_record(struct core *core, int vip)
 {
     if (core->outage.n_back == 0 || core->outage.missing[vip] < core->outage.from_ms) {
         core->outage.from_ms = core->outage.missing[vip];
@@ -225,7 +240,10 @@ static void add_recovered_vip(struct core *core, int vip)
  * outage. */
 static void scan_vips_for_outages(struct core *core, time_ns now)
 {
-    /* An ordinary failover takes no longer than a promise, and the history already shows it as moves. */
+    /*
+     * Unless the majority was lost, an outage must exceed the length of a voter's promise to be recorded. An
+     * ordinary failover takes no longer than that, and the history already shows it as moves.
+     */
     int64_t recorded_min_ms = core->outage.no_majority
                                   ? RECORDED_OUTAGE_MIN_MS
                                   : (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS;
@@ -243,7 +261,7 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
         } else {
             if (*missing != 0 && core->wall_ms - *missing >= recorded_min_ms &&
                 core->outage.n_back < VIPS_MAX) {
-                add_recovered_vip(core, i);
+                add_recovered_vip_to_outage_record(core, i);
             }
             *missing = 0;
             bit_put(core->outage.had, (unsigned)i, true);
@@ -251,9 +269,11 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
     }
 }
 
-/* Returns whether the collected outage has been committed. Its command sets `held_ms` in each of its VIPs,
- * so the first VIP that still exists shows that. */
-static bool is_outage_in_table(const struct core *core)
+/*
+ * Returns whether the pending outage record has been committed. Its command sets `held_ms` in each of its
+ * VIPs, so it is enough to check the first of these VIPs that still exists.
+ */
+static bool is_outage_record_committed(const struct core *core)
 {
     for (uint32_t i = 0; i < core->outage.n_back; i++) {
         const struct vip *v = &core->table->vips[core->outage.back[i]];
@@ -271,7 +291,7 @@ bool outage_propose_history_entry(struct core *core, time_ns now, struct actions
     if (core->outage.term != core->lead.term || core->outage.alone_ms != 0) {
         start_tracking_outages(core);
     }
-    if (core->outage.n_back > 0 && is_outage_in_table(core)) {
+    if (core->outage.n_back > 0 && is_outage_record_committed(core)) {
         core->outage.n_back = 0;
         core->outage.no_majority = false;
     }

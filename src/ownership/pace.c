@@ -1,21 +1,27 @@
-/* The cluster's timing, and how it changes while some nodes use the new values and others the previous
- * ones (docs/design/leases.md).
+/*
+ * The cluster's timing is its heartbeat interval, its `suspect` timeout and the length of a promise. A
+ * promise is the time for which a voter, by acking a heartbeat, supports the sender's lease. This file
+ * handles a change of the timing, during which some nodes use the new values and others the previous ones
+ * (docs/design/leases.md).
  *
  * The nodes need not agree on the timing. Each ack carries the length of the lease that it supports, which
- * is shorter than the voter's promise, whatever timing either node uses (rule N1 in docs/safety.md). A
- * voter forgets its promises when it restarts, so it then waits for the longest promise that it may have
- * made before (V2). For that, the table keeps the previous timing until every member has applied the
- * change and the promises made until then have expired.
+ * is shorter than the voter's promise, whatever timing either node uses (rule N1 in docs/safety.md). A voter
+ * forgets its promises when it restarts, so it then waits for the longest promise that it may have made
+ * before (V2). For that, the table keeps the previous timing until every member has applied the change and
+ * the promises made until then have expired. Until then the change is "open".
  *
- * For availability, a node that has not applied the change yet gets the longer of the two `suspect`
- * timeouts and promises, and heartbeats keep the shorter interval for the length of two promises. */
+ * For availability, a node that has not applied the change yet gets the longer of the two `suspect` timeouts
+ * and the longer of the two promises. Heartbeats keep the shorter interval for the length of two promises.
+ */
 
 #include "ownership/core_private.h"
 
-/* After all members have applied a change of the timing, it stays open for this many of the longest
- * promises. A voter makes longer promises for the length of one, and the last of them expires after a
- * second. That is doubled, because one clock may be a quarter too slow and another a quarter too fast
- * (SLEW_MAX_PPM). */
+/*
+ * After all members have applied a change of the timing, the change stays open for this many times the
+ * longest promise. A voter goes on making the longer promises for one such period, and the last of them
+ * expires after a second period. These two periods are doubled, because one clock may be a quarter too slow
+ * and another a quarter too fast (SLEW_MAX_PPM).
+ */
 #define CHANGE_OPEN_PROMISES 4
 
 static const struct timing_change *get_timing_change(const struct core *core)
@@ -23,7 +29,10 @@ static const struct timing_change *get_timing_change(const struct core *core)
     return &core->table->timing_change;
 }
 
-/* Returns the `suspect` timeout: how long a node may send no heartbeat before it counts as silent. */
+/*
+ * Returns the `suspect` timeout: how long a node may send no heartbeat before it is suspected to have
+ * failed.
+ */
 time_ns core_suspect(const struct core *core)
 {
     return core->table->timing.suspect_ms * MS;
@@ -39,7 +48,10 @@ time_ns core_interval(const struct core *core)
            MS;
 }
 
-/* Returns the length of a voter's promise in the current timing. */
+/*
+ * Returns the length of a promise in the current timing: how long a voter is bound by its ack of a
+ * heartbeat.
+ */
 time_ns core_promise(const struct core *core)
 {
     return core->table->timing.promise_ms * MS;
@@ -74,7 +86,10 @@ time_ns pace_get_longest_lease(const struct core *core)
     return get_timing_change(core)->open ? pace_get_longest_promise(core) : core_lease(core);
 }
 
-/* Returns whether the node's last heartbeat shows that it has not applied the open change of the timing. */
+/*
+ * Returns whether a change of the timing is in progress, and the node's last heartbeat shows that it has not
+ * applied that change.
+ */
 static bool uses_previous_timing(const struct core *core, int node)
 {
     const struct timing_change *change = get_timing_change(core);
@@ -83,14 +98,19 @@ static bool uses_previous_timing(const struct core *core, int node)
            core->hearing[node].last.applied < change->index;
 }
 
-/* Returns the `suspect` timeout for one node. The timeout is longer if the node is an idle standby, still
- * uses the previous timing, or has announced a restart. */
+/*
+ * Returns the `suspect` timeout for one node. The timeout is longer if the node is a standby without VIPs,
+ * still uses the previous timing, or has announced a restart.
+ */
 time_ns pace_get_suspect_timeout(const struct core *core, int node)
 {
     time_ns suspect = uses_previous_timing(core, node) ? get_timing_change(core)->lenient.suspect_ms * MS
                                                        : core_suspect(core);
     if (core->hearing[node].last.rests) {
-        /* An idle standby sends heartbeats less often, and may lose as many of them as any other node. */
+        /*
+         * A standby without VIPs sends heartbeats less often. Its timeout is scaled, so that it may lose as
+         * many of them as any other node.
+         */
         suspect *= REST_INTERVALS;
     }
     return MAX(suspect, restart_get_grace_period(core, node));
@@ -111,8 +131,12 @@ time_ns pace_get_release_timeout(const struct core *core, time_ns now)
     return now < core->pace.lenient_by ? pace_get_longest_lease(core) : core_lease(core);
 }
 
-/* Starts the transition periods when the table has a new change of the timing. A daemon that finds the
- * change while it catches up makes none of the longer promises, or restarts could prolong them for ever. */
+/*
+ * When the table has a new change of the timing, starts the periods in which this node makes the longer
+ * promises and keeps the shorter heartbeat interval. A daemon that finds the change while it replays the log
+ * after a start makes none of the longer promises. Otherwise repeated restarts could extend that period for
+ * ever.
+ */
 void pace_table_changed(struct core *core, time_ns now)
 {
     const struct timing_change *change = get_timing_change(core);
@@ -123,8 +147,11 @@ void pace_table_changed(struct core *core, time_ns now)
     }
 }
 
-/* Returns the set of members that are not known to have applied the open change of the timing. A member
- * that is down is included, because it may return with promises that it made just before. */
+/*
+ * Returns the set of members that are not known to have applied the change of the timing that is in
+ * progress. A member that is down is included, because it may come back still bound by promises that it made
+ * just before it went down.
+ */
 uint64_t core_get_nodes_on_old_timing(const struct core *core)
 {
     const struct timing_change *change = get_timing_change(core);

@@ -1,10 +1,14 @@
-/* What this node knows about its peers from their heartbeats: which of them are silent, which of them
- * receive from a majority, and whether the previous owner of a VIP has released it. */
+/*
+ * What this node knows about its peers from their heartbeats: whose heartbeats have stopped, which peers
+ * receive heartbeats from a majority of the voters, and whether the previous owner of a VIP has released it.
+ */
 
 #include "ownership/core_private.h"
 
-/* Returns whether no heartbeat of `node` has arrived within its `suspect` timeout. This node is never
- * silent to itself. */
+/*
+ * Returns whether no heartbeat of `node` has arrived within its `suspect` timeout. Always returns false for
+ * this node itself.
+ */
 bool core_silent(const struct core *core, int node, time_ns now)
 {
     const struct hearing *h = &core->hearing[node];
@@ -26,24 +30,32 @@ bool core_hears_majority(const struct core *core, time_ns now)
     return n_alive > 0 && n_alive >= majority_of(core->table->voters);
 }
 
-/* Returns whether the last heartbeat of `node` reports that it does not receive from a majority of the
- * voters. */
+/*
+ * Returns whether `node` reported in its last heartbeat that it receives heartbeats from fewer than a
+ * majority of the voters.
+ */
 bool core_peer_misses_majority(const struct core *core, int node)
 {
     uint64_t received_from = core->table->voters & ~core->hearing[node].last.missing;
     return __builtin_popcountll(received_from) < majority_of(core->table->voters);
 }
 
-/* Returns the time from which a node that reports no acks from a majority is believed, which is one
- * heartbeat interval after its first such report. Returns NEVER if the node gets acks. */
+/*
+ * For a node that reports that it gets no acks from a majority, returns the time from which this node acts
+ * on that report. That is one heartbeat interval after the first such report, by when it would have received
+ * a message from this node. Returns NEVER if the node gets acks.
+ */
 time_ns core_get_no_acks_deadline(const struct core *core, int node)
 {
     return core->hearing[node].unserved ? core->hearing[node].unserved + core_interval(core) : NEVER;
 }
 
-/* Returns the time at which the leader gives up on a node that gets no acks and has returned its promises,
- * or NEVER if the node is not in that state. A node that can receive would request new promises within one
- * round trip. */
+/*
+ * Returns the time at which the leader stops waiting for a node to regain its lease. This applies to a node
+ * that gets no acks and has released the voters from their promises; for any other node the result is NEVER.
+ * The wait is short, because a node that can receive messages would request new promises within one round
+ * trip.
+ */
 time_ns core_get_give_up_deadline(const struct core *core, int node)
 {
     time_ns returned = core->hearing[node].returned;
@@ -80,9 +92,11 @@ time_ns core_get_promise_expiry(const struct core *core, int node)
     return at[need - 1] + slew_wait(core);
 }
 
-/* Returns whether the previous owner of the VIP certainly does not hold it any more: that node has
- * reported the release, or it is cleared, or its promises have expired (rules N2 and L3 in
- * docs/safety.md). */
+/*
+ * Returns whether the previous owner of the VIP certainly does not hold it any more. That is so if that node
+ * has reported the release, if the table records that its lease has ended (NODE_CLEARED), or if it is fenced
+ * and the voters' promises to it have expired (rules N2 and L3 in docs/safety.md).
+ */
 bool core_previous_owner_has_released(const struct core *core, int vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];

@@ -16,8 +16,10 @@ struct command *leader_command(struct core *core, enum command_type type)
     return command;
 }
 
-/* Proposes the command that leader_command() has prepared. The rest of a current plan is discarded, and
- * will be computed again. */
+/*
+ * Proposes the command that leader_command() has prepared. Planned VIP moves that have not been proposed yet
+ * are discarded, and will be computed again.
+ */
 void leader_propose(struct core *core, struct actions *actions)
 {
     core->lead.own = NEVER;

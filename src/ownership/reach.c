@@ -1,9 +1,11 @@
-/* Decides whether VIPs are reachable.
+/*
+ * Decides whether VIPs are reachable.
  *
- * A few nodes in the subnet of each VIP, its probers, probe it as a client would. Their results travel in
- * their heartbeats, so every voter has them, and so has the next leader. The owner of the VIP reports what
+ * A few nodes in the subnet of each VIP, its probers, probe it as a client would. They send the results in
+ * their heartbeats, so every voter has them, including any future leader. The owner of the VIP reports what
  * it knows about its own kernel. No lease or promise depends on any of this. See
- * docs/design/reachability.md. */
+ * docs/design/reachability.md.
+ */
 
 #include "ownership/core_private.h"
 #include "table/lookup.h"
@@ -11,7 +13,10 @@
 _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
 
 #define REACH_FORMAT 2 /* the first format whose heartbeats carry probe results */
-/* From this format on, a probe result may compare the VIP with its owner's own address. */
+/*
+ * From this data format on, a probe result can state that the owner replies at its own address but not at
+ * the VIP.
+ */
 #define COMPARISON_FORMAT 3
 /* The leader evaluates the probe results at this interval. */
 #define EVALUATION_INTERVAL_NS (500 * MS)
@@ -20,9 +25,11 @@ _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe resu
 /* A VIP that has been unreachable for this long may be moved to another node. */
 #define MOVE_AFTER_NS (5000 * MS)
 
-/* A VIP stays away from a node where it was unreachable for ten minutes. That hold-down doubles whenever
- * the VIP is unreachable there again, up to 21 hours. It is reset when the VIP has been reachable for as
- * long as it was kept away. */
+/*
+ * After a VIP was unreachable on a node, it is kept off that node for ten minutes. That hold-down doubles
+ * whenever the VIP is unreachable there again, up to 21 hours. It is reset when the VIP has been reachable
+ * for as long as the hold-down lasted.
+ */
 static const struct backoff UNREACHABLE_HOLD_DOWN = {.first_ms = 600000, .max_delay_ms = 600000 << 7};
 
 /* Returns the index of the first interface of `node` that is up and in the address's subnet, or SLOT_NONE. */
@@ -38,8 +45,10 @@ int reach_find_probe_interface(const struct table *table, int node, const struct
     return SLOT_NONE;
 }
 
-/* Returns whether `node` is able to probe the VIP. A node that reads only the first format reports no
- * probe results. */
+/*
+ * Returns whether `node` is able to probe the VIP. A node whose version supports only data format 1 is not,
+ * because it cannot report probe results.
+ */
 static bool can_probe_vip(const struct table *table, int node, const struct vip *vip)
 {
     const struct node *n = &table->nodes[node];
@@ -48,8 +57,11 @@ static bool can_probe_vip(const struct table *table, int node, const struct vip 
            reach_find_probe_interface(table, node, &vip->address.addr) != SLOT_NONE;
 }
 
-/* Returns the set of nodes that probe the VIP. The search starts at another slot for each VIP, which
- * spreads the load evenly. A routed VIP is probed by its owner, which sends echoes to the routers. */
+/*
+ * Returns the set of nodes that probe the VIP. The search for them starts at a different node for each VIP,
+ * which spreads the load evenly. A VIP that is announced by BGP is probed by its owner, which sends ICMP
+ * echoes to the routers.
+ */
 uint64_t reach_select_probers(const struct table *table, int vip)
 {
     uint64_t askers = 0;
@@ -72,9 +84,11 @@ uint64_t reach_select_probers(const struct table *table, int vip)
     return askers;
 }
 
-/* Classifies a probe that got no reply. If no host replies on the interface, the prober itself may be cut
- * off. If the owner replies at its own address, something blocks the VIP's packets alone. If the owner has
- * never replied, its firewall may drop the probes. */
+/*
+ * Classifies a probe that got no reply. If no host replies on the interface, the prober itself may be cut
+ * off. If the owner replies at its own address, something blocks only the VIP's packets. If the owner has
+ * never replied, its firewall may drop the probes.
+ */
 enum reach reach_classify_timeout(const struct silence *silence)
 {
     if (!silence->others && !silence->own) {
@@ -102,9 +116,11 @@ void reach_queue_probe_results(struct core *core, const struct event *event)
     }
 }
 
-/* Returns the probe result as a cluster of the given format can express it. Older nodes do not know the
- * results that compare the VIP with its owner's own address. */
-static enum reach downgrade_probe_result(uint32_t format, enum reach reach)
+/*
+ * Maps a probe result to one that the given data format has. Formats before COMPARISON_FORMAT lack the
+ * results which state that the owner replies at its own address but not at the VIP.
+ */
+static enum reach convert_probe_result_to_format(uint32_t format, enum reach reach)
 {
     if (format >= COMPARISON_FORMAT) {
         return reach;
@@ -144,7 +160,7 @@ void reach_fill_heartbeat(struct core *core, struct heartbeat *beat)
         if (core->table->vips[asked->item.vip].moved == asked->moved) {
             beat->reaches[beat->n_reaches] = asked->item;
             beat->reaches[beat->n_reaches].reach =
-                (uint8_t)downgrade_probe_result(core->table->format, (enum reach)asked->item.reach);
+                (uint8_t)convert_probe_result_to_format(core->table->format, (enum reach)asked->item.reach);
             beat->n_reaches++;
         }
     }
@@ -157,7 +173,10 @@ static void record_probe_result(struct reach_known *known, int node, int owner, 
     uint64_t bit = 1ull << node;
 
     if (reach == REACH_CLOSED && (known->reached_on & ~(1ull << owner)) == 0) {
-        /* The VIP was not reachable on any other node before, so a firewall may just drop the probes. */
+        /*
+         * The VIP is not known to have been reachable on any other node, so a firewall may just drop the
+         * probes.
+         */
         reach = REACH_FILTERED;
     }
     known->far = reach == REACH_ANSWERED_FAR ? known->far | bit : known->far & ~bit;
@@ -201,7 +220,7 @@ static void record_probe_result(struct reach_known *known, int node, int owner, 
 
 /* Returns whether the owner reports that its kernel's configuration prevents any reply to clients in the
  * subnet. */
-static bool owner_kernel_drops_clients(enum reach own)
+static bool owner_kernel_prevents_replies(enum reach own)
 {
     switch (own) {
     case REACH_NO_ROUTE:
@@ -230,14 +249,16 @@ static bool owner_kernel_drops_clients(enum reach own)
  * count only if the owner also reports a fault of its kernel. */
 static uint64_t get_probers_without_reply(uint64_t failed, uint64_t filtered, enum reach own)
 {
-    return failed | (owner_kernel_drops_clients(own) ? filtered : 0);
+    return failed | (owner_kernel_prevents_replies(own) ? filtered : 0);
 }
 
-/* Returns whether a prober or the owner reports a problem with the VIP. An owner without a gateway is a
- * problem only if a prober has one. */
+/*
+ * Returns whether a prober or the owner reports a problem with the VIP. That the owner has no gateway is a
+ * problem only if a prober has a gateway.
+ */
 static bool may_be_unreachable(const struct reach_known *known)
 {
-    return owner_kernel_drops_clients((enum reach)known->own) || known->failed ||
+    return owner_kernel_prevents_replies((enum reach)known->own) || known->failed ||
            (known->own == REACH_NO_GATEWAY && known->far) || known->own == REACH_GATEWAY_SILENT;
 }
 
@@ -268,11 +289,13 @@ void reach_record_heartbeat(struct core *core, int node, const struct heartbeat 
 /* Returns whether the owner's own report means that no client in the subnet gets a reply from the VIP. */
 static bool is_owner_cut_off(enum reach own)
 {
-    return owner_kernel_drops_clients(own) || own == REACH_ALONE;
+    return owner_kernel_prevents_replies(own) || own == REACH_ALONE;
 }
 
-/* Collects the results of the VIP's current probers and the report of its owner. Returns false if there is
- * no result since the VIP's last move. */
+/*
+ * Collects the results of the VIP's current probers, and what the owner reports about its own kernel.
+ * Returns false if there is no result since the VIP's last move.
+ */
 static bool collect_probe_results(const struct core *core, int vip, struct reach_words *ret)
 {
     const struct reach_known *known = &core->reach.known[vip];
@@ -282,7 +305,7 @@ static bool collect_probe_results(const struct core *core, int vip, struct reach
         return false;
     }
     bool has_result = (known->answered | known->failed | known->filtered) != 0;
-    if (!has_result && !owner_kernel_drops_clients((enum reach)known->own)) {
+    if (!has_result && !owner_kernel_prevents_replies((enum reach)known->own)) {
         return false;
     }
     uint64_t askers = reach_select_probers(core->table, vip);
@@ -318,7 +341,7 @@ enum reached core_get_vip_reachability(const struct core *core, int vip, enum re
     if (words.answered) {
         return REACHED_YES;
     }
-    if (owner_kernel_drops_clients(words.own) || words.failed) {
+    if (owner_kernel_prevents_replies(words.own) || words.failed) {
         *ret_why = is_owner_cut_off(words.own) ? words.own : (enum reach)core->reach.known[vip].why;
         return REACHED_NO;
     }
@@ -336,38 +359,51 @@ uint64_t core_get_failing_probers(const struct core *core, int vip)
     return words.answered ? words.failed & core->reach.known[vip].again : 0;
 }
 
-/* Returns whether `nodes` are at least two probers, or all probers that there are. A single prober may be
- * faulty itself. */
+/*
+ * Returns whether the set `nodes` contains at least two probers, or all probers of the VIP (`askers`). Two
+ * are normally required, because a single prober may be faulty itself.
+ */
 static bool enough_probers_agree(uint64_t nodes, uint64_t askers)
 {
     return __builtin_popcountll(nodes) >= 2 || (nodes && nodes == askers);
 }
 
-/* Returns whether the VIP must leave its owner (rule R1 in docs/safety.md). `able` is the set of nodes
- * that could take it.
+/*
+ * Returns whether the VIP must leave its owner (rule R1 in docs/safety.md). `able` is the set of nodes that
+ * could take it.
  *
- * An owner that receives from other hosts in the subnet serves clients, even if the probers are cut off
- * from it, and a firewall may drop only the probes. So missing replies count only if the owner reports
- * that it is cut off, or if the owner replies to the same probers at its own address. */
+ * Missing replies alone do not prove a fault. An owner that receives packets from other hosts in the subnet
+ * still serves clients, even if the probers are cut off from it. A firewall may also drop only the probes.
+ * So missing replies count only if the owner reports that it is cut off, or if the owner replies to the same
+ * probers at its own address.
+ */
 bool reach_vip_must_move(const struct reach_words *words, uint64_t able)
 {
     uint64_t silent = words->compared;
 
     if (words->answered) {
-        /* A VIP that replies moves only if clients beyond the subnet could reach it on another node, but not
-         * here. */
+        /*
+         * A VIP that replies within its subnet moves only if the owner has no gateway and another possible
+         * owner has one, so that clients beyond the subnet could reach the VIP there.
+         */
         return words->own == REACH_NO_GATEWAY && (words->far & able) != 0 &&
                enough_probers_agree(words->far, words->askers);
     }
     if (!RULE(R1) || is_owner_cut_off(words->own)) {
         silent = get_probers_without_reply(words->failed, words->filtered, words->own);
     }
-    /* One of these probers must be able to take the VIP, as it is known to receive from the subnet. */
+    /*
+     * One of the probers that got no reply must be able to take the VIP, because only these nodes are known
+     * to receive packets from the subnet.
+     */
     return enough_probers_agree(silent, words->askers) && (silent & able) != 0;
 }
 
-/* Returns the other nodes that could take the VIP. For a routed VIP the set includes the owner if there is
- * such a node, because the owner is the only prober and stands in for the others. */
+/*
+ * Returns the nodes other than the owner that could take the VIP. For a VIP that is announced by BGP, a set
+ * that is not empty also includes the owner. The owner is the only prober of such a VIP, and
+ * reach_vip_must_move() requires a prober in this set.
+ */
 static uint64_t find_alternative_owners(const struct core *core, const struct vip *vip, time_ns now)
 {
     uint64_t nodes = 0;
@@ -382,7 +418,7 @@ static uint64_t find_alternative_owners(const struct core *core, const struct vi
 
 /* Updates the VIP's count of repeated failures, and with it the hold-down, if the VIP is unreachable again
  * on a node to which it was allowed to return. */
-static void count_repeated_failure(struct core *core, int vip, time_ns now)
+static void count_repeated_unreachability(struct core *core, int vip, time_ns now)
 {
     uint16_t *n_repeats = &core->reach.relapses[vip];
     time_ns allowed_back_at = core->reach.offered[vip];
@@ -395,17 +431,21 @@ static void count_repeated_failure(struct core *core, int vip, time_ns now)
     core->reach.offered[vip] = 0;
 }
 
-/* Returns whether one prober has failed twice in a row, or the owner knows the cause. A single missing
- * reply proves nothing, as it may just be late on a busy host. */
-static bool is_failure_confirmed(const struct reach_known *known)
+/*
+ * Returns whether one prober has got no reply twice in a row, or the owner itself reports a cause. A single
+ * missing reply proves nothing, because a busy host may just reply after the timeout.
+ */
+static bool is_unreachability_confirmed(const struct reach_known *known)
 {
     return (known->failed & known->again) != 0 || is_owner_cut_off((enum reach)known->own) ||
            known->own == REACH_NO_GATEWAY || known->own == REACH_GATEWAY_SILENT;
 }
 
-/* Times the hold-down that keeps the VIP off nodes where it was unreachable, and lifts it in `item` when it
- * is over. */
-static void update_hold_down(struct core *core, int vip, time_ns now, struct reached_item *item)
+/*
+ * Tracks the hold-down that keeps the VIP off the nodes where it was unreachable. When the hold-down has
+ * expired, clears the set of these nodes in `item`.
+ */
+static void update_unreachable_hold_down(struct core *core, int vip, time_ns now, struct reached_item *item)
 {
     uint64_t avoided_nodes = core->table->vips[vip].unreached;
     time_ns *since = &core->reach.shunned[vip];
@@ -451,12 +491,12 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
             known->silent_since = now;
         }
         /* The first recorded reason stays, because the probers may report different reasons in turn. */
-        if (v->silence == 0 && now - known->silent_since >= RECORD_AFTER_NS && is_failure_confirmed(known)) {
+        if (v->silence == 0 && now - known->silent_since >= RECORD_AFTER_NS && is_unreachability_confirmed(known)) {
             ret->silence = (uint8_t)why;
         }
         break;
     }
-    update_hold_down(core, vip, now, ret);
+    update_unreachable_hold_down(core, vip, now, ret);
 
     if (reached != REACHED_NO || now - known->silent_since < MOVE_AFTER_NS) {
         return;
@@ -466,7 +506,7 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
         return;
     }
     if (reach_vip_must_move(&words, find_alternative_owners(core, v, now))) {
-        count_repeated_failure(core, vip, now);
+        count_repeated_unreachability(core, vip, now);
         ret->unreached |= 1ull << v->owner;
     }
 }

@@ -1,17 +1,22 @@
-/* Announced restarts: a daemon that is about to be restarted reports that in its last heartbeats.
+/*
+ * Announced restarts: a daemon that is about to be restarted reports that in its last heartbeats.
  *
- * The other nodes then wait longer before they count it as silent, so that its VIPs do not move. That only
- * delays a fence. The leader also adds an entry to the log, after which the voters give the node a lease of
- * that length, so that its kernel goes on answering. That entry opens a change of the timing, whose rules
- * make longer promises safe (pace.c). */
+ * The other nodes then tolerate missing heartbeats for a grace period, so that its VIPs do not move. That
+ * only delays the fencing of the node. The leader also adds an entry to the log, after which the voters give
+ * the node a lease that lasts for the grace period, so that its kernel goes on answering for its VIPs. That
+ * entry is handled as a change of the cluster's timing, whose rules make the longer promises safe (pace.c).
+ */
 
 #include "ownership/core_private.h"
 
 #include "table/timing.h"
 
 #define RESTART_GRACE_NS (TIMING_RESTART_MS * MS)
-/* With slower syncs no longer lease is proposed for a restart: the daemon waits only a second for it, and the
- * log entry may have to wait for one other write. */
+/*
+ * If a disk's sync takes longer than this, the leader does not propose the longer lease for a restart. The
+ * restarting daemon waits only one second for that lease, and the log entry may have to wait for one other
+ * write.
+ */
 #define ENTRY_SYNC_MAX_MS 400
 
 void core_announce_restart(struct core *core, time_ns now)
@@ -44,7 +49,7 @@ static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
     return false;
 }
 
-static bool needs_longer_lease(const struct core *core, int node, time_ns now)
+static bool should_extend_lease_for_restart(const struct core *core, int node, time_ns now)
 {
     if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE_NS) {
         return false;
@@ -62,7 +67,7 @@ bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions
         /* A leader that restarts transfers its leadership first, and its successor proposes the longer
          * lease. */
         bool hands_over = node == core->slot && majority_of(core->table->voters) > 1;
-        if (hands_over || core_silent(core, node, now) || !needs_longer_lease(core, node, now)) {
+        if (hands_over || core_silent(core, node, now) || !should_extend_lease_for_restart(core, node, now)) {
             continue;
         }
         hearing->extended_run = core_node_run(core, node);
@@ -75,7 +80,7 @@ bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions
 
 bool core_restart_has_longer_lease(const struct core *core, time_ns now)
 {
-    if (!core_is_leased(core, now) || !needs_longer_lease(core, core->slot, now)) {
+    if (!core_is_leased(core, now) || !should_extend_lease_for_restart(core, core->slot, now)) {
         return true;
     }
     return core->agent.lease_end > now + core_promise(core);

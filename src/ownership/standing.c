@@ -1,5 +1,7 @@
-/* Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would be left after a
- * loss. See standing.h and docs/design/survival.md. */
+/*
+ * Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would still count after
+ * the failure of some others. See standing.h and docs/design/survival.md.
+ */
 
 #include "ownership/standing.h"
 
@@ -9,8 +11,10 @@
 
 #define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
 
-/* Returns the voters whose replies to this node's heartbeats are overdue. A node that does not vote
- * receives no heartbeats, so these replies are its only sign of a voter. */
+/*
+ * Returns the voters whose replies to this node's heartbeats are overdue. A node that does not vote receives
+ * no heartbeats, so only these replies show it that a voter is alive.
+ */
 static uint64_t find_voters_without_reply(const struct core *core, time_ns now)
 {
     time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
@@ -31,7 +35,10 @@ void standing_update(struct core *core, uint64_t unconnected, time_ns now)
 {
     if (core->standing.voters != core->table->voters) {
         FOR_BITS(voter, core->table->voters) {
-            /* A new voter has not received a heartbeat yet, so its timeout starts now. */
+            /*
+             * The set of voters has changed. All timeouts start anew, because a new voter has not been sent
+             * a heartbeat yet.
+             */
             core->standing.replied_at[voter] = now;
         }
         core->standing.voters = core->table->voters;
@@ -42,8 +49,10 @@ void standing_update(struct core *core, uint64_t unconnected, time_ns now)
     }
 }
 
-/* Returns the nodes from which `node` reports that it receives nothing, or with which it has no
- * connection. */
+/*
+ * Returns the nodes that `node` reports as unreachable: it receives nothing from them, or has no connection
+ * to them.
+ */
 static uint64_t get_unreachable_nodes(const struct core *core, int node)
 {
     if (node == core->slot) {
@@ -60,7 +69,7 @@ bool standing_can_communicate(const struct core *core, int a, int b)
 
 /* Returns the subset of `voters` that can exchange messages with `node`. It includes `node` if that is in
  * `voters`. */
-static uint64_t find_voters_in_contact(const struct core *core, int node, uint64_t voters)
+static uint64_t find_voters_reachable_from(const struct core *core, int node, uint64_t voters)
 {
     uint64_t in_contact = 0;
 
@@ -85,7 +94,7 @@ static enum impairment find_voter_impairment(const struct core *core, int node, 
     if (core_silent(core, node, now) || member->status == NODE_CLEARED || member->leaving) {
         return IMPAIRMENT_ABSENT;
     }
-    if (!is_majority(core, find_voters_in_contact(core, node, core->table->voters))) {
+    if (!is_majority(core, find_voters_reachable_from(core, node, core->table->voters))) {
         return IMPAIRMENT_NO_MAJORITY;
     }
     core_node_slew(core, node, now, &clock);
@@ -143,7 +152,7 @@ static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
     uint64_t leaders = 0;
 
     FOR_BITS(voter, voters) {
-        if (is_majority(core, find_voters_in_contact(core, voter, voters))) {
+        if (is_majority(core, find_voters_reachable_from(core, voter, voters))) {
             leaders |= 1ull << voter;
         }
     }
@@ -173,12 +182,12 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
     }
     FOR_BITS(voter, voters) {
         survivors.n_voters =
-            MAX(survivors.n_voters, __builtin_popcountll(find_voters_in_contact(core, voter, voters)));
+            MAX(survivors.n_voters, __builtin_popcountll(find_voters_reachable_from(core, voter, voters)));
     }
     uint64_t leaders = find_possible_leaders(core, voters);
     survivors.has_quorum = leaders != 0;
     FOR_BITS(slot, holders) {
-        uint64_t in_contact = find_voters_in_contact(core, slot, voters);
+        uint64_t in_contact = find_voters_reachable_from(core, slot, voters);
         if (is_majority(core, in_contact) && (leaders & ~in_contact) == 0) {
             survivors.holders |= 1ull << slot;
         }
@@ -190,7 +199,10 @@ uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_n
 {
     struct survivors survivors = standing_find_survivors(core, lost, now);
 
-    /* Without a majority nothing would be held, and a plan shows only where the VIPs would belong. */
+    /*
+     * Without a majority no node could hold a VIP. Only `lost` is excluded then, so that the plan still
+     * shows where the VIPs would be placed.
+     */
     return survivors.has_quorum ? ~survivors.holders : lost;
 }
 
@@ -208,7 +220,10 @@ uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now,
         return 0;
     }
     uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
-    /* The planner's count is not used, because it includes the VIPs that are left out below. */
+    /*
+     * The count that plan_stranded() returns is not used, because the loop below removes some VIPs from the
+     * set.
+     */
     (void)plan_stranded(&input, moves, n_moves, ret_vips);
     for (int slot = 0; slot < core->table->vips_end; slot++) {
         if (!bit_get(ret_vips, (unsigned)slot)) {

@@ -1,12 +1,14 @@
 #ifndef VIPD_OWNERSHIP_STANDING_H
 #define VIPD_OWNERSHIP_STANDING_H
 
-/* Whether a node counts as a voter and as a holder of VIPs, and who would be left after the loss of some
- * nodes.
+/*
+ * Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would still count after
+ * the failure of some others.
  *
- * `status`, the metrics, `plan`, `drain`, `maintenance run` and the placement all use these functions. The
- * results are complete on the leader only, which receives the heartbeats of all nodes. See
- * docs/design/survival.md. */
+ * The vipctl commands `status`, `plan`, `drain` and `maintenance run`, the metrics and the placement of VIPs
+ * all use these functions. The results are complete on the leader only, which receives the heartbeats of all
+ * nodes. See docs/design/survival.md.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,7 +25,11 @@ enum impairment
     IMPAIRMENT_CLOCK,       /* The node's clock is slewed by more than a lease allows. */
     IMPAIRMENT_DISK,        /* The node cannot write to its disk. */
     IMPAIRMENT_NO_LEADER,   /* The node cannot reach this leader, but may still vote for another one. */
-    IMPAIRMENT_FENCE,       /* The node's kernel rejects the packet fence. The node still votes. */
+    /*
+     * The node's kernel rejects the eBPF program that enforces the lease (the packet fence). The node still
+     * votes.
+     */
+    IMPAIRMENT_FENCE,
 };
 
 struct standing
@@ -32,8 +38,10 @@ struct standing
     enum impairment as_holder;
 };
 
-/* Returns what keeps a member from counting as a voter and as a holder of VIPs. The member's role in the
- * table is not considered. */
+/*
+ * Returns the reasons, if any, why a member does not count as a voter and as a holder of VIPs. Whether the
+ * table makes the member a voter is not considered.
+ */
 struct standing standing_get_impairments(const struct core *core, int node, time_ns now);
 
 /* Returns whether heartbeats and Raft's messages pass between two nodes, of which at least one is a voter. */
@@ -48,19 +56,23 @@ struct survivors
 {
     int n_voters;     /* the largest number of voters that one leader could work with, itself included */
     bool has_quorum;  /* whether n_voters is a majority */
-    uint64_t holders; /* the nodes that would keep a lease and get the log, whichever voter leads */
+    uint64_t holders; /* the nodes that would keep a lease and receive the Raft log, whichever voter leads */
 };
 
 /* Returns which voters and holders of VIPs would be left after the loss of the set of nodes `lost`. */
 struct survivors standing_find_survivors(const struct core *core, uint64_t lost, time_ns now);
 
-/* Returns the nodes that a plan for the loss of the nodes `lost` must exclude: the lost nodes, and all
- * nodes that could hold no VIP without them. */
+/*
+ * Returns the nodes that the placement must exclude when it simulates the failure of the nodes `lost`: those
+ * nodes, and all nodes that could hold no VIP without them.
+ */
 uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now);
 
-/* Finds the VIPs that no node would hold after the loss of `node`, assuming that a majority is left. VIPs
- * of other nodes that are unheld already are left out. `scratch` and `moves`, with VIPS_MAX entries, are
- * the caller's working memory. Returns the number of VIPs in the bit set `ret_vips`. */
+/*
+ * Finds the VIPs that no node would hold after the failure of `node`, assuming that a majority is left. A
+ * VIP that `node` does not own and that already has no holder is left out. `scratch` and `moves`, with
+ * VIPS_MAX entries, are the caller's working memory. Returns the number of VIPs in the bit set `ret_vips`.
+ */
 uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
                                  struct move *moves, uint64_t ret_vips[VIPS_MAX / 64]);
 

@@ -1,31 +1,39 @@
-/* With `timing: auto`, the leader chooses the fastest timing that the hosts and the network can sustain
- * (docs/design/auto-timing.md). The change goes through the Raft log like a change by an administrator,
- * and the same rules keep it safe (pace.c). */
+/*
+ * With `timing: auto`, the leader chooses the shortest heartbeat interval and timeouts that the hosts and
+ * the network can sustain (docs/design/auto-timing.md). The change goes through the Raft log like a change
+ * by an administrator, and the same rules keep it safe (pace.c).
+ */
 
 #include "ownership/tune.h"
 
 #include "ownership/core_private.h"
 
-/* A leader that has not checked the delays for this long starts to measure the time without delays anew. */
+/*
+ * If the leader has not checked the delays for this long, it may have missed some, and restarts its
+ * measurement of the time without delays.
+ */
 #define CHECK_GAP_MAX_NS (2000 * MS)
 
-/* Returns how long no excessive delay may occur before the next faster timing is tried. */
-static uint32_t get_required_calm_ms(const struct tuned *tuned)
+/* Returns how long the cluster must run without an excessive delay before the next faster timing is tried. */
+static uint32_t get_required_delay_free_ms(const struct tuned *tuned)
 {
     return tuned->calm_ms != 0 ? tuned->calm_ms : TUNE_STEP_MIN_MS;
 }
 
 /* Returns the time without delays that a faster timing will require, now that the current timing has
  * proved too fast. */
-static uint32_t compute_next_calm_ms(const struct tune_input *input)
+static uint32_t compute_next_required_delay_free_ms(const struct tune_input *input)
 {
-    uint32_t calm = get_required_calm_ms(&input->tuned);
+    uint32_t calm = get_required_delay_free_ms(&input->tuned);
 
     if (input->tuned.calm_ms == 0 || input->timing_age_ms >= (uint64_t)calm * TUNE_PROVEN_FACTOR) {
         return TUNE_CALM_MS;
     }
     if (input->slowed) {
-        /* The current timing was no failed attempt to speed up: the delays are growing step by step. */
+        /*
+         * The wait is not doubled, because the current timing was itself a slowdown and not a failed attempt
+         * to speed up: the delays are growing step by step.
+         */
         return calm;
     }
     return calm > TUNE_CALM_MAX_MS / 2 ? TUNE_CALM_MAX_MS : 2 * calm;
@@ -45,8 +53,8 @@ bool tune_choose_timing(const struct tune_input *input, struct timing *ret_timin
         }
         tuned.delay = input->delay;
         tuned.delay.times = 0;
-        tuned.calm_ms = compute_next_calm_ms(input);
-    } else if (to == current && to > first && input->calm_ms >= get_required_calm_ms(&tuned) &&
+        tuned.calm_ms = compute_next_required_delay_free_ms(input);
+    } else if (to == current && to > first && input->calm_ms >= get_required_delay_free_ms(&tuned) &&
                input->timing_age_ms >= TUNE_STEP_MIN_MS &&
                input->delay.ms <= timing_get_safe_delay_ms(timing_get_step(to - 1))) {
         to--;

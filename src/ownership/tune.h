@@ -1,9 +1,11 @@
 #ifndef VIPD_CORE_TUNE_H
 #define VIPD_CORE_TUNE_H
 
-/* The decision of `timing: auto`: which of the predefined timings, called steps, the cluster uses
- * (docs/design/auto-timing.md). A calm period is a time without any delay that the next faster step would
- * not tolerate. */
+/*
+ * Implements `timing: auto`, which chooses one of several predefined sets of heartbeat interval and
+ * timeouts, called timings or steps (docs/design/auto-timing.md). A calm period is a time in which the next
+ * faster step would have tolerated every delay.
+ */
 
 #include "table/table.h"
 
@@ -14,7 +16,10 @@
 #define TUNE_CALM_MS 60000u
 /* The required time without delays doubles whenever another timing proves too fast, up to this limit. */
 #define TUNE_CALM_MAX_MS 3600000u
-/* A timing that has lasted for this multiple of the required calm period does not count as too fast. */
+/*
+ * If a timing has been in use for this multiple of the required calm period before a delay exceeds it, the
+ * required calm period is reset to TUNE_CALM_MS instead of being doubled.
+ */
 #define TUNE_PROVEN_FACTOR 100u
 
 struct tune_input
@@ -28,8 +33,11 @@ struct tune_input
     uint64_t calm_ms;          /* time since the last delay that the next faster timing would not tolerate */
 };
 
-/* Chooses the timing. It slows down at once, as far as the delay requires, and speeds up one step at a time.
- * Returns true with the new timing and its reason in the outputs, or false if the timing stays. */
+/*
+ * Chooses the timing step. After an excessive delay it goes at once to a step that is slow enough; it speeds
+ * up only one step at a time. Returns true with the new timing and its reason in the outputs, or false if
+ * the timing stays.
+ */
 bool tune_choose_timing(const struct tune_input *input, struct timing *ret_timing, struct tuned *ret_tuned);
 
 #endif

@@ -1,8 +1,11 @@
-/* The leader upgrades the cluster to a newer data format as soon as every node can read that format.
+/*
+ * The leader upgrades the cluster to a newer data format as soon as every node can read that format.
  *
- * The table has the formats that each node named in its last report. An admitted node may have been
- * restarted with another version since then, so its heartbeat has to confirm the format. A node that is
- * not admitted holds no VIP; if it returns with an older version, it is rejected and needs an upgrade. */
+ * The table records which formats each node supported when it last reported them. An admitted node, which
+ * may hold VIPs, may have been restarted with another version since then, so its heartbeat has to confirm
+ * the format. A node that is not admitted holds no VIP; if it returns with an older version, it is rejected
+ * and needs an upgrade.
+ */
 
 #include "ownership/core_private.h"
 

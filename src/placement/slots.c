@@ -1,4 +1,7 @@
-/* This file assigns hash slots to backends. placement/slots.h explains the scheme and its tickets. */
+/*
+ * This file assigns hash slots to backends. Each backend has a number, called a ticket, for each slot, and
+ * the highest ticket wins the slot; see placement/slots.h.
+ */
 
 #include "placement/slots.h"
 
@@ -57,10 +60,12 @@ static unsigned reverse_ticket_bits(unsigned x)
     return reversed;
 }
 
-/* Returns the i-th ticket of a backend position. The tickets form a van der Corput sequence, in which
- * every stretch has high and low values in equal shares. Each position scrambles the sequence differently,
- * with a hash in which a bit of `i` affects only higher bits (Laine and Karras, Stratified Sampling for
- * Stochastic Transparency, 2011). */
+/*
+ * Returns the i-th ticket of a backend position. The tickets form a van der Corput sequence, in which any
+ * run of consecutive values has about as many high as low ones. Each position scrambles the sequence
+ * differently, with a hash in which a bit of `i` affects only higher bits (Laine and Karras, Stratified
+ * Sampling for Stochastic Transparency, 2011).
+ */
 static uint16_t generate_ticket(uint32_t i, uint32_t place)
 {
     i += place * 0x9e3779b9u;
@@ -71,8 +76,11 @@ static uint16_t generate_ticket(uint32_t i, uint32_t place)
     return (uint16_t)reverse_ticket_bits(i % TICKETS_N);
 }
 
-/* Gives a backend position its ticket for every slot. The slots are visited by their current winner, and then
- * by the ticket to beat, so that the new position takes the same share from each earlier position. */
+/*
+ * Gives a backend position its ticket for every slot. The slots are first sorted by the position that
+ * currently wins them, and then by the winning ticket. Handing out the tickets in that order makes the new
+ * position take the same share of slots from each earlier position.
+ */
 static void assign_tickets(struct ticket_builder *builder, unsigned place)
 {
     sort_slots_by_key(builder, builder->best_ticket);
@@ -148,7 +156,7 @@ static unsigned choose_backend(const struct slots_backend *backends, unsigned n,
 }
 
 /* Asserts that the pool of backends is valid, and builds the ticket tables on first use. */
-static void prepare_slot_lookup(const struct slots_backend *backends, unsigned n)
+static void validate_backends_and_build_tickets(const struct slots_backend *backends, unsigned n)
 {
     assert(n > 0 && n <= SLOTS_BACKENDS_MAX);
     FOR_FIRST(backend, backends, n) {
@@ -161,7 +169,7 @@ static void prepare_slot_lookup(const struct slots_backend *backends, unsigned n
 
 void slots_assign_all(const struct slots_backend *backends, unsigned n, uint8_t ret[SLOTS_N])
 {
-    prepare_slot_lookup(backends, n);
+    validate_backends_and_build_tickets(backends, n);
     for (unsigned slot = 0; slot < SLOTS_N; slot++) {
         ret[slot] = (uint8_t)choose_backend(backends, n, slot);
     }
@@ -169,7 +177,7 @@ void slots_assign_all(const struct slots_backend *backends, unsigned n, uint8_t 
 
 unsigned slots_find_backend(const struct slots_backend *backends, unsigned n, unsigned slot)
 {
-    prepare_slot_lookup(backends, n);
+    validate_backends_and_build_tickets(backends, n);
     return choose_backend(backends, n, slot);
 }
 

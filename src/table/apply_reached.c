@@ -1,14 +1,15 @@
-/* This file applies the commands that record whether VIPs are reachable, and how long their outages
- * lasted.
+/*
+ * This file applies the commands that record whether VIPs are reachable, and how long their outages lasted.
  *
- * The leader collects reachability from the other nodes. The results are shown to users. They also make an
- * unreachable VIP move on, as long as there is a node where it has not been found unreachable. */
+ * The leader collects the results of the other nodes' probes. The results are shown to users. They also move
+ * an unreachable VIP to another node, as long as there is one where it has not been found unreachable.
+ */
 
 #include "table/apply.h"
 #include "table/detail.h"
 
 /* Returns whether a reachability report is outdated, because its VIP has since been moved or deleted. */
-static bool is_report_stale(const struct table *table, const struct reached_item *item)
+static bool is_reachability_report_stale(const struct table *table, const struct reached_item *item)
 {
     if (item->vip >= VIPS_MAX) {
         return true;
@@ -23,7 +24,7 @@ void apply_reachability_report(const struct apply *apply)
     uint32_t n_applied = 0;
 
     FOR_FIRST(item, command->reached.items, command->reached.n_items) {
-        if (is_report_stale(apply->table, item)) {
+        if (is_reachability_report_stale(apply->table, item)) {
             continue;
         }
         struct vip *vip = &apply->table->vips[item->vip];

@@ -58,7 +58,7 @@ static void delete_receiver(const struct apply *apply, int slot)
 
 /* Returns the slot of the receiver that the command names, or SLOT_NONE. Sets the outcome to OUTCOME_STALE
  * if the receiver has changed since the command was proposed (rule L0 in docs/safety.md). */
-static int find_command_receiver(const struct apply *apply)
+static int find_receiver_and_check_unchanged(const struct apply *apply)
 {
     int slot = table_receiver_by_name(apply->table, apply->command->notify.name);
     uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->receivers[slot].changed;
@@ -72,7 +72,7 @@ static int find_command_receiver(const struct apply *apply)
 void apply_notify_set(const struct apply *apply)
 {
     const struct receiver *wanted = &apply->command->notify.spec;
-    int slot = find_command_receiver(apply);
+    int slot = find_receiver_and_check_unchanged(apply);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -97,7 +97,7 @@ void apply_notify_set(const struct apply *apply)
 
 void apply_notify_delete(const struct apply *apply)
 {
-    int slot = find_command_receiver(apply);
+    int slot = find_receiver_and_check_unchanged(apply);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -126,7 +126,10 @@ static void begin_delivery(const struct apply *apply, struct receiver *receiver,
                            const struct delivery_item *item)
 {
     bool has_new_events = item->end > receiver->told;
-    /* A notification without new events reports that VIPs are held again after an outage. */
+    /*
+     * A notification may begin without new events if its purpose is to report that VIPs are held again after
+     * an outage.
+     */
     bool reports_recovery = apply->table->format >= 3 && receiver->unheld > 0 && item->end == receiver->told;
 
     if (receiver->end != 0 || item->end > apply->table->n_history) {
@@ -191,8 +194,10 @@ static void update_delivery_state(const struct apply *apply, struct receiver *re
     }
 }
 
-/* Records the leader's progress in delivering notifications. An item that does not match its receiver's
- * state was based on an older table, and is ignored. */
+/*
+ * Records the leader's progress in delivering notifications. An item of the command that does not match its
+ * receiver's current state was computed from an older table, and is ignored.
+ */
 void apply_delivery_progress(const struct apply *apply)
 {
     FOR_FIRST(item, apply->command->delivery.items, apply->command->delivery.n_items) {

@@ -24,9 +24,11 @@ static uint64_t get_newest_history_position(const struct table *table)
     return (table->n_history - 1) % HISTORY_MAX;
 }
 
-/* Tries to pack an event into the newest history entry. Returns false if the event needs its own entry.
- * `set` and `enabled` apply only to HISTORY_VIP_SET. */
-static bool try_pack_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
+/*
+ * Tries to append an event in compact form to the newest history entry (table/history.h). Returns false if
+ * the event needs its own entry. `set` and `enabled` apply only to HISTORY_VIP_SET.
+ */
+static bool try_pack_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
                            int to, const char *subject, uint32_t set, bool enabled)
 {
     struct history event = {.index = apply->index,
@@ -45,7 +47,7 @@ void apply_add_history_event(const struct apply *apply, enum history_kind kind, 
 {
     /* For HISTORY_VIP_SET, apply_record_vip_attribute_change() has already tried to pack the event. */
     if (kind != HISTORY_VIP_SET) {
-        if (try_pack_event(apply, kind, reason, from, to, subject, 0, false)) {
+        if (try_pack_history_event(apply, kind, reason, from, to, subject, 0, false)) {
             return;
         }
     }
@@ -89,7 +91,7 @@ void apply_record_vip_attribute_change(const struct apply *apply, enum reason re
     bool enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
 
     if (!renamed) {
-        if (try_pack_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
+        if (try_pack_history_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
             return;
         }
     }
@@ -116,7 +118,10 @@ void apply_add_timed_history_event(const struct apply *apply, enum history_kind 
 {
     int64_t took_ms = 0;
 
-    /* The two times may come from the clocks of different leaders. A negative duration counts as 0. */
+    /*
+     * `since_ms` and the command's time may come from the clocks of different leaders, so the duration may
+     * be negative. It then counts as 0.
+     */
     if (since_ms > 0 && apply->command->at_ms > since_ms) {
         took_ms = apply->command->at_ms - since_ms;
     }
@@ -129,7 +134,10 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
 {
     int8_t from = vip->owner;
 
-    /* The lease of a cleared node has certainly ended, so the new owner need not wait for that node. */
+    /*
+     * The lease of a node in the state NODE_CLEARED has certainly ended, so the new owner need not wait for
+     * that node to release the VIP.
+     */
     if (from == SLOT_NONE || apply->table->nodes[from].status == NODE_CLEARED) {
         vip->prev = SLOT_NONE;
     } else {

@@ -6,9 +6,11 @@
 
 #include "table/detail.h"
 
-/* Returns the stored result of a request in a table of format 1, or NULL. Format 1 has no sessions: it keeps
- * the last DEDUP_MAX requests of all clients in a ring. */
-static const struct dedup *find_format1_request(const struct table *table, uint64_t request)
+/*
+ * Returns the stored result of a request, or NULL, in a cluster that still uses data format 1. That format
+ * has no client sessions: it keeps the last DEDUP_MAX requests of all clients in a ring.
+ */
+static const struct dedup *find_request_result_in_format1_ring(const struct table *table, uint64_t request)
 {
     FOR_ALL(entry, table->dedup) {
         if (entry->request == request) {
@@ -18,7 +20,10 @@ static const struct dedup *find_format1_request(const struct table *table, uint6
     return NULL;
 }
 
-/* Stores the result in the client's session, with the response on success and the message on an error. */
+/*
+ * Stores the command's result in the client's session, together with the response if it succeeded, or with
+ * the error message if it failed.
+ */
 static void store_result_in_session(const struct apply *apply)
 {
     const struct command *command = apply->command;
@@ -39,7 +44,10 @@ void apply_store_request_result(const struct apply *apply)
     struct table *table = apply->table;
     const struct command *command = apply->command;
 
-    /* A stale command had no effect, and the leader may propose it again with the same request id. */
+    /*
+     * The result of a stale command is not stored: the command had no effect, and the leader may propose it
+     * again with the same request id.
+     */
     if (command->request == 0 || apply->outcome->code == OUTCOME_STALE) {
         return;
     }
@@ -86,7 +94,7 @@ bool table_find_request_result(const struct table *table, uint64_t request, stru
         return false;
     }
     if (table->format < 2) {
-        const struct dedup *entry = find_format1_request(table, request);
+        const struct dedup *entry = find_request_result_in_format1_ring(table, request);
 
         if (entry == NULL) {
             return false;

@@ -45,9 +45,11 @@ bool apply_validate_service(const struct apply *apply, const struct service *ser
     return service_validate(service, vips, apply->outcome);
 }
 
-/* Returns false, and sets the outcome, if a backend of service `from` is a VIP and port of service `to`.
- * The user should list the backends of `to` instead. */
-static bool validate_no_service_chain(const struct apply *apply, const struct service *from,
+/*
+ * Returns false, and sets the outcome, if service `from` would forward to service `to`, that is, if one of
+ * its backends is a VIP and port of `to`. The user should list the backends of `to` instead.
+ */
+static bool validate_no_backend_is_service(const struct apply *apply, const struct service *from,
                                       const struct service *to)
 {
     for (int i = 0; i < to->n_vips; i++) {
@@ -67,7 +69,7 @@ static bool validate_no_service_chain(const struct apply *apply, const struct se
 }
 
 /* Returns false, and sets the outcome, if two services use the same port or one forwards to the other. */
-static bool validate_service_pair(const struct apply *apply, const struct service *service,
+static bool validate_services_do_not_conflict(const struct apply *apply, const struct service *service,
                                   const struct service *other)
 {
     int vip = 0;
@@ -78,10 +80,10 @@ static bool validate_service_pair(const struct apply *apply, const struct servic
                                      apply->table->vips[service->vips[vip]].name);
         return false;
     }
-    if (!validate_no_service_chain(apply, service, other)) {
+    if (!validate_no_backend_is_service(apply, service, other)) {
         return false;
     }
-    return validate_no_service_chain(apply, other, service);
+    return validate_no_backend_is_service(apply, other, service);
 }
 
 static int find_free_service_slot(const struct table *table)
@@ -116,9 +118,11 @@ static const struct backend *find_backend(const struct service *service, int n, 
     return NULL;
 }
 
-/* Gives each backend its position for hashing. An existing backend keeps its position. A new one gets the
- * position that it had before it was removed, if that is free, or else the first free position. A backend
- * that replaces another therefore inherits its clients. */
+/*
+ * Gives each backend its position for hashing (placement/slots.h). An existing backend keeps its position. A
+ * backend that is added again after a removal gets its earlier position, if that is free. Any other backend
+ * gets the first free position, so a backend that replaces another inherits its clients.
+ */
 static void assign_backend_positions(const struct service *old, struct service *service)
 {
     uint32_t used_ipv4 = 0;
@@ -152,8 +156,10 @@ static void assign_backend_positions(const struct service *old, struct service *
     }
 }
 
-/* Sets the fields of each backend that users do not configure, from the old version of the service if it
- * had the backend. */
+/*
+ * Sets the fields of each backend that users do not configure: its draining state, the log index at which it
+ * was added, and its position. A backend that the old version of the service had keeps its values.
+ */
 static void inherit_backend_state(const struct apply *apply, const struct service *old,
                                   struct service *service)
 {
@@ -186,8 +192,11 @@ static void append_removed_backends(const struct service *old, struct service *s
     }
 }
 
-/* Adds the document keys of the changed attributes to the newest history entry, as many as fit. */
-static void record_changed_keys(const struct apply *apply, const struct service *old,
+/*
+ * Adds the names of the changed attributes, as the cluster document spells them, to the newest history
+ * entry. Names that do not fit are left out.
+ */
+static void record_changed_attributes_in_history(const struct apply *apply, const struct service *old,
                                 const struct service *updated)
 {
     const char *keys[SERVICE_ATTRIBUTES_N + 1];
@@ -239,7 +248,7 @@ static void store_service(const struct apply *apply, int slot, const struct serv
     table->services[slot] = service;
     record_service_change(apply, is_new ? HISTORY_SERVICE_ADD : HISTORY_SERVICE_SET, service.name);
     if (!is_new) {
-        record_changed_keys(apply, &old, wanted);
+        record_changed_attributes_in_history(apply, &old, wanted);
     }
 }
 
@@ -258,7 +267,7 @@ static void delete_service(const struct apply *apply, int slot)
 
 /* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
  * service was last changed at the log index that the command expects (rule L0 in docs/safety.md). */
-static int find_command_service(const struct apply *apply, const char *name, uint64_t expected_index)
+static int find_service_and_check_unchanged(const struct apply *apply, const char *name, uint64_t expected_index)
 {
     int slot = table_service_by_name(apply->table, name);
     uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
@@ -272,7 +281,7 @@ static int find_command_service(const struct apply *apply, const char *name, uin
 void apply_service_set(const struct apply *apply)
 {
     const struct service *wanted = &apply->command->service.spec;
-    int slot = find_command_service(apply, apply->command->service.name, apply->command->service.changed);
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name, apply->command->service.changed);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -291,7 +300,7 @@ void apply_service_set(const struct apply *apply)
         if (i == slot || other->name[0] == '\0') {
             continue;
         }
-        if (!validate_service_pair(apply, wanted, other)) {
+        if (!validate_services_do_not_conflict(apply, wanted, other)) {
             return;
         }
     }
@@ -310,7 +319,7 @@ void apply_service_set(const struct apply *apply)
 
 void apply_service_delete(const struct apply *apply)
 {
-    int slot = find_command_service(apply, apply->command->service.name, apply->command->service.changed);
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name, apply->command->service.changed);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -323,7 +332,10 @@ void apply_service_delete(const struct apply *apply)
     apply_mark_new_revision(apply);
 }
 
-/* Returns the last configured backend of a service that has this endpoint, or NULL. */
+/*
+ * Returns the service's configured backend with this endpoint, or NULL. If there are several, returns the
+ * last one.
+ */
 static struct backend *find_backend_to_drain(struct service *service, const struct endpoint *endpoint)
 {
     struct backend *found = NULL;
@@ -372,7 +384,7 @@ bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
 }
 
 /* Returns whether the table has this service and the document neither changes nor deletes it. */
-static bool is_service_unaffected(const struct apply_command *wanted, const struct service *service)
+static bool is_service_unaffected_by_document(const struct apply_command *wanted, const struct service *service)
 {
     if (service->name[0] == '\0') {
         return false;
@@ -429,12 +441,12 @@ static bool validate_document_service(const struct apply *apply, uint32_t i)
         return false;
     }
     for (uint32_t k = 0; k < i; k++) {
-        if (!wanted->services[k].gone && !validate_service_pair(apply, service, &wanted->services[k].spec)) {
+        if (!wanted->services[k].gone && !validate_services_do_not_conflict(apply, service, &wanted->services[k].spec)) {
             return false;
         }
     }
     FOR_FIRST(other, apply->table->services, apply->table->services_end) {
-        if (is_service_unaffected(wanted, other) && !validate_service_pair(apply, service, other)) {
+        if (is_service_unaffected_by_document(wanted, other) && !validate_services_do_not_conflict(apply, service, other)) {
             return false;
         }
     }
@@ -460,7 +472,7 @@ bool apply_validate_document_services(const struct apply *apply)
         }
     }
     FOR_FIRST(service, apply->table->services, apply->table->services_end) {
-        if (is_service_unaffected(wanted, service)) {
+        if (is_service_unaffected_by_document(wanted, service)) {
             n++;
             if (!validate_vips_not_deleted(apply, service)) {
                 return false;

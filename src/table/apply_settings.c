@@ -1,5 +1,8 @@
-/* This file applies the commands that change the cluster's settings and timing. During a timing change,
- * some nodes still use the previous timing; see docs/design/leases.md. */
+/*
+ * This file applies the commands that change the cluster's settings and its timing, which is the heartbeat
+ * interval, the timeouts and the length of leases. During a timing change, some nodes still use the previous
+ * timing; see docs/design/leases.md.
+ */
 
 #include "table/apply.h"
 #include "table/detail.h"
@@ -87,8 +90,11 @@ void apply_auto_timing_change(const struct apply *apply)
     apply_mark_table_changed(apply);
 }
 
-/* Allows a longer lease promise for a daemon that is about to restart. This is handled like a timing
- * change, because a voter that restarts must know that it may have made such a promise. */
+/*
+ * Allows the voters to promise a longer lease to a daemon that is about to restart. This is recorded in the
+ * table like a timing change, because a voter that itself restarts must know that it may have made such a
+ * promise.
+ */
 void apply_restart_announcement(const struct apply *apply)
 {
     struct timing_change *change = &apply->table->timing_change;

@@ -203,7 +203,7 @@ struct vip_settings vip_settings_default(void)
 
 const char *attribute_get_string(const struct attribute *attribute, const void *object)
 {
-    /* Only strings have fields that are larger than the largest integer. */
+    /* A string is recognized by its size: no other field is larger than a uint64_t. */
     if (attribute->size <= sizeof(uint64_t)) {
         return NULL;
     }
@@ -516,7 +516,7 @@ struct check_spec check_spec_default(void)
 
 void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 {
-    memset(to, 0, sizeof *to); /* This also clears the padding and the ends of the strings. */
+    memset(to, 0, sizeof *to); /* This also clears the padding, and the bytes after each string's NUL. */
     memcpy(to->name, from->name, strlen(from->name));
     memcpy(to->target, from->target, strlen(from->target));
     to->kind = from->kind;

@@ -24,10 +24,10 @@ enum attribute_type
     ATTRIBUTE_BOOL = 0,     /* a bool */
     ATTRIBUTE_NEGATED_BOOL, /* a bool that is stored negated, because the attribute is true by default */
     ATTRIBUTE_WORD,         /* a bool that users write as one of two keywords */
-    ATTRIBUTE_FAILBACK,     /* a uint32_t delay, encoded by own_failback() */
+    ATTRIBUTE_FAILBACK,     /* a uint32_t failback delay, encoded by own_failback() */
     ATTRIBUTE_DEV,          /* an interface name in a char[DEV_SIZE] */
     ATTRIBUTE_VMAC,         /* a uint16_t that selects a virtual MAC address (table/vmac.h) */
-    ATTRIBUTE_PINNED,       /* an int8_t with the slot of a node */
+    ATTRIBUTE_PINNED,       /* an int8_t with a node's index in the node table */
     ATTRIBUTE_NODES,        /* a uint64_t bitmap of nodes */
     ATTRIBUTE_CHECKS,       /* a uint64_t bitmap of health checks */
     ATTRIBUTE_PREFERS,      /* a list of preferred nodes, in `prefers` and `n_prefers` */
@@ -48,11 +48,14 @@ enum attribute_type
     /* The following types are used only by objects other than VIPs. */
     ATTRIBUTE_NUMBER,           /* an unsigned integer from `min` to `max` */
     ATTRIBUTE_TIME,             /* a uint32_t duration in milliseconds, from `min` to `max` */
-    ATTRIBUTE_TARGET,           /* the `target` of a struct check_spec; the row's index is its `kind` */
+    /* The `target` of a struct check_spec. The row's index in CHECK_ATTRIBUTES is the check's `kind`. */
+    ATTRIBUTE_TARGET,
     ATTRIBUTE_CLUSTER_FAILBACK, /* the cluster-wide `failback_ms` of struct settings */
     ATTRIBUTE_TIMING,           /* the fields `timing` and `range` of struct settings */
-    /* A section is a map whose keys are the next `max` rows. Their names may begin with the section's name
-     * and a dot. The map may be empty if `or_zero` is set. */
+    /*
+     * A section is a nested map in the document. Its keys are the next `max` rows of the table, whose names
+     * may begin with the section's name and a dot. The map may be empty if `or_zero` is set.
+     */
     ATTRIBUTE_SECTION,
 
     /* The following types are parsed and formatted by table/service_text.h and table/receiver.h. */
@@ -73,8 +76,8 @@ struct attribute
     uint32_t bit;     /* the attribute's bit of enum vip_set, or 0 if the object is not a VIP */
     enum attribute_type type;
     size_t offset;        /* the field's offset in its struct; see attribute_get_struct_offset() */
-    size_t size;          /* the field's size in bytes, or 0 unless it is a single value */
-    uint32_t since;       /* the format that introduced the attribute, or 0 for the first format */
+    size_t size;          /* the field's size in bytes if it is a single value, and otherwise 0 */
+    uint32_t since;       /* the data format that introduced the attribute, or 0 for format 1 */
     const char *words[2]; /* the keywords for false and true, for ATTRIBUTE_WORD */
 
     const char *option; /* the name of vipctl's option, or NULL if it equals `name` */
@@ -126,7 +129,10 @@ extern const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N];
 /* This table describes the fields of struct receiver. The table for services is in table/service_text.h. */
 extern const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N];
 
-/* The capacity is the only attribute of a node in documents. Its value is a bare uint16_t, not a field. */
+/*
+ * The capacity is the only attribute of a node in documents. The object that this row describes is a plain
+ * uint16_t, not a struct.
+ */
 extern const struct attribute NODE_CAPACITY;
 
 /* No table of attributes has more rows than ATTRIBUTES_MAX. */

@@ -69,7 +69,7 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
 
 /* Returns whether a fenced node may still be announcing the VIP. That is possible for a node that was fenced
  * before the VIP's last move or, if every node announces the VIP, for any fenced node. */
-static bool may_have_stale_announcer(const struct table *table, const struct vip *vip)
+static bool fenced_node_may_still_announce_vip(const struct table *table, const struct vip *vip)
 {
     FOR_EACH_NODE(slot, node, table) {
         bool is_fenced = node->status != NODE_ADMITTED && node->gen != 0;
@@ -104,7 +104,7 @@ uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *v
     uint64_t index = get_metric_log_index(table, vip);
     uint32_t metric = BGP_METRIC_URGENT - 1 - (uint32_t)(index % BGP_METRIC_URGENT);
 
-    if (may_have_stale_announcer(table, vip)) {
+    if (fenced_node_may_still_announce_vip(table, vip)) {
         return metric;
     }
     return metric + BGP_METRIC_URGENT;
@@ -118,7 +118,10 @@ struct vip_route bgp_build_vip_route(const struct table *table, const struct vip
     route.kind = VIP_ROUTE_UNICAST;
     route.to.addr = vip->address.addr;
     if (!vip_is_everywhere(vip)) {
-        /* With the VIP as its source, the kernel deletes the route when the VIP's address is removed. */
+        /*
+         * The VIP is the route's preferred source, so that the kernel deletes the route when the VIP's
+         * address is removed.
+         */
         route.source = vip->address.addr;
     }
     route.to.len = addr_bits(&vip->address.addr);

@@ -13,14 +13,18 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
  * all nodes that may own the VIP and share a subnet with the owner. */
 uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip);
 
-/* Finds the address that the VIP's owner has in a subnet shared with `node`. The node forwards to this
- * address the packets that only the owner can answer. Returns false if there is no such address. */
+/*
+ * Finds the address that the VIP's owner has in a subnet shared with `node`. `node` uses it as the next hop
+ * for packets to the VIP that only the owner can answer. Returns false if there is no such address.
+ */
 bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const struct vip *vip,
                                       struct addr *ret);
 
-/* A route metric below BGP_METRIC_URGENT makes the node announce the shortest path that it can. That is
- * needed while the previous owner is fenced and has not returned, because it may still announce its own
- * path. */
+/*
+ * A route metric below BGP_METRIC_URGENT makes the node announce the shortest AS path that it can. That is
+ * needed while the previous owner is fenced and has not rejoined, because that node may still announce the
+ * VIP too.
+ */
 #define BGP_METRIC_URGENT (1u << 22)
 
 /* Returns the metric of the VIP's kernel route. Routers prefer the lowest metric, so a later owner gets a

@@ -3,11 +3,14 @@
 
 /* This header checks at compile time the constants that count the values of an enum. */
 
-/* Fails to compile unless the values of `enum tag` range from `first` to `last`.
+/*
+ * Fails to compile unless the values of `enum tag` range from `first` to `last`.
  *
  * A count cannot be the last value of its enum, because every switch would then need a case for it. C has no
- * expression for the number of values either, so this macro relies on -Wswitch: the compiler reports a value
- * outside the range of the case, and an end of the range that is not a value. */
+ * expression for the number of values either, so this macro expands to a switch with one case range, and
+ * relies on -Wswitch. The compiler warns if an enum value lies outside that range, or if `first` or `last`
+ * is not a value of the enum.
+ */
 #define ASSERT_ENUM_RANGE(tag, first, last)                                                                  \
     static inline void assert_range_of_##tag(enum tag value)                                                 \
     {                                                                                                        \

@@ -1,21 +1,27 @@
-/* This file iterates over the replicated history, and packs the events of large commands.
+/*
+ * This file iterates over the replicated history, and stores the events of commands that affect many VIPs in
+ * a compact, "packed" form.
  *
  * A packed event is stored in the ring table->history_names. It consists of one byte for the node `from`,
  * one byte for the node `to`, and the VIP's name with its terminating NUL. No other byte is zero, so the
- * ring can also be read backwards. */
+ * ring can also be read backwards.
+ */
 
 #include "table/history.h"
 
 #include <string.h>
 
-/* NODE_BIAS is added to a node's slot, or to SLOT_NONE, so that the stored byte is never zero. */
+/*
+ * NODE_BIAS is added to a node's index in the node table, or to SLOT_NONE, so that the stored byte is never
+ * zero.
+ */
 #define NODE_BIAS 2
-#define NODE_BYTES 2 /* the size of the two node slots of a packed event */
+#define NODE_BYTES 2 /* the size of the nodes `from` and `to` in a packed event */
 /* A packed event needs PACKED_OVERHEAD_BYTES in addition to the characters of its name. */
 #define PACKED_OVERHEAD_BYTES (NODE_BYTES + 1)
 #define PACKED_MIN_BYTES (PACKED_OVERHEAD_BYTES + 1)
 
-static uint8_t read_names_byte(const struct table *table, uint64_t offset)
+static uint8_t read_packed_events_byte(const struct table *table, uint64_t offset)
 {
     return (uint8_t)table->history_names[offset % HISTORY_NAMES_BYTES];
 }
@@ -63,10 +69,10 @@ static uint64_t decode_packed_event(const struct table *table, uint64_t offset, 
 {
     size_t n = 0;
 
-    ret->from = (int8_t)(read_names_byte(table, offset) - NODE_BIAS);
-    ret->to = (int8_t)(read_names_byte(table, offset + 1) - NODE_BIAS);
-    for (offset += NODE_BYTES; read_names_byte(table, offset) != 0 && n < NAME_MAX_LEN; offset++) {
-        ret->subject[n++] = (char)read_names_byte(table, offset);
+    ret->from = (int8_t)(read_packed_events_byte(table, offset) - NODE_BIAS);
+    ret->to = (int8_t)(read_packed_events_byte(table, offset + 1) - NODE_BIAS);
+    for (offset += NODE_BYTES; read_packed_events_byte(table, offset) != 0 && n < NAME_MAX_LEN; offset++) {
+        ret->subject[n++] = (char)read_packed_events_byte(table, offset);
     }
     ret->subject[n] = '\0';
     return offset + 1;
@@ -110,7 +116,7 @@ static void rewind_packed_event(struct history_iterator *walk)
 
     /* Skip this event's terminating NUL, then search backwards for the NUL of the event before it. */
     walk->names_offset -= 2;
-    while (walk->names_offset > first_offset && read_names_byte(walk->table, walk->names_offset - 1) != 0) {
+    while (walk->names_offset > first_offset && read_packed_events_byte(walk->table, walk->names_offset - 1) != 0) {
         walk->names_offset--;
     }
 }
@@ -143,7 +149,8 @@ bool history_entry_may_mention_name(const struct table *table, uint64_t entry, c
         return true;
     }
     if (begin + stored->names_len > HISTORY_NAMES_BYTES) {
-        return true; /* The names wrap around the end of the ring, so memmem() cannot search them. */
+        /* The entry's packed events wrap around the end of the ring, so memmem() cannot search them. */
+        return true;
     }
     return memmem(table->history_names + begin, stored->names_len, name, strlen(name) + 1) != NULL;
 }
@@ -181,13 +188,13 @@ static bool is_packable_event_kind(enum history_kind kind)
 }
 
 /* Returns whether two events come from the same command and differ at most in their VIP and nodes. */
-static bool are_events_similar(const struct history *a, const struct history *b)
+static bool can_events_share_entry(const struct history *a, const struct history *b)
 {
     return a->index == b->index && a->kind == b->kind && a->reason == b->reason && a->set == b->set &&
            a->enabled == b->enabled;
 }
 
-static void append_names_byte(struct table *table, int byte)
+static void append_packed_events_byte(struct table *table, int byte)
 {
     table->history_names[table->n_history_names % HISTORY_NAMES_BYTES] = (char)byte;
     table->n_history_names++;
@@ -201,7 +208,7 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     if (table->format < 2 || table->n_history < HISTORY_UNPACKED_EVENTS_MAX) {
         return false;
     }
-    if (!is_packable_event_kind(event->kind) || !are_events_similar(last, event)) {
+    if (!is_packable_event_kind(event->kind) || !can_events_share_entry(last, event)) {
         return false;
     }
     if (last->names_len + len + PACKED_OVERHEAD_BYTES > HISTORY_NAMES_BYTES / 2) {
@@ -209,13 +216,13 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     }
     /* Packing begins only after the command has added HISTORY_UNPACKED_EVENTS_MAX separate entries. */
     if (last->n_names == 0 &&
-        !are_events_similar(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX), event)) {
+        !can_events_share_entry(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX), event)) {
         return false;
     }
-    append_names_byte(table, event->from + NODE_BIAS);
-    append_names_byte(table, event->to + NODE_BIAS);
+    append_packed_events_byte(table, event->from + NODE_BIAS);
+    append_packed_events_byte(table, event->to + NODE_BIAS);
     for (size_t i = 0; i <= len; i++) {
-        append_names_byte(table, subject[i]);
+        append_packed_events_byte(table, subject[i]);
     }
     last->n_names++;
     last->names_len += (uint32_t)len + PACKED_OVERHEAD_BYTES;
@@ -238,15 +245,15 @@ static bool validate_packed_events(const struct table *table, const struct histo
         if (end - offset < PACKED_MIN_BYTES) {
             return false;
         }
-        if (!is_valid_node_byte(read_names_byte(table, offset)) ||
-            !is_valid_node_byte(read_names_byte(table, offset + 1))) {
+        if (!is_valid_node_byte(read_packed_events_byte(table, offset)) ||
+            !is_valid_node_byte(read_packed_events_byte(table, offset + 1))) {
             return false;
         }
         offset = decode_packed_event(table, offset, &event);
         if (offset > end) {
             return false;
         }
-        if (read_names_byte(table, offset - 1) != 0) {
+        if (read_packed_events_byte(table, offset - 1) != 0) {
             return false;
         }
     }
@@ -259,7 +266,10 @@ bool history_validate_and_renumber(struct table *table)
     uint64_t names_end = table->n_history_names;
     uint64_t number = table->n_events;
 
-    /* The loop goes from the newest entry to the oldest, because only the totals are stored. */
+    /*
+     * The loop counts backwards from the newest entry, because a snapshot stores only the total number of
+     * events, and not each entry's number.
+     */
     for (uint64_t i = 0; i < n; i++) {
         struct history *entry = &table->history[(table->n_history - 1 - i) % HISTORY_MAX];
 

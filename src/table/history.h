@@ -18,7 +18,7 @@ struct history_event
     uint64_t number;
     uint64_t entry;  /* the number of the entry that holds the event, as counted by table->n_history */
     bool first;      /* This is the first event of its entry. */
-    int8_t from, to; /* node slots, or SLOT_NONE */
+    int8_t from, to; /* indexes in the node table, or SLOT_NONE */
     char subject[NAME_SIZE];
 };
 
@@ -71,8 +71,11 @@ bool history_read_previous_event(struct history_iterator *walk, struct history_e
  * entry's events. */
 bool history_entry_may_mention_name(const struct table *table, uint64_t entry, const char *name);
 
-/* Packs an event into the newest entry, if the same command has already added at least
- * HISTORY_UNPACKED_EVENTS_MAX similar events. Returns false if the event needs an entry of its own. */
+/*
+ * Appends an event in compact form to the newest entry, if the same command has already added at least
+ * HISTORY_UNPACKED_EVENTS_MAX events that differ from it only in their VIP and nodes. Returns false if the
+ * event needs an entry of its own.
+ */
 bool history_try_pack_event(struct table *table, const struct history *event, const char *subject);
 
 /* Validates the packed events of a history that was decoded from a snapshot, and sets the `number` of each

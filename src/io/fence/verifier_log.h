@@ -6,8 +6,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Reads a warning of libbpf. If it has a verifier's log with a reason, writes a line such as
- * "prog 'vipd_in': R2 !read_ok" to `ret`, cut to `size`, and returns true. Otherwise leaves `ret` as it is.
+/*
+ * Searches a warning message of libbpf for a verifier log that states why the eBPF program was rejected. If
+ * there is one, writes a line such as "prog 'vipd_in': R2 !read_ok" to `ret`, truncated to `size`, and
+ * returns true. Otherwise leaves `ret` unchanged.
  */
 bool verifier_log_find_reason(const char *warning, char *ret, size_t size);
 

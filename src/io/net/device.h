@@ -21,7 +21,11 @@ NODISCARD int device_write_sysctl(int family, const char *dev, const char *name,
 struct device_address
 {
     int ifindex;
-    bool ethernet; /* Other interfaces use neither ARP nor neighbour discovery, and `mac` is meaningless. */
+    /*
+     * An interface that is not Ethernet uses neither ARP nor neighbour discovery, and its `mac` is
+     * meaningless.
+     */
+    bool ethernet;
     uint8_t mac[6];
 };
 

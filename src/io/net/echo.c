@@ -21,7 +21,10 @@
 #define IPV4_HEADER_WORDS_MASK 0x0f
 #define IPV4_HEADER_WORD_BYTES 4
 
-/* The first sendmsg() may only report the pending error of an earlier packet, so a second one follows. */
+/*
+ * A packet is sent up to twice, because sendmsg() may fail with the pending error of an earlier packet
+ * instead of sending this one.
+ */
 #define SEND_ATTEMPTS 2
 
 /* An ICMP echo request or reply, in network byte order. */
@@ -33,7 +36,7 @@ struct echo_packet
     uint16_t id;
     uint16_t sequence;
     uint64_t token;
-    uint32_t retry_marker; /* Only a retry has this field, with the value RETRY_MARKER. */
+    uint32_t retry_marker; /* Only a retried request has this field, with the value RETRY_MARKER. */
 } __attribute__((packed));
 
 #define PLAIN_PACKET_BYTES offsetof(struct echo_packet, retry_marker)
@@ -98,7 +101,7 @@ static int attach_icmp_filter(const struct echo *echo, int fd)
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, constants->reply_type, 0, 2),
         BPF_STMT(BPF_LD | BPF_H | BPF_IND, offsetof(struct echo_packet, id)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, echo->id, 3, 4),
-        /* An echo request passes the filter if it is a retry and this socket replies to retries. */
+        /* An echo request passes the filter only if it carries RETRY_MARKER and echo->answers is set. */
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, constants->request_type, echo->answers ? 0 : 3, 3),
         BPF_STMT(BPF_LD | BPF_W | BPF_IND, offsetof(struct echo_packet, retry_marker)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, RETRY_MARKER, 0, 1),
@@ -286,7 +289,7 @@ static enum read_result read_icmp_packet(const struct echo *echo, int flags, str
 }
 
 /* Replies to the retried request of another node. Returns whether the local firewall dropped the reply. */
-static bool reply_and_detect_drop(const struct echo *echo, struct received_echo *request)
+static bool send_reply_and_detect_firewall_drop(const struct echo *echo, struct received_echo *request)
 {
     if (!echo->answers || request->local.ifindex == LOOPBACK_IFINDEX) {
         return false;
@@ -309,7 +312,7 @@ static void handle_icmp_packet(const struct echo *echo, struct received_echo *re
     bool is_request = packet->type == ICMP_ECHO || packet->type == ICMP6_ECHO_REQUEST;
 
     if (is_request && !is_error) {
-        if (reply_and_detect_drop(echo, received)) {
+        if (send_reply_and_detect_firewall_drop(echo, received)) {
             cb(ud, &received->local.from, &tag, ECHO_REPLY_BLOCKED);
         }
         return;

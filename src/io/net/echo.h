@@ -1,12 +1,15 @@
 #ifndef VIPD_IO_ECHO_H
 #define VIPD_IO_ECHO_H
 
-/* Sends ICMP echo requests (RFC 792, RFC 4443) through the kernel's normal routing, many at a time. Replies
+/*
+ * Sends ICMP echo requests (RFC 792, RFC 4443) through the kernel's normal routing, many at a time. Replies
  * stay in the socket until echo_receive() reads them, so a reply need not wake the event loop.
  *
- * A retried request carries a marker that tests the firewall of the target. The daemon there sends a second
- * echo reply, which the firewall treats like the kernel's reply. Unlike the kernel, that daemon learns from
- * sendmsg() whether the reply was dropped. */
+ * A request that is retried after a timeout carries a marker. When vipd on the target host receives a marked
+ * request, it sends an echo reply in addition to the kernel's. The target's firewall treats both replies
+ * alike, and sendmsg() fails if it drops vipd's reply. So the target learns that its firewall blocks echo
+ * replies.
+ */
 
 #include "io/net/sockaddr.h"
 
@@ -49,7 +52,7 @@ struct echo_source
 NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
                         const struct echo_tag *tag);
 
-/* Receives the outcome of one echo request, whose destination address was `from`. */
+/* Receives the outcome of one echo request. `from` is the address to which the request was sent. */
 typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag,
                      enum echo_outcome outcome);
 

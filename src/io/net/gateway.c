@@ -8,15 +8,20 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* This metric puts an IPv6 route before all routes that have a default metric, also those of router
- * advertisements. */
+/*
+ * The metric of a VIP's IPv6 route if the user gives none. It is lower than the kernel's default metrics, so
+ * the route also wins over those from router advertisements.
+ */
 #define IPV6_DEFAULT_METRIC 1
 
 /* A dump can miss entries while others are deleted, so a flush repeats until it finds nothing. */
 #define FLUSH_ROUNDS_MAX 16
 
-/* Converts the kernel's result into the result of gateway_set_route() and gateway_set_rule(). */
-static int translate_change_result(int err, bool adds)
+/*
+ * Maps the kernel's errno to the result of gateway_set_route() and gateway_set_rule(): adding an entry that
+ * exists gives GATEWAY_EXISTS, and deleting one that does not exist gives 0.
+ */
+static int map_errno_to_gateway_result(int err, bool adds)
 {
     if (adds) {
         return err == -EEXIST ? GATEWAY_EXISTS : err;
@@ -27,7 +32,7 @@ static int translate_change_result(int err, bool adds)
 
 /* The headers of routes and rules have only eight bits for the table. An attribute carries the
  * full number. */
-static uint8_t clamp_table_for_header(uint32_t table)
+static uint8_t table_id_to_8bit_header_field(uint32_t table)
 {
     return table <= UINT8_MAX ? (uint8_t)table : RT_TABLE_UNSPEC;
 }
@@ -185,7 +190,7 @@ static int add_or_delete_route(const struct gateway *gateway, bool adds, struct 
     const struct rtmsg header = {
         .rtm_family = socket_family(gateway->family),
         .rtm_dst_len = route->to.len,
-        .rtm_table = clamp_table_for_header(table),
+        .rtm_table = table_id_to_8bit_header_field(table),
         .rtm_tos = route->tos,
         .rtm_protocol = gateway->mark != 0 ? gateway->mark : GATEWAY_MARK,
         .rtm_scope = choose_route_scope(gateway),
@@ -211,7 +216,7 @@ static int add_or_delete_route(const struct gateway *gateway, bool adds, struct 
 
 /* Clears the interface of each next hop for which the user named only a gateway. Returns whether any
  * interface was cleared. */
-static bool clear_implied_interfaces(struct gateway *gateway)
+static bool clear_ifindex_of_gateway_only_hops(struct gateway *gateway)
 {
     bool cleared = false;
 
@@ -225,9 +230,11 @@ static bool clear_implied_interfaces(struct gateway *gateway)
     return cleared;
 }
 
-/* Adds or deletes a route, first with the VIP's interface for its gateways. If the kernel rejects that, a
- * second request leaves the choice of the interface to the kernel. */
-static int change_route_on_any_interface(const struct gateway *gateway, bool adds,
+/*
+ * Adds or deletes a route. A next hop for which the user named only a gateway first uses the VIP's
+ * interface. If the kernel rejects that, a second request lets the kernel choose the interface.
+ */
+static int change_route_with_interface_fallback(const struct gateway *gateway, bool adds,
                                          struct kernel_reason *ret_reason)
 {
     struct gateway anywhere = *gateway;
@@ -236,7 +243,7 @@ static int change_route_on_any_interface(const struct gateway *gateway, bool add
     if (err == 0 || err == -EEXIST) {
         return err;
     }
-    if (!clear_implied_interfaces(&anywhere)) {
+    if (!clear_ifindex_of_gateway_only_hops(&anywhere)) {
         return err;
     }
     int second_err = add_or_delete_route(&anywhere, adds, NULL);
@@ -248,11 +255,11 @@ static int change_route_on_any_interface(const struct gateway *gateway, bool add
 
 int gateway_set_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
 {
-    /* The route of a missing VRF must not end up in the main table. */
+    /* A route whose VRF does not exist is rejected, because it would otherwise end up in the main table. */
     if (gateway->route.vrf[0] != '\0' && gateway->route.table == 0) {
-        return translate_change_result(-ENODEV, adds);
+        return map_errno_to_gateway_result(-ENODEV, adds);
     }
-    return translate_change_result(change_route_on_any_interface(gateway, adds, ret_reason), adds);
+    return map_errno_to_gateway_result(change_route_with_interface_fallback(gateway, adds, ret_reason), adds);
 }
 
 /* ------------------------------------------------------------------ rules */
@@ -343,7 +350,7 @@ int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, str
         .src_len = rule->from.len,
         .dst_len = rule->to.len,
         .tos = rule->tos,
-        .table = clamp_table_for_header(rule->table),
+        .table = table_id_to_8bit_header_field(rule->table),
         .action = map_rule_action_to_fr_act(rule->act),
         .flags = rule->inverted ? FIB_RULE_INVERT : 0,
     };
@@ -358,7 +365,7 @@ int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, str
     if (err < 0) {
         return err;
     }
-    return translate_change_result(nlsock_send_change(request, ret_reason), adds);
+    return map_errno_to_gateway_result(nlsock_send_change(request, ret_reason), adds);
 }
 
 /* ------------------------------------------------------------------ deleting all marked routes and rules */
@@ -382,8 +389,10 @@ static bool has_protocol_mark(const struct nlmsghdr *message, uint8_t mark)
     return nlparse_rule(message, &rule) && rule.protocol == mark;
 }
 
-/* Deletes a dumped route or rule if it has the mark. The request repeats the dumped message, so that it
- * matches exactly that route or rule. */
+/*
+ * Deletes a dumped route or rule if its protocol number is the one being flushed. The request repeats the
+ * dumped message, so that it matches exactly that route or rule.
+ */
 static bool delete_route_or_rule_if_marked(void *ud, const struct nlmsghdr *message)
 {
     struct flush_progress *flush = ud;
@@ -403,8 +412,11 @@ static bool delete_route_or_rule_if_marked(void *ud, const struct nlmsghdr *mess
     return true;
 }
 
-/* Removes the marked routes (RTM_GETROUTE) or rules (RTM_GETRULE) of one address family. */
-static int flush_marked_in_family(int dump_type, uint8_t family, uint8_t mark)
+/*
+ * Removes the routes (RTM_GETROUTE) or rules (RTM_GETRULE) of one address family whose protocol number is
+ * `mark`.
+ */
+static int flush_marked_routes_or_rules(int dump_type, uint8_t family, uint8_t mark)
 {
     /* A struct rtmsg also serves as the header of a rule dump, because struct fib_rule_hdr has the same size
      * and also begins with the family. The kernel filters only routes by protocol. */
@@ -436,7 +448,7 @@ int gateway_flush_marked(uint8_t mark)
     int first_err = 0;
 
     for (size_t i = 0; i < LENGTH(LISTS); i++) {
-        int err = flush_marked_in_family(LISTS[i].dump_type, LISTS[i].family, mark);
+        int err = flush_marked_routes_or_rules(LISTS[i].dump_type, LISTS[i].family, mark);
         if (first_err == 0) {
             first_err = err;
         }

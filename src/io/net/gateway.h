@@ -21,7 +21,10 @@ struct gateway
     /* For a route in a VRF, `table` is the VRF's table, or 0 if the VRF does not exist. */
     struct vip_route route;
     int32_t ifindex[VIP_HOPS_MAX]; /* the interface of each next hop */
-    /* The family is 4 or 6. A default route without a gateway has no address that implies it. */
+    /*
+     * The route's address family, 4 or 6. It is stored separately, because a default route without a gateway
+     * contains no address from which it could be derived.
+     */
     uint8_t family;
     uint8_t mark; /* the route's protocol number, or 0 for GATEWAY_MARK */
 };

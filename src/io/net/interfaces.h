@@ -10,8 +10,10 @@
  * configured name that no interface has. Returns the number of indexes. */
 unsigned interfaces_list_indexes(struct netlink *nl, unsigned ret_ifindexes[LINKS_MAX]);
 
-/* Returns whether more than `max` interfaces could carry VIPs. The result is also true if the node's
- * configuration names LINKS_MAX interfaces, the most that it allows. */
+/*
+ * Returns whether more than `max` interfaces could carry VIPs. Also returns true, whatever `max` is, if the
+ * node's configuration file already lists LINKS_MAX interfaces, which is the maximum.
+ */
 bool interfaces_exceed_limit(struct netlink *nl, unsigned max);
 
 #endif

@@ -18,15 +18,17 @@
 /* The host's own IPv6 addresses that can serve as source address instead of a VIP. */
 struct own_sources
 {
-    /* The host has a preferred global address, which Linux chooses over any VIP. */
+    /* The host has a global address that is not deprecated. Linux chooses it as source over any VIP. */
     bool has_preferred_global;
     int n;
     /* The array holds link-local addresses and deprecated global addresses. */
     struct mirror_address addresses[SOURCE_ADDRESSES_MAX];
 };
 
-/* A route of LINK_LOCAL_TABLE. Copies are compared with memcmp(), so each copy is zeroed before it
- * is filled. */
+/*
+ * A route of the main table as it is copied into LINK_LOCAL_TABLE. Copies are compared with memcmp(), so
+ * each copy is zeroed before it is filled.
+ */
 struct route_copy
 {
     struct prefix destination;
@@ -80,8 +82,10 @@ static void collect_source_address(void *ud, const struct rtsock_news *event)
 
 static int read_own_source_addresses(struct own_sources *sources)
 {
-    /* It is unknown here whether the kernel stores IFA_PROTO. So `markless` makes the socket also recognize
-     * VIPs by their metric and flags. */
+    /*
+     * VIPs must be skipped, but it is unknown here whether the kernel stores IFA_PROTO, with which vipd
+     * marks them. `markless` makes the dump also recognize VIPs by their metric and flags.
+     */
     struct rtsock sock = {.markless = true};
     int err = rtsock_open(&sock, false);
 
@@ -183,7 +187,10 @@ static void fill_route_copy(const struct parsed_route *route, const struct own_s
     }
 }
 
-/* Collects the routes that apply to packets without a source address. */
+/*
+ * Appends a dumped route to the struct route_copies in `ud`. Routes with a source prefix are skipped,
+ * because they never apply to a packet that has no source address yet.
+ */
 static bool collect_route_copy(void *ud, const struct nlmsghdr *message)
 {
     struct route_copies *copies = ud;
@@ -329,8 +336,11 @@ static int sync_route_copies(const struct route_copies *installed, const struct 
     return first_err;
 }
 
-/* A rule with a source prefix never matches a packet that has no source yet. So the first rule sends the
- * sources in ::/1 to the main table, and the second, inverted one matches only packets without a source. */
+/*
+ * These two rules send only the packets that have no source address yet to LINK_LOCAL_TABLE. The second
+ * rule, "not from 8000::/1", matches those packets, but also all sources in ::/1. So the first rule, "from
+ * ::/1", sends these sources to the main table beforehand. It never matches a packet without a source.
+ */
 static const struct vip_rule SOURCE_TO_MAIN_RULE = {
     .table = RT_TABLE_MAIN,
     .priority = LINK_LOCAL_PRIORITY,
@@ -377,7 +387,7 @@ static int remove_rules_and_routes(const struct route_copies *installed, struct 
 
 /* Reads the route copies in LINK_LOCAL_TABLE into `installed`. If the host needs copies, the function also
  * derives `desired` from the main table. Returns 0 or -errno. */
-static int read_installed_and_desired_copies(bool wanted, struct route_copies *installed,
+static int read_installed_and_desired_routes(bool wanted, struct route_copies *installed,
                                              struct route_copies *desired, bool *ret_needed)
 {
     struct own_sources sources = {0};
@@ -410,7 +420,7 @@ int link_local_sync_source_routes(bool wanted)
     if (installed == NULL || desired == NULL) {
         return -ENOMEM;
     }
-    int read_err = read_installed_and_desired_copies(wanted, installed, desired, &needed);
+    int read_err = read_installed_and_desired_routes(wanted, installed, desired, &needed);
     if (read_err < 0 || !needed) {
         /* The copies are also removed after an error, because stale copies would keep overriding the main
          * table. */
@@ -434,8 +444,10 @@ int link_local_sync_source_routes(bool wanted)
 
 void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
 {
-    /* A change of membership fails only without memory. The route copies are then still updated at the next
-     * change of an address. */
+    /*
+     * Joining or leaving the multicast group fails only if memory runs out. The route copies are then still
+     * updated at the next change of an address.
+     */
     if (subscribes) {
         (void)nl_socket_add_membership(monitor, RTNLGRP_IPV6_ROUTE);
     } else {
@@ -443,7 +455,7 @@ void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
     }
 }
 
-static bool detect_foreign_route_change(void *ud, const struct nlmsghdr *message)
+static bool detect_route_change_outside_copies(void *ud, const struct nlmsghdr *message)
 {
     bool *changed = ud;
     struct parsed_route route;
@@ -460,7 +472,7 @@ bool link_local_routes_changed(struct nl_sock *monitor)
     bool changed = false;
 
     for (;;) {
-        int err = nlsock_receive(monitor, detect_foreign_route_change, &changed);
+        int err = nlsock_receive(monitor, detect_route_change_outside_copies, &changed);
         if (err == -ENOBUFS) {
             changed = true;
         } else if (err < 0) {

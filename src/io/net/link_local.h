@@ -12,7 +12,8 @@
 
 #define LINK_LOCAL_TABLE 0x76000000
 #define LINK_LOCAL_PRIORITY 32765 /* The two rules come directly before the rule of the main table. */
-#define LINK_LOCAL_ROUTES_MAX 256 /* A host with more IPv6 routes is expected to have a global address. */
+/* The maximum number of copied routes. A host with more IPv6 routes is expected to have a global address. */
+#define LINK_LOCAL_ROUTES_MAX 256
 
 #define LINK_LOCAL_ACTIVE 1 /* The copied routes and their rules are installed. */
 

@@ -87,8 +87,10 @@ int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, vo
     struct masquerade_search search = {.server = server, .cb = cb, .ud = ud};
     char first_digit;
 
-    /* The dump is skipped if nothing is tracked, because it would load kernel modules, or walk an empty table
-     * with thousands of buckets. */
+    /*
+     * The dump is skipped if conntrack has no entries, because the request would load kernel modules, or
+     * walk an empty table with thousands of buckets.
+     */
     if (file_read(CONNTRACK_COUNT_FILE, &first_digit, 1) != 1 || first_digit == '0') {
         return 0;
     }
@@ -97,8 +99,10 @@ int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, vo
     if (request == NULL) {
         return -ENOMEM;
     }
-    /* The kernel's conntrack filter is inverted for IPv6 and selects all other addresses, so only IPv4 uses
-     * it. */
+    /*
+     * Only IPv4 uses the kernel's conntrack filter. For IPv6 the kernel inverts the comparison, and would
+     * dump the connections to all other addresses.
+     */
     if (server->family == 4 && put_destination_filter(request, server) < 0) {
         return -EMSGSIZE;
     }

@@ -1,10 +1,12 @@
-/* Adds, renews and deletes addresses.
+/*
+ * Adds, renews and deletes the addresses of VIPs in the kernel.
  *
- * The requester (requester.h) sends a batch of up to RTSOCK_BATCH requests with one system call. Normally the
- * batch is complete when the function returns. If the kernel takes too long, the caller gets REQUESTER_LATE,
- * and ops.address reports each address later. The results of a batch enter the netlink cache (mirror.h)
- * before any newer notification. After a transport error the results are unknown, and a dump rebuilds the
- * cache. */
+ * The requester's thread (requester.h) sends a batch of up to RTSOCK_BATCH requests with one system call.
+ * Normally the batch is complete when netlink_add() or netlink_del() returns. If the kernel takes too long,
+ * the caller gets REQUESTER_LATE, and the callback ops.address reports each address later. The results of a
+ * batch enter the netlink cache (mirror.h) before any newer notification. After a transport error the
+ * results are unknown, and a dump rebuilds the cache.
+ */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,7 +20,11 @@
 #define PROMOTE_SECONDARIES "promote_secondaries"
 /* A deletion is repeated, because another program may add the address again. */
 #define DELETE_RETRIES_MAX 3
-#define FIRST_SLICE_ITEMS 8 /* items in the first slice, before their processing time is known */
+/*
+ * Addresses are added and deleted in slices, to keep to a time budget. The first slice has this many,
+ * because the time per address is not known yet.
+ */
+#define FIRST_SLICE_ITEMS 8
 #define NS_PER_MS 1000000
 #define LIFETIME_FOREVER_S UINT32_MAX
 
@@ -30,8 +36,10 @@ static bool is_deletion_successful(int result)
     return result == 0 || result == -EADDRNOTAVAIL || result == -ENODEV || result == -ENXIO;
 }
 
-/* Reads the pending notifications, and begins a batch. Returns 0, REQUESTER_BUSY if the previous batch is
- * late, or another -errno. */
+/*
+ * Reads the pending netlink notifications, and begins a batch. Returns 0, REQUESTER_BUSY if the previous
+ * batch has timed out and is still running, or another -errno.
+ */
 static int begin_address_batch(struct netlink *nl)
 {
     int err = netlink_sync(nl);
@@ -48,7 +56,7 @@ static bool has_secondary_addresses(const struct mirror *mirror, const struct mi
     const struct prefix subnet = {.addr = primary->peer, .len = primary->len};
 
     if (primary->addr.family != 4 || primary->secondary || primary->len == addr_bits(&primary->addr)) {
-        return false; /* Most VIPs are host prefixes, and need no search. */
+        return false; /* Most VIPs are /32 or /128 addresses, which cannot have secondary addresses. */
     }
     FOR_ADDRESSES(entry, mirror) {
         if (entry->secondary && entry->ifindex == primary->ifindex && entry->len == primary->len &&
@@ -63,7 +71,11 @@ static void append_to_batch(struct netlink *nl, enum rtsock_act act, const struc
                             uint32_t valid_s)
 {
     if (nl->submission.n == RTSOCK_BATCH) {
-        return; /* Only deletions can overflow a batch, and their next round finds the address again. */
+        /*
+         * The request is dropped. Only deletions can overflow a batch, and the next round of deletions finds
+         * the address again.
+         */
+        return;
     }
     nl->submission.requests[nl->submission.n] = (struct rtsock_request){
         .act = act,
@@ -150,7 +162,11 @@ static void apply_batch_results_to_cache(struct netlink *nl, const struct submis
         if (has_request_succeeded(request)) {
             netlink_take_address(nl, &request->address, request->act == RTSOCK_DELETE);
         } else {
-            nl->links_dirty = true; /* The cause may be a change of the interface, such as disabled IPv6. */
+            /*
+             * The request may have failed because the interface has changed, for example because IPv6 was
+             * disabled.
+             */
+            nl->links_dirty = true;
         }
     }
     if (err < 0) {
@@ -159,7 +175,7 @@ static void apply_batch_results_to_cache(struct netlink *nl, const struct submis
     nl->submission.n = 0;
 }
 
-static void on_late_batch_completed(void *ud, void *arg, int err)
+static void on_batch_completed_after_timeout(void *ud, void *arg, int err)
 {
     struct netlink *nl = ud;
     const struct submission *submission = arg;
@@ -197,17 +213,19 @@ static int submit_address_batch(struct netlink *nl)
         request->result = err;
     }
     if (err == REQUESTER_LATE) {
-        netlink_pause(nl, on_late_batch_completed);
+        netlink_pause(nl, on_batch_completed_after_timeout);
     } else {
         submission->n = 0;
     }
     return err;
 }
 
-/* Passes the items to process_slice() in slices, until `budget_ms` is used up. The speed of each slice
- * determines the size of the next one. Returns the number of processed items, which includes the
- * first slice. */
-static int process_items_within_budget(struct netlink *nl, struct netlink_item *items, int n,
+/*
+ * Passes the items to process_slice() a few at a time, until `budget_ms` is used up. The speed of each slice
+ * determines the size of the next one. Returns the number of processed items. The first slice is processed
+ * even if the budget is 0.
+ */
+static int process_addresses_within_time_budget(struct netlink *nl, struct netlink_item *items, int n,
                                        uint32_t valid_s, uint32_t budget_ms,
                                        void (*process_slice)(struct netlink *nl, struct netlink_item *items,
                                                              int n, uint32_t valid_s))
@@ -229,7 +247,10 @@ static int process_items_within_budget(struct netlink *nl, struct netlink_item *
         uint64_t elapsed_ns = MAX(now_ns - started_ns, 1);
         uint64_t n_affordable = remaining_ns * n_slice / elapsed_ns;
 
-        /* A slice at most doubles, because the kernel gets slower as its address list grows. */
+        /*
+         * Each slice is at most twice as large as the previous one, because the kernel gets slower as its
+         * address list grows.
+         */
         uint64_t growth_limit = MIN(2 * n_slice, RTSOCK_BATCH);
         slice_items_max = MIN(n_affordable, growth_limit);
         slice_items_max = MAX(slice_items_max, 1);
@@ -310,13 +331,16 @@ static void add_address_slice(struct netlink *nl, struct netlink_item *items, in
 
 int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
-    return process_items_within_budget(nl, items, n, valid_s, budget_ms, add_address_slice);
+    return process_addresses_within_time_budget(nl, items, n, valid_s, budget_ms, add_address_slice);
 }
 
-/* The kernel can change neither the prefix length, nor the scope, nor the position of an IPv4 address. So the
- * address is deleted and added again, while a placeholder keeps it on the interface with its routes and
- * sockets. The placeholder is the same address with another peer, which makes it a separate entry. */
-static void append_ipv4_conversion_to_batch(struct netlink *nl, const struct mirror_address *current,
+/*
+ * Appends the requests that change the prefix length, scope or list position of an IPv4 address. The kernel
+ * cannot change these in place, so the address is deleted and added again. Meanwhile a placeholder keeps it
+ * on the interface, with its routes and sockets. The placeholder is the same address with another peer
+ * address, which makes it a separate entry.
+ */
+static void append_ipv4_delete_and_readd_to_batch(struct netlink *nl, const struct mirror_address *current,
                                             const struct mirror_address *desired, uint32_t valid_s)
 {
     /* The placeholder's peer is the IPv4 dummy address of RFC 7600. */
@@ -326,7 +350,7 @@ static void append_ipv4_conversion_to_batch(struct netlink *nl, const struct mir
     placeholder.peer = PLACEHOLDER_PEER;
     placeholder.len = addr_bits(&placeholder.addr);
     if (addr_equal(&current->peer, &PLACEHOLDER_PEER)) {
-        placeholder = *current; /* The placeholder is left over from an unfinished conversion. */
+        placeholder = *current; /* An earlier attempt was interrupted and has left the placeholder. */
     } else {
         append_to_batch(nl, RTSOCK_REPLACE, &placeholder, valid_s);
         append_to_batch(nl, RTSOCK_DELETE, current, 0);
@@ -347,7 +371,7 @@ void netlink_convert(struct netlink *nl, struct netlink_item *item, uint32_t val
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, netlink_link(nl, item->dev));
     if (desired.addr.family == 4) {
-        append_ipv4_conversion_to_batch(nl, mirror_find(&nl->mirror, &desired.addr), &desired, valid_s);
+        append_ipv4_delete_and_readd_to_batch(nl, mirror_find(&nl->mirror, &desired.addr), &desired, valid_s);
     } else {
         append_to_batch(nl, RTSOCK_REPLACE, &desired, valid_s);
     }
@@ -426,9 +450,11 @@ static int query_ipv6_address(void *arg)
     return rtsock_lookup6(query->sock, &query->found.addr, query->found.ifindex, &query->found);
 }
 
-/* Ensures that the netlink cache has an IPv6 address that is about to be deleted. The kernel is queried,
- * because it sends the notification of another program's new IPv6 address only later, from a work queue.
- * Returns 0 or -errno. */
+/*
+ * Queries the kernel for an IPv6 address that is about to be deleted, and adds it to the netlink cache if it
+ * exists. The cache may lack an IPv6 address that another program has just added, because the kernel sends
+ * that notification only later, from a work queue. Returns 0 or -errno.
+ */
 static int refresh_cached_ipv6_address(struct netlink *nl, const struct addr *addr)
 {
     struct address_query query = {.sock = &nl->requests, .found.addr = addr_without_zone(addr)};
@@ -449,8 +475,10 @@ static int refresh_cached_ipv6_address(struct netlink *nl, const struct addr *ad
     return MIN(err, 0);
 }
 
-/* Appends deletions of the items' addresses to the batch: of the secondary addresses if `secondary` is true,
- * and otherwise of all others. */
+/*
+ * Appends requests to the batch that delete the items' addresses. If `secondary` is true, only the kernel's
+ * secondary addresses are deleted, and otherwise only those that are not secondary.
+ */
 static void append_deletions_to_batch(struct netlink *nl, const struct netlink_item *items, int n,
                                       bool secondary)
 {
@@ -465,7 +493,7 @@ static void append_deletions_to_batch(struct netlink *nl, const struct netlink_i
 
 /* Deletes all entries that the kernel has for the items' addresses, and stores each item's result. Returns
  * the number of deletions that were sent, or -errno if the state of the kernel is unknown. */
-static int run_deletion_round(struct netlink *nl, struct netlink_item *items, int n)
+static int run_address_deletion_round(struct netlink *nl, struct netlink_item *items, int n)
 {
     int err = netlink_sync(nl);
 
@@ -502,7 +530,7 @@ static void delete_address_slice(struct netlink *nl, struct netlink_item *items,
 {
     /* Normally the second round finds nothing to delete, which confirms that the addresses are gone. */
     for (int round = 0; round <= DELETE_RETRIES_MAX; round++) {
-        int n_found = run_deletion_round(nl, items, n);
+        int n_found = run_address_deletion_round(nl, items, n);
         if (n_found < 0) {
             FOR_FIRST(item, items, n) {
                 item->result = n_found;
@@ -513,7 +541,10 @@ static void delete_address_slice(struct netlink *nl, struct netlink_item *items,
             break;
         }
     }
-    /* netlink_vmac_tidy() logs its errors. A macvlan that is left without an address replies for no VIP. */
+    /*
+     * The result is ignored: netlink_vmac_tidy() logs its errors, and a leftover macvlan without an address
+     * answers for no VIP.
+     */
     (void)!netlink_vmac_tidy(nl);
     FOR_FIRST(item, items, n) {
         if (item->result == 0 && netlink_has(nl, &item->address.addr)) {
@@ -524,7 +555,7 @@ static void delete_address_slice(struct netlink *nl, struct netlink_item *items,
 
 int netlink_del(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return process_items_within_budget(nl, items, n, 0, budget_ms, delete_address_slice);
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_address_slice);
 }
 
 int netlink_address_del(struct netlink *nl, const struct addr *addr)
@@ -537,7 +568,7 @@ int netlink_address_del(struct netlink *nl, const struct addr *addr)
 
 /* Submits a batch of deletions, and calls `cb`, if it is not NULL, for each deleted address. Returns 0 or the
  * first -errno. */
-static int submit_flush_batch(struct netlink *nl,
+static int submit_deletions_and_report_each(struct netlink *nl,
                               void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
 {
     int n_sent = nl->submission.n;
@@ -578,7 +609,7 @@ static int dump_and_delete_marked_addresses(struct netlink *nl,
             }
         }
         n_found += nl->submission.n;
-        err = submit_flush_batch(nl, cb, ud);
+        err = submit_deletions_and_report_each(nl, cb, ud);
         if (err < 0) {
             return err;
         }

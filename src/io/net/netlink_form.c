@@ -6,7 +6,7 @@
 
 /* ------------------------------------------------------------------ a summary of each interface */
 
-static void add_address_to_summary(struct link_summary *summary, const struct mirror_address *address)
+static void add_address_to_link_summary(struct link_summary *summary, const struct mirror_address *address)
 {
     if (address->marked) {
         if (address->len < addr_bits(&address->addr)) {
@@ -33,7 +33,7 @@ static const struct link_summary *get_link_summary(struct netlink *nl, const str
         FOR_ADDRESSES(address, mirror) {
             if (address->addr.family == 4) {
                 ptrdiff_t position = mirror_link(mirror, address->ifindex) - mirror->links;
-                add_address_to_summary(&nl->summaries[position], address);
+                add_address_to_link_summary(&nl->summaries[position], address);
             }
         }
         nl->summaries_valid = true;
@@ -43,8 +43,10 @@ static const struct link_summary *get_link_summary(struct netlink *nl, const str
 
 /* ------------------------------------------------------------------ the prefix length */
 
-/* Returns whether `entry` is a VIP on the interface `ifindex` that lies in `subnet` and has its prefix
- * length. */
+/*
+ * Returns whether `entry` is a VIP on the interface `ifindex` that lies in `subnet` and is configured with
+ * the subnet's prefix length.
+ */
 static bool is_vip_with_subnet_prefix(const struct mirror_address *entry, int ifindex,
                                       const struct prefix *subnet)
 {
@@ -72,8 +74,10 @@ static bool has_vip_with_subnet_prefix(struct netlink *nl, int ifindex, const st
     return false;
 }
 
-/* Counts the interface's IPv4 VIPs that have their subnet's prefix length, including the batch that is being
- * built. */
+/*
+ * Counts the interface's IPv4 VIPs that are configured with their subnet's prefix length instead of /32. The
+ * VIPs in the batch that is being built count too.
+ */
 static int count_vips_with_subnet_prefix(struct netlink *nl, const struct mirror_link *link)
 {
     int count = get_link_summary(nl, link)->n_subnet_vips;
@@ -153,7 +157,10 @@ enum netlink_form netlink_check_form(struct netlink *nl, const struct netlink_it
     }
     const struct mirror_address desired = netlink_desired_entry(nl, item, link);
     if (addr->family == 6 && entry->len != desired.len) {
-        /* A conversion needs a temporary second entry, but an interface cannot have an IPv6 address twice. */
+        /*
+         * Changing the prefix length without removing the address needs a temporary second entry, but an
+         * interface cannot have the same IPv6 address twice.
+         */
         return NETLINK_FORM_NEEDS_REPLACING;
     }
     bool has_desired_attributes = entry->len == desired.len && entry->deprecated == desired.deprecated &&

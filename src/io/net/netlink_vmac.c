@@ -18,11 +18,12 @@
 #include "io/net/nlsock.h"
 
 #define ARP_ANNOUNCE "arp_announce"
-/* ARP requests use the best local address of the interface as sender. */
+/* With arp_announce=2, ARP requests use the interface's best local address as sender. */
 #define ARP_ANNOUNCE_BEST_LOCAL '2'
 #define ARP_IGNORE_OTHER_INTERFACES '1' /* The interface replies to ARP only for its own addresses. */
 #define RP_FILTER_LOOSE 2
-#define SLOT_MODULUS_IN_NAME 100000 /* Five digits of the VIP's slot fit into an interface name. */
+/* A macvlan's name contains the VIP's index in the VIP table, and has room for five digits of it. */
+#define SLOT_MODULUS_IN_NAME 100000
 
 /* ------------------------------------------------------------------ requests */
 
@@ -158,9 +159,12 @@ static bool is_vmac_on_interface(const struct mirror_link *link, int lower_ifind
     return link->parent == lower_ifindex && mirror_is_vmac(link);
 }
 
-/* Returns the administrator's arp_announce for the lower interface, or -errno. If the current value is 2, the
- * original is read from an existing macvlan. Any other current value is new, and is saved in all macvlans. */
-static int sync_original_arp_announce(const struct mirror *mirror, const struct mirror_link *lower)
+/*
+ * Returns the arp_announce that the administrator has set on the lower interface, or -errno. If the current
+ * value is 2, vipd may have set it, so the original value is read from an existing macvlan. Any other value
+ * comes from the administrator, and is saved in all macvlans of that interface.
+ */
+static int read_and_save_original_arp_announce(const struct mirror *mirror, const struct mirror_link *lower)
 {
     int current = device_read_sysctl(4, lower->name, ARP_ANNOUNCE);
 
@@ -187,8 +191,11 @@ static bool is_last_vmac_on_interface(const struct mirror *mirror, const struct 
     return true;
 }
 
-/* Returns the original arp_announce that is saved in the macvlan, 0 if none is saved, or -errno. One request
- * sets both arp_ignore and arp_announce, so arp_ignore shows whether the value was saved. */
+/*
+ * Returns the lower interface's original arp_announce as saved in the macvlan, 0 if none is saved, or
+ * -errno. configure_macvlan() saves the value and sets arp_ignore=1 in one request, so arp_ignore shows
+ * whether the value was saved.
+ */
 static int read_saved_arp_announce(const struct mirror_link *macvlan)
 {
     if (device_read_sysctl(4, macvlan->name, "arp_ignore") != ARP_IGNORE_OTHER_INTERFACES) {
@@ -239,7 +246,7 @@ int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, c
         }
     }
 
-    int original = sync_original_arp_announce(&nl->mirror, lower);
+    int original = read_and_save_original_arp_announce(&nl->mirror, lower);
     bool is_original_valid = original >= '0' && original <= ARP_ANNOUNCE_BEST_LOCAL;
     struct vmac_change change = {
         .lower_ifindex = lower->ifindex,
@@ -249,7 +256,10 @@ int netlink_vmac_add(struct netlink *nl, const char *name, const char *parent, c
     memcpy(change.mac, mac, sizeof change.mac);
     TEXT_COPY(change.name, name);
     if (original != ARP_ANNOUNCE_BEST_LOCAL) {
-        /* `parent` may be an alternative name, which /proc/sys does not have. */
+        /*
+         * The primary name is used, because `parent` may be an altname, for which /proc/sys has no
+         * directory.
+         */
         TEXT_COPY(change.lower_name, lower->name);
     }
     int err = submit_vmac_change(nl, &change);
@@ -271,7 +281,10 @@ int netlink_vmac_tidy(struct netlink *nl)
 {
     int first_err = 0;
 
-    /* The loop runs backwards, because deleting a link moves only the links after it. */
+    /*
+     * The loop runs backwards, because deleting a link from the cache's array shifts only the links after
+     * it.
+     */
     for (int position = nl->mirror.n_links - 1; position >= 0; position--) {
         if (position >= nl->mirror.n_links) {
             continue; /* Further links have disappeared during the last deletion. */

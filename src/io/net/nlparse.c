@@ -219,7 +219,10 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
 
 bool nlparse_link_is_port(const struct parsed_link *link)
 {
-    /* A VRF is a master too, but its interfaces keep their packets and their addresses. */
+    /*
+     * A VRF is a master too, but its member interfaces still receive their own packets and have their own
+     * addresses.
+     */
     return link->master_kind[0] != '\0' && !streq(link->master_kind, "vrf");
 }
 

@@ -1,11 +1,14 @@
 #ifndef VIPD_IO_NET_NLPARSE_H
 #define VIPD_IO_NET_NLPARSE_H
 
-/* Parsers of the kernel's netlink messages: one for each kind of object, each with a policy of libnl.
+/*
+ * Parsers of the kernel's netlink messages: one for each kind of message (link, address, route and so on).
+ * Each validates the attributes with a libnl policy.
  *
  * Every parser returns false if the message is of another kind, is too short, or violates the policy. A
- * missing attribute leaves its field zero, and a missing string is empty. The pointers in a result point into
- * the message. The parsers do no I/O, and any thread may call them. */
+ * missing attribute leaves its field zero, and a missing string is empty. The pointers in a result point
+ * into the message. The parsers do no I/O, and any thread may call them.
+ */
 
 #include <linux/fib_rules.h>
 #include <linux/inet_diag.h>

@@ -9,13 +9,17 @@
 
 #include "io/net/nlparse.h"
 
-/* The kernel replies before sendmsg() returns, so this timeout ends only the wait for a reply that
- * was lost. */
+/*
+ * The kernel queues its reply before sendmsg() returns, so this timeout expires only if the reply was lost.
+ */
 #define REPLY_TIMEOUT_S 2
 
 #define REQUEST_BYTES 4096
 
-/* The kernel fills the datagrams of a dump up to 32 KiB, and a single link message can be larger. */
+/*
+ * The buffer exceeds 32 KiB, the size to which the kernel fills the datagrams of a dump, because a single
+ * link message can be larger than that.
+ */
 #define RECEIVE_BUFFER_BYTES 65536
 
 /* ------------------------------------------------------------------ messages */

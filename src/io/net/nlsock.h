@@ -18,8 +18,11 @@
 #include "io/net/kernel_reason.h"
 #include "io/net/sockaddr.h"
 
-/* The sequence number of every request that has a socket of its own. The kernel repeats the number in the
- * notifications that the request causes, so that a monitor can recognize vipd's own changes. */
+/*
+ * The sequence number of every request that is sent on a temporary socket, as by nlsock_send_change(). The
+ * kernel repeats the number in the notifications that the request causes, so that a monitor socket can
+ * recognize vipd's own changes.
+ */
 #define NLSOCK_OWN_SEQUENCE 0x76697064
 
 /* A dump returns this value if the kernel's data changed meanwhile. Entries may be missing or duplicated. */
@@ -37,12 +40,16 @@ typedef bool nlsock_handler(void *ud, const struct nlmsghdr *message);
 
 /* ------------------------------------------------------------------ messages */
 
-/* Allocates a request that begins with the family's header, such as a struct rtmsg. Returns NULL without
- * memory. */
+/*
+ * Allocates a request that begins with the family's header, such as a struct rtmsg. Returns NULL if memory
+ * runs out.
+ */
 struct nl_msg *nlsock_new_message(int type, int flags, const void *header, size_t header_size);
 
-/* Allocates a request like nlsock_new_message(), but with `capacity` bytes instead of 4 KiB, which saves
- * memory in large batches. Returns NULL without memory. */
+/*
+ * Allocates a request like nlsock_new_message(), but with `capacity` bytes instead of 4 KiB, which saves
+ * memory in large batches. Returns NULL if memory runs out.
+ */
 struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, const void *header,
                                         size_t header_size);
 
@@ -71,10 +78,12 @@ NODISCARD int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void
 
 /* ------------------------------------------------------------------ requests on an open socket */
 
-/* Sends a query or a dump request, and passes each reply to the handler.
+/*
+ * Sends a query or a dump request, and passes each reply to the handler.
  *
- * The kernel starts no second dump on a socket, so a handler that stops a dump makes the socket useless.
- * Returns 0, NLSOCK_INTERRUPTED or -errno. */
+ * If the handler stops a dump early, the socket should be closed, because the kernel starts no new dump on a
+ * socket whose last dump is unfinished. Returns 0, NLSOCK_INTERRUPTED or -errno.
+ */
 NODISCARD int nlsock_send_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler,
                                   void *ud);
 

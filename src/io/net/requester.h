@@ -20,8 +20,10 @@
 
 struct requester;
 
-/* Starts the requester's thread. The loop calls `on_idle` whenever a late request has completed, with the
- * duration of that request. Returns 0 or -errno. */
+/*
+ * Starts the requester's thread. Whenever a request completes after its timeout, the event loop calls
+ * `on_idle` with the duration of that request. Returns 0 or -errno.
+ */
 NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop,
                              void (*on_idle)(void *ud, uint64_t duration_ms), void *ud);
 

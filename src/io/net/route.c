@@ -23,7 +23,7 @@ struct route_reader
 };
 
 /* Passes each next hop of a unicast route to the reader's callback. */
-static bool report_next_hops(void *ud, const struct nlmsghdr *message)
+static bool pass_next_hops_to_callback(void *ud, const struct nlmsghdr *message)
 {
     const struct route_reader *reader = ud;
     struct parsed_route parsed;
@@ -62,7 +62,7 @@ int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *c
     if (nla_put_u32(request, RTA_TABLE, table) < 0) {
         return -ENOMEM;
     }
-    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTE_DUMP_MESSAGES_MAX, report_next_hops, &reader);
+    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTE_DUMP_MESSAGES_MAX, pass_next_hops_to_callback, &reader);
 }
 
 /* Returns whether the route is a default route of the host itself, and not one that vipd added for a VIP. */
@@ -291,7 +291,7 @@ static bool find_gateway_interface(void *ud, const struct route *route)
 
 /* Returns whether the rule is the host's own, and sends the packets from a single address to a separate
  * table. */
-static bool selects_table_by_source(const struct parsed_rule *rule)
+static bool is_host_rule_for_single_source(const struct parsed_rule *rule)
 {
     if (rule->header.action != FR_ACT_TO_TBL || (rule->header.flags & FIB_RULE_INVERT) != 0) {
         return false;
@@ -305,8 +305,10 @@ static bool selects_table_by_source(const struct parsed_rule *rule)
     return rule->table != 0 && rule->table != RT_TABLE_MAIN && rule->table != RT_TABLE_LOCAL;
 }
 
-/* Appends an entry to rules->of if the rule can be copied for VIPs and that array has capacity, and otherwise
- * to rules->left. Returns the entry, or NULL if there is no capacity. */
+/*
+ * Appends an entry to rules->of, the rules that vipd copies for VIPs. If the rule cannot be copied or that
+ * array is full, appends it to rules->left instead. Returns the entry, or NULL if rules->left is full too.
+ */
 static struct host_rule *allocate_host_rule(struct host_rules *rules, bool can_be_copied)
 {
     if (can_be_copied && rules->n < HOST_RULES_MAX) {
@@ -323,7 +325,7 @@ static bool collect_host_rule(void *ud, const struct nlmsghdr *message)
     struct host_rules *rules = ud;
     struct parsed_rule parsed;
 
-    if (!nlparse_rule(message, &parsed) || !selects_table_by_source(&parsed)) {
+    if (!nlparse_rule(message, &parsed) || !is_host_rule_for_single_source(&parsed)) {
         return true;
     }
     struct host_rule *entry = allocate_host_rule(rules, !parsed.has_other_selectors);

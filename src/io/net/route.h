@@ -13,8 +13,11 @@
 /* The metric of a VIP's subnet route. It is so high that the host's own routes to the same subnet win. */
 #define ROUTE_METRIC 0x76000000
 
-/* A dump stops after this many routes or rules, because a router may have a full Internet table. Such a
- * router has addresses in its subnets, so the subnets are known without their routes. */
+/*
+ * A dump stops after this many routes or rules, because the host may be a router with a full Internet table.
+ * Such a router has an address in each of its subnets, so vipd still finds the subnets if it misses their
+ * routes.
+ */
 #define ROUTE_DUMP_MESSAGES_MAX 4096
 
 #define ROUTE_TABLE_MAIN 254
@@ -120,8 +123,10 @@ struct host_rules
 {
     int32_t n; /* entries in `of` */
 
-    /* These are the interfaces of the main table's first default route for IPv4 and IPv6, or 0
-     * without one. */
+    /*
+     * The interface of the main table's first default route: [0] for IPv4 and [1] for IPv6. It is 0 if there
+     * is no such route.
+     */
     int32_t main[2];
 
     struct host_rule of[HOST_RULES_MAX]; /* the rules that vipd copies for VIPs */

@@ -1,18 +1,22 @@
-/* The handshake of a connection between nodes: its states, the messages before it becomes active, and the
+/*
+ * The handshake of a connection between nodes: its states, the messages before it becomes active, and the
  * validation of a hello.
  *
  * Both nodes of a pair dial. Only the node with the lower id decides which connection the pair uses, so both
- * agree even if their attempts cross, and an established connection is never given up for a new one.
+ * agree even if their attempts cross, and an established connection is never given up for a new one. That
+ * node gives the chosen connection a number, the link id.
  *
- * If the lower node dials, it sends a hello, receives a hello, activates the connection and sends a ping with
- * a new link id, upon which the higher node activates it too. If the higher node dials, it sends a plain ping
- * after the two hellos, and the lower node then activates the connection and sends the ping with the link id.
+ * If the lower node dials, it sends a hello, receives a hello, activates the connection and sends a ping
+ * with a new link id, upon which the higher node activates it too. If the higher node dials, it sends a
+ * plain ping after the two hellos, and the lower node then activates the connection and sends the ping with
+ * the link id.
  *
- * Neither node activates a connection before it has a reply to something that it has sent on it. So the stale
- * connections that a suspended node finds in its backlog never become active. Activation closes every other
- * connection of the pair. While the lower node has an active connection it rejects a second one, unless the
- * hello proves that the peer has lost the first: the hello is from a later incarnation, or names that link as
- * its last. */
+ * Neither node activates a connection before it has a reply to something that it has sent on it. So the
+ * stale connections that a suspended node finds in its backlog never become active. Activation closes every
+ * other connection of the pair. While the lower node has an active connection it rejects a second one,
+ * unless the hello proves that the peer has lost the first. The hello proves that if the peer has restarted
+ * since, or if it names the active connection's link id as that of the peer's last connection.
+ */
 
 #include <errno.h>
 #include <stdarg.h>
@@ -38,8 +42,10 @@ struct signed_secret
     uint8_t secret[PROOF_SECRET_SIZE];
 };
 
-/* Builds the data that the dialling or the accepting node signs. The two differ, so that a proof cannot be
- * reflected to its sender. */
+/*
+ * Builds the data that a node signs to prove its identity. The data differs for the dialling and the
+ * accepting node, so that a peer cannot send a node's own proof back to it.
+ */
 static int export_proof_secret(struct tls_session *session, bool dialled, struct signed_secret *ret)
 {
     memcpy(ret->purpose, PROOF_PURPOSE, sizeof PROOF_PURPOSE);
@@ -144,7 +150,10 @@ static const struct
 };
 _Static_assert(LENGTH(STATES) == CONN_STATES_N, "every state has a row");
 
-/* No other function may change conn->state. */
+/*
+ * Moves the connection to the state `next`, and aborts if STATES does not allow that. No other function may
+ * change conn->state.
+ */
 void conn_enter(struct conn *conn, enum conn_state next)
 {
     if ((STATES[conn->state].next & 1 << next) == 0) {
@@ -208,8 +217,11 @@ uint64_t conn_ping_link(const struct frame *frame)
     return big_endian_get(frame->data, LINK_ID_SIZE);
 }
 
-/* Returns whether this node has the lower id and an active connection that the peer cannot have lost before
- * it sent this hello. */
+/*
+ * Returns whether an incoming connection duplicates the active connection to the same peer. Only the node
+ * with the lower id decides that. The connection is no duplicate if its hello shows that the peer has
+ * restarted or has lost the active connection.
+ */
 bool conn_is_duplicate(const struct conn *conn, const struct hello *hello)
 {
     const struct peer *peer = peers_find(conn->peers, hello->from);
@@ -218,11 +230,14 @@ bool conn_is_duplicate(const struct conn *conn, const struct hello *hello)
            peer->active->hello.run == hello->run && peer->active->link != hello->link;
 }
 
-/* Returns the peer that the hello names if that peer still runs on another host, or NULL. Two hosts then have
- * copies of one data directory, and the first one stays. If both have the same address, their kernels reset
- * each other's connections, so a peer without a connection counts as running if it was recently seen by other
- * means. */
-static const struct peer *find_running_original(const struct conn *conn, const struct hello *hello)
+/*
+ * Detects a hello from a clone: a second host with a copy of a node's data directory. Returns the original
+ * peer if it still runs on another host, and otherwise NULL. The original keeps its place in the cluster.
+ *
+ * If both hosts have the same address, their kernels reset each other's connections. So a peer without a
+ * connection also counts as running if it was recently seen by other means.
+ */
+static const struct peer *find_running_original_of_cloned_node(const struct conn *conn, const struct hello *hello)
 {
     const struct peers *peers = conn->peers;
     const struct peer *peer = peers_find(peers, hello->from);
@@ -250,7 +265,7 @@ PRINTF(2, 3) static bool reject_hello(char reason[HELLO_REASON_SIZE], const char
 bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[HELLO_REASON_SIZE])
 {
     const struct peers *peers = conn->peers;
-    const struct peer *original = find_running_original(conn, hello);
+    const struct peer *original = find_running_original_of_cloned_node(conn, hello);
     struct hello own = {.protocol_min = PROTOCOL_MIN, .protocol_max = PROTOCOL_MAX};
 
     if (hello_protocol(hello, &own) == 0) {
@@ -280,7 +295,7 @@ bool conn_judge(const struct conn *conn, const struct hello *hello, char reason[
         return reject_hello(reason, "it is another node than the one expected at this address");
     }
     if (original != NULL) {
-        /* The ping soon reveals whether the first host still runs, even if its connection was idle. */
+        /* The ping soon reveals whether the original host still runs, even if its connection was idle. */
         if (original->active != NULL && conn_ping(original->active, 0) < 0) {
             original->active->due_ms = 0;
         }

@@ -5,8 +5,10 @@
 
 #include "io/peers/tls.h"
 
-/* A PSK identity has two parts of this size: one identifies the key, the other the key with the cluster's
- * name. */
+/*
+ * A PSK identity has two parts of this size. The first is derived from the cluster's key alone, and the
+ * second from the key and the cluster's name.
+ */
 #define TLS_KEY_HALF 8
 #define TLS_IDENTITY_SIZE (2 * TLS_KEY_HALF)
 /* The PSK identity of an invitation consists of a letter, the expiry time and the id of the cluster's key. */
@@ -19,7 +21,10 @@ struct tls_key
     uint8_t identity[TLS_INVITED_SIZE]; /* the PSK identity, which is sent unencrypted */
     size_t identity_len;
     uint8_t secret[TLS_SECRET_SIZE]; /* the PSK, which also depends on the cluster's name */
-    /* key from which invitations are derived; zero in an invitation's own key */
+    /*
+     * The key from which invitations are derived. It is zero if this struct was itself derived from an
+     * invitation.
+     */
     uint8_t inviting[TLS_KEY_SIZE];
 };
 

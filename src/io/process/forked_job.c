@@ -15,8 +15,10 @@
 
 #define RESULT_FD 3 /* the child's descriptor of the pipe */
 
-/* waitpid() is polled at this interval, because the child may still be waiting for the CPU in order
- * to exit. */
+/*
+ * After the output has ended, waitpid() is polled at this interval, because the child may not have been
+ * scheduled to exit yet.
+ */
 #define REAP_INTERVAL_MS 10
 
 struct forked_job
@@ -79,7 +81,9 @@ static void stop_reading_and_reap_child(struct forked_job *job)
     uv_timer_start(&job->reap_timer, on_reap_timer, 0, REAP_INTERVAL_MS);
 }
 
-/* Doubles the output buffer, up to the job's size limit. Without memory the buffer stays as it is. */
+/*
+ * Doubles the output buffer, up to the job's size limit. If the allocation fails, the buffer stays as it is.
+ */
 static void grow_output_buffer(struct forked_job *job, size_t initial_bytes)
 {
     size_t wanted_bytes = job->capacity_bytes > 0 ? 2 * job->capacity_bytes : initial_bytes;

@@ -31,8 +31,10 @@ struct handles
     bool closed; /* handles_close() has been called. */
 };
 
-/* Allocates a zeroed object whose first member is a struct handles. release(), which may be NULL, is called
- * directly before the object is freed. Returns NULL without memory. */
+/*
+ * Allocates a zeroed object whose first member is a struct handles. release(), which may be NULL, is called
+ * directly before the object is freed. Returns NULL if memory runs out.
+ */
 #define HANDLES_NEW(type, loop, release) ((type *)handles_new(loop, sizeof(type), release))
 void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self));
 
@@ -42,7 +44,10 @@ void handles_add(void *self, void *handle);
 /* Initialises a timer, and registers it with the object. */
 void handles_add_timer(void *self, uv_timer_t *timer);
 
-/* Makes the object the owner of the descriptor `fd`. Returns 0, or `fd` if that is a -errno. */
+/*
+ * Makes the object the owner of the descriptor `fd`. Returns 0. If `fd` is itself a -errno from a failed
+ * call, returns that.
+ */
 NODISCARD int handles_adopt_fd(void *self, int fd);
 
 /* Registers a poll handle that calls on_readable() for `fd`. The object owns the descriptor even after a

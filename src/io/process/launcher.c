@@ -1,8 +1,11 @@
-/* The daemon's side of the launcher: sends requests to start or kill programs, and receives the reports.
+/*
+ * The daemon's side of the launcher: sends requests to start or kill external programs, and receives the
+ * launcher's reports of how they ended.
  *
  * If the socket is full, a request to start a program fails, and a request to kill one is sent later. If the
  * launcher process dies, its programs die with it. They are then reported as killed, and a new launcher is
- * forked. */
+ * forked.
+ */
 
 #include "io/process/launcher_process.h"
 
@@ -84,9 +87,11 @@ static void free_program_slot(struct launcher *launcher, struct launched_program
     }
 }
 
-/* Passes a report to the program's callback. A final report first frees the program's slot, because the
- * callback may start another program. */
-static void dispatch_program_report(struct launcher *launcher, const struct launcher_report *report)
+/*
+ * Passes the launcher's report of a program's outcome to that program's callback. If the program has ended,
+ * its table entry is freed first, because the callback may start another program.
+ */
+static void pass_program_outcome_to_callback(struct launcher *launcher, const struct launcher_report *report)
 {
     if (report->id == FREE_SLOT_ID) {
         return;
@@ -124,13 +129,15 @@ static void restart_launcher_process(struct launcher *launcher)
         if (program->id != FREE_SLOT_ID) {
             const struct launcher_report killed = {
                 .id = program->id, .end = LAUNCHER_SIGNALLED, .code = SIGKILL};
-            dispatch_program_report(launcher, &killed);
+            pass_program_outcome_to_callback(launcher, &killed);
         }
     }
 }
 
-/* Sends the pending requests to kill programs. If the socket is full, the rest follows when it
- * is writable. */
+/*
+ * Sends the pending requests to kill programs. If the socket is full, the remaining requests are sent when
+ * it becomes writable.
+ */
 static void send_pending_kill_requests(struct launcher *launcher)
 {
     int events = UV_READABLE;
@@ -169,7 +176,7 @@ static void on_launcher_socket_ready(uv_poll_t *poll, int status, int events)
             return;
         }
         report.why[sizeof report.why - 1] = '\0';
-        dispatch_program_report(launcher, &report);
+        pass_program_outcome_to_callback(launcher, &report);
     }
 }
 

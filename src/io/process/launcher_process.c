@@ -169,7 +169,10 @@ static void kill_process_and_group(pid_t pid)
     (void)kill(pid, SIGKILL);
 }
 
-/* Sends the same two reports as for a child whose exec has failed. */
+/*
+ * Reports to the daemon that no child could be forked. As after a failed exec, it sends LAUNCHER_REFUSED
+ * followed by LAUNCHER_EXITED.
+ */
 static void report_fork_failure(uint32_t id, const char *message)
 {
     struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED};
@@ -190,8 +193,10 @@ static void fork_requested_program(struct launcher_request *request, size_t size
         report_fork_failure(request->id, "too many programs");
         return;
     }
-    /* fork() would run libuv's atfork handler, which closes descriptor numbers that the launcher
-     * has reused. */
+    /*
+     * fork() is avoided here, because it would run libuv's atfork handler, which closes descriptor numbers
+     * that the launcher has reused.
+     */
     pid_t pid = _Fork();
     if (pid < 0) {
         report_fork_failure(request->id, strerror(errno));
@@ -236,8 +241,10 @@ static bool serve_next_request(void)
     return true;
 }
 
-/* Frees the slot of a child that has ended, and sends the child's final report. `status` is
- * from waitpid(). */
+/*
+ * Frees the table entry of a child that has ended, and sends its exit status or signal to the daemon.
+ * `status` is from waitpid().
+ */
 static void report_child_exit(pid_t pid, int status)
 {
     FOR_ALL(program, running_programs) {
@@ -310,7 +317,10 @@ static void close_inherited_descriptors(int socket)
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         (void)dup2(null_fd, fd);
     }
-    /* If a standard descriptor was closed, /dev/null has got its number and must stay open. */
+    /*
+     * If a standard descriptor was closed, open() has reused its number for /dev/null, and it must stay
+     * open.
+     */
     if (null_fd > DAEMON_SOCKET_FD) {
         close(null_fd);
     }

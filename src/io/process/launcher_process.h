@@ -15,7 +15,10 @@ struct launcher_request
 {
     uint32_t id;
     uint32_t trusted;
-    /* The pointer is valid in the launcher, which is a fork of the daemon. */
+    /*
+     * The function to call instead of exec, or NULL. The pointer is valid in the launcher, which is a fork
+     * of the daemon.
+     */
     int (*instead)(const char *path);
     /* The buffer holds the path and then the environment variables, each ending in a NUL. */
     char strings[LAUNCHER_STRINGS_BYTES_MAX];

@@ -65,7 +65,10 @@ static int verify_owner_and_mode(const char *path, const struct stat *directory,
     }
     bool is_symlink = S_ISLNK(ret->st_mode);
 
-    /* The owner of a symbolic link can replace the link only if its directory is writable. */
+    /*
+     * A symbolic link of another user is accepted if others cannot write to its directory, because its owner
+     * then cannot replace it.
+     */
     if (is_owned_by_other_user(ret) && (!is_symlink || is_writable_by_others(directory))) {
         return reject_with_reason(message, -EPERM, path, "does not belong to root");
     }

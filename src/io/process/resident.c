@@ -15,7 +15,11 @@ static bool locks_all_memory;
 
 struct lock_progress
 {
-    unsigned n_objects; /* dl_iterate_phdr() visits the program first, and then the libraries. */
+    /*
+     * The number of ELF objects visited so far. dl_iterate_phdr() visits the executable first, and then the
+     * libraries.
+     */
+    unsigned n_objects;
     int err;
 };
 
@@ -44,8 +48,10 @@ int resident_lock_program(void)
     const struct rlimit unlimited = {RLIM_INFINITY, RLIM_INFINITY};
     struct lock_progress progress = {0};
 
-    /* Future memory is locked only without RLIMIT_MEMLOCK, because any limit could make an
-     * allocation fail. */
+    /*
+     * Future allocations are locked only if RLIMIT_MEMLOCK can be lifted, because any limit could make an
+     * allocation fail.
+     */
     if (setrlimit(RLIMIT_MEMLOCK, &unlimited) == 0) {
         locks_all_memory = mlockall(MLOCKALL_FLAGS) == 0;
     }

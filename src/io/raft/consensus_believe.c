@@ -21,8 +21,11 @@ static bool conflicts_with_committed_entry(const struct consensus *c, raft_index
     return own_term != 0 && own_term != term;
 }
 
-/* Committed entries never change. A leader whose log contradicts them was elected by a vote that should not
- * have been granted, and libraft would shut this server down. */
+/*
+ * Returns whether an AppendEntries message contradicts this server's committed entries, which must never
+ * change. Its sender can have been elected only by a vote that should not have been granted, and libraft
+ * would react by shutting this server down.
+ */
 static bool append_contradicts_committed_log(const struct consensus *c,
                                              const struct raft_append_entries *append)
 {
@@ -62,10 +65,12 @@ static raft_term get_message_term(const struct raft_message *message)
 #define TERMS_AHEAD_MAX ((raft_term)1 << 24)    /* 19 days of ten elections a second */
 #define INDEXES_AHEAD_MAX ((raft_index)1 << 36) /* two years of a thousand entries a second */
 
-/* Returns whether a message has a term or index implausibly far ahead. Both grow in steps of one, so
- * accepting such a value could exhaust their range and prevent all further elections or entries. A server
- * without a log accepts any value. */
-static bool is_implausibly_far_ahead(const struct consensus *c, const struct raft_message *message)
+/*
+ * Returns whether a message has a term or index implausibly far ahead of this server's. Terms and indexes
+ * normally grow in steps of one. Accepting a huge value could exhaust their range and prevent all further
+ * elections or entries. A server without a log accepts any value.
+ */
+static bool is_term_or_index_implausibly_high(const struct consensus *c, const struct raft_message *message)
 {
     if (c->raft.configuration.n == 0) {
         return false;
@@ -77,8 +82,11 @@ static bool is_implausibly_far_ahead(const struct consensus *c, const struct raf
            message->install_snapshot.last_index > consensus_log_last(&c->log) + INDEXES_AHEAD_MAX;
 }
 
-/* A rejection of entries that the follower has already acknowledged is older than that acknowledgement. */
-static bool is_outdated_rejection(const struct consensus *c, uint64_t from,
+/*
+ * Returns whether an AppendEntries result rejects entries that the follower has already acknowledged. Such a
+ * result was sent before that acknowledgement, and is outdated.
+ */
+static bool is_outdated_append_rejection(const struct consensus *c, uint64_t from,
                                   const struct raft_append_entries_result *result)
 {
     raft_index match = 0;
@@ -99,7 +107,7 @@ bool consensus_is_impossible(const struct consensus *c, uint64_t from, const str
 {
     bool is_leader = c->raft.state == RAFT_LEADER;
 
-    if (is_implausibly_far_ahead(c, message)) {
+    if (is_term_or_index_implausibly_high(c, message)) {
         return true;
     }
     switch (message->type) {
@@ -114,13 +122,16 @@ bool consensus_is_impossible(const struct consensus *c, uint64_t from, const str
                conflicts_with_committed_entry(c, message->install_snapshot.last_index,
                                               message->install_snapshot.last_term);
     case RAFT_APPEND_ENTRIES_RESULT:
-        return is_outdated_rejection(c, from, &message->append_entries_result);
+        return is_outdated_append_rejection(c, from, &message->append_entries_result);
     case RAFT_REQUEST_VOTE:
         return message->request_vote.candidate_id != from;
     case RAFT_REQUEST_VOTE_RESULT:
-        /* Only a candidate may get a vote result. libraft reads the candidate's pre-vote flag before it
-         * checks its state, and in a follower that memory holds part of the leader's address. For one address
-         * in sixteen, a follower then adopted the term of a late reply and deposed its leader. */
+        /*
+         * Only a candidate may get a vote result. libraft reads the candidate's pre-vote flag before it
+         * checks its state, and in a follower that memory holds part of the leader's address. Depending on
+         * that address (one in sixteen), a follower would adopt the term of a delayed reply and depose its
+         * leader.
+         */
         return c->raft.state != RAFT_CANDIDATE ||
                (message->request_vote_result.pre_vote && message->request_vote_result.vote_granted &&
                 message->request_vote_result.term > raft_current_term(&c->raft) + 1);
@@ -153,7 +164,10 @@ static bool is_snapshot_valid(const struct consensus *c, const struct raft_insta
     return c->ops->sound_snapshot(c->ud, install->last_index, install->data.base, install->data.len);
 }
 
-/* Leading entries that are already in the log were validated when they first arrived, and are skipped. */
+/*
+ * Returns whether all commands in an AppendEntries message are valid. Entries at the start of the message
+ * that are already in the log were validated when they first arrived, and are skipped.
+ */
 static bool are_new_commands_valid(const struct consensus *c, const struct raft_append_entries *append)
 {
     bool is_new = false;

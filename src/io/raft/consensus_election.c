@@ -75,7 +75,10 @@ bool consensus_election_intercept(struct consensus *c, uint64_t from, const stru
     struct consensus_election *election = &c->election;
 
     if (message->type == RAFT_REQUEST_VOTE) {
-        /* The reply would leave after the write, and could then depose the leader that this vote elects. */
+        /*
+         * A pre-vote request is dropped while this server writes its vote. The reply would be sent only
+         * after the write, and could then depose the leader that the vote has elected.
+         */
         return message->request_vote.pre_vote && consensus_election_is_paused(c);
     }
     if (message->type != RAFT_REQUEST_VOTE_RESULT || !is_collecting_votes(c)) {
@@ -114,7 +117,7 @@ bool consensus_election_count_vote(struct consensus *c)
 }
 
 /* Returns whether the candidate should wait for more replies instead of starting a new term. */
-static bool should_keep_term(const struct consensus *c)
+static bool should_wait_for_more_votes(const struct consensus *c)
 {
     const struct consensus_election *election = &c->election;
     unsigned n_voters = 0;
@@ -143,7 +146,7 @@ static bool should_keep_term(const struct consensus *c)
 
 bool consensus_election_extend(struct consensus *c)
 {
-    if (!is_collecting_votes(c) || !should_keep_term(c)) {
+    if (!is_collecting_votes(c) || !should_wait_for_more_votes(c)) {
         return false;
     }
     for (unsigned i = 0; i < c->raft.configuration.n; i++) {

@@ -1,4 +1,5 @@
-/* Linearizable reads with Raft's read index (Ongaro's dissertation, 6.4).
+/*
+ * Linearizable reads with Raft's read index (Ongaro's dissertation, 6.4).
  *
  * A leader's commit index covers every acknowledged write, provided that it is still the leader. To confirm
  * that, it sends a request to the other voters: if a majority is still in its term, no other leader has been
@@ -7,8 +8,9 @@
  *
  * consensus_read() starts a round, and the callback `confirmed` reports its end. If a message is lost, the
  * round is repeated with the next heartbeat. If there is a newer leader, the voters reply with its term, and
- * the callback `role` reports the change. If some members do not know these messages (format 1), the leader
- * commits a barrier entry instead. */
+ * the callback `role` reports the change. In a cluster that still uses data format 1, some members may not
+ * know these messages, so the leader confirms its leadership by committing a barrier entry instead.
+ */
 
 #include "io/raft/consensus_private.h"
 
@@ -30,9 +32,10 @@ static void send_read_requests(struct consensus *c)
 }
 
 /* Advances c->read_confirmed to the newest round that a majority of the voters has acknowledged. */
-static void update_confirmed_round(struct consensus *c)
+static void update_confirmed_read_round(struct consensus *c)
 {
-    uint64_t rounds[CONSENSUS_SERVERS_MAX]; /* sorted, the newest first */
+    /* the last round that each voter has acknowledged, in descending order */
+    uint64_t rounds[CONSENSUS_SERVERS_MAX];
     unsigned n = 0;
 
     for (unsigned i = 0; i < c->raft.configuration.n && n < CONSENSUS_SERVERS_MAX; i++) {
@@ -59,8 +62,10 @@ static void update_confirmed_round(struct consensus *c)
     }
 }
 
-/* Confirms the current round by committing a barrier entry. Only one barrier is in flight at a time, so a
- * round that begins meanwhile waits for the next barrier. */
+/*
+ * Confirms the leadership for the current read round by committing a barrier entry. Only one barrier is in
+ * flight at a time, so a round that begins meanwhile waits for the next barrier.
+ */
 static void append_read_barrier(struct consensus *c)
 {
     uint64_t zero = 0;
@@ -80,7 +85,7 @@ uint64_t consensus_read_begin(struct consensus *c)
     c->read_round++;
     if (c->reads) {
         send_read_requests(c);
-        update_confirmed_round(c); /* A single voter is a majority by itself. */
+        update_confirmed_read_round(c); /* A single voter is a majority by itself. */
     } else {
         append_read_barrier(c);
     }
@@ -132,7 +137,7 @@ static void handle_read_reply(struct consensus *c, uint64_t from, const struct r
     struct consensus_follower *follower = consensus_follower(c, from);
     if (follower != NULL && reply->round <= c->read_round && reply->round > follower->read_round) {
         follower->read_round = reply->round;
-        update_confirmed_round(c);
+        update_confirmed_read_round(c);
     }
 }
 

@@ -1,5 +1,7 @@
-/* Passes events to libraft and applies its updates. This file also has the accessors of struct consensus, and
- * the early first election after a start. */
+/*
+ * Passes events to libraft and applies its updates. This file also has the accessors of struct consensus,
+ * and starts the first election after startup without waiting for the election timeout.
+ */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -128,7 +130,7 @@ _Static_assert((int)RAFT_COMMAND == (int)CONSENSUS_COMMAND && (int)RAFT_BARRIER 
                "entry types are the library's");
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership and the guards were read at this version");
 
-static int add_entries_to_job(struct consensus *c, struct consensus_work *work, uint64_t first, unsigned n)
+static int add_entries_to_disk_job(struct consensus *c, struct consensus_work *work, uint64_t first, unsigned n)
 {
     work->entries = calloc(n, sizeof *work->entries);
     work->blobs = calloc(n, sizeof *work->blobs);
@@ -162,8 +164,10 @@ static int append_update_to_log(struct consensus *c, const struct raft_update *u
     return 0;
 }
 
-/* Appends the update's entries to the log and to the disk job. It frees their batch, whether they were
- * received or submitted here. */
+/*
+ * Appends the update's entries to the log in memory and to the disk job. Then frees libraft's buffer of
+ * these entries, whether they came from the leader or were submitted on this server.
+ */
 static int store_new_entries(struct consensus *c, struct consensus_work *work, struct raft_update *update)
 {
     uint64_t first = update->entries.index;
@@ -178,7 +182,7 @@ static int store_new_entries(struct consensus *c, struct consensus_work *work, s
     }
     int err = append_update_to_log(c, update, work->job.number);
     if (err == 0) {
-        err = add_entries_to_job(c, work, first, update->entries.n);
+        err = add_entries_to_disk_job(c, work, first, update->entries.n);
     }
     raft_free(update->entries.batch[0].batch);
     if (err) {
@@ -190,7 +194,11 @@ static int store_new_entries(struct consensus *c, struct consensus_work *work, s
     return 0;
 }
 
-/* libraft also reports an update when it grants the same vote again, which needs no second sync. */
+/*
+ * Returns whether the term or the vote differs from what was last queued for the disk. libraft's update
+ * flags do not show that: it also reports an update when it grants the same vote again, which needs no
+ * second sync.
+ */
 static bool vote_has_changed(const struct consensus *c)
 {
     return raft_current_term(&c->raft) != c->queued_term || raft_voted_for(&c->raft) != c->queued_vote;
@@ -225,8 +233,10 @@ static void handle_role_change(struct consensus *c, const struct raft_update *up
     c->barrier = 0;
     c->barrier_due = false;
     memset(c->followers, 0, sizeof c->followers);
-    /* The numbers of read rounds continue across terms, so a reply to an earlier leadership never confirms a
-     * new round. */
+    /*
+     * The numbers of read rounds continue across terms, so a reply from an earlier term never confirms a new
+     * round.
+     */
     c->read_confirmed = c->read_round;
     c->read_barrier = 0;
     if (c->raft.state == RAFT_LEADER) {
@@ -237,9 +247,12 @@ static void handle_role_change(struct consensus *c, const struct raft_update *up
     }
 }
 
-/* Returns whether a message only repeats this follower's last acknowledgement. A leader announces a new
- * commit index at once, mostly to followers that have just acknowledged the same entries. A heartbeat that
- * does not advance the commit index always gets a reply. */
+/*
+ * Returns whether an outgoing message only repeats this follower's last acknowledgement, and need not be
+ * sent. This is common, because the leader announces each new commit index at once, mostly to followers that
+ * have just acknowledged the same entries. A heartbeat that does not advance the commit index always gets a
+ * reply.
+ */
 static bool is_redundant_ack(const struct consensus *c, const struct raft_event *event,
                              const struct raft_update *update, const struct raft_message *message)
 {
@@ -329,14 +342,16 @@ int consensus_append(struct consensus *c, enum raft_entry_type type, const void 
     return err;
 }
 
-/* The first election after a start. In Raft a server waits for a random time before it requests votes,
+/*
+ * The first election after a start. In Raft a server waits for a random time before it requests votes,
  * because there may be a leader that has not reached it yet. But pre-votes cannot disturb a leader, as its
  * followers reject them. So a server requests pre-votes as soon as it is connected to a majority of the
- * voters. The server with the lowest id does so at once, and each further one a heartbeat later, because its
- * log may be the only complete one.
+ * voters. The server with the lowest id does so at once. The others follow in the order of their ids, one
+ * heartbeat interval apart, because one of them may have the only complete log.
  *
  * This phase ends when a leader's message arrives, when a new term begins, or after one election timeout.
- * From then on only libraft's timers start elections. */
+ * From then on only libraft's timers start elections.
+ */
 
 static bool is_first_election_over(const struct consensus *c)
 {

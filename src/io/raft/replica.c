@@ -42,8 +42,11 @@ struct event replica_make_disk_event(const struct replica *replica)
     return event;
 }
 
-/* The timing in the table overrides that of this node's file. Raft's timeouts may differ between nodes for a
- * while, which at worst causes a needless election. */
+/*
+ * The heartbeat interval and election timeout in the replicated table override those in this node's
+ * configuration file. Raft's timeouts may differ between nodes for a while, which at worst causes a needless
+ * election.
+ */
 int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
                                  struct consensus *consensus)
 {

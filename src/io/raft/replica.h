@@ -11,15 +11,22 @@
 struct replica
 {
     uint64_t last_term, last_index; /* the last entry on this node's own disk */
-    /* The index that the table must reach to be caught up (rule V2 of docs/safety.md). It is NEVER until Raft
-     * has started. */
+    /*
+     * The log index that this node must have applied to the table to count as caught up after a start (rule
+     * V2 of docs/safety.md). It is NEVER until Raft has started.
+     */
     uint64_t target;
-    /* The table has reached `target`. The caller sets this field after its own preparations. */
+    /*
+     * The table has reached `target`. The caller sets this field after replica_has_just_caught_up() has
+     * returned true and it has finished its own preparations.
+     */
     bool caught_up;
-    struct timing timing; /* the timing that Raft currently uses */
+    struct timing timing; /* the heartbeat interval and timeouts that Raft currently uses */
 };
 
-/* Sets the catch-up target to the last index loaded from disk. `timing` is the timing with which Raft starts.
+/*
+ * Sets replica->target to the last log index that was loaded from disk. `timing` has the heartbeat interval
+ * and the timeouts with which Raft starts.
  */
 void replica_start(struct replica *replica, const struct consensus_state *state, const struct timing *timing);
 
@@ -30,10 +37,16 @@ void replica_record_disk_progress(struct replica *replica, uint64_t last_term, u
 /* Returns whether the table has reached the catch-up target and replica->caught_up is not set yet. */
 bool replica_has_just_caught_up(const struct replica *replica, const struct table *table);
 
-/* Returns the EV_DISK event that the core must get after each change of the replica's progress. */
+/*
+ * Returns the EV_DISK event that the ownership state machine (ownership/core.h) must get whenever the last
+ * entry on disk or the catch-up state changes.
+ */
 struct event replica_make_disk_event(const struct replica *replica);
 
-/* Passes the cluster's timing from the table to Raft. Returns 1 if it has changed, 0 if not, or -EINVAL. */
+/*
+ * Passes the cluster's heartbeat interval and election timeout from the table to Raft. Returns 1 if the
+ * cluster's timing has changed, 0 if not, or -EINVAL.
+ */
 NODISCARD int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
                                            struct consensus *consensus);
 
@@ -44,8 +57,11 @@ struct event replica_make_role_event(bool leader, uint64_t term, uint64_t leader
 void replica_apply_configuration(struct table *table, uint64_t index, const struct consensus_server *servers,
                                  unsigned n);
 
-/* Builds the configuration for an ACT_CONFIGURE: the current servers, with the server `id` added, removed or
- * given a new role. `name` is the address of an added server. Returns the number of servers. */
+/*
+ * Builds the Raft configuration that an ACT_CONFIGURE action requests: the current servers, with the server
+ * `id` added, removed or given a new role. `name` becomes the Raft address of an added server. Returns the
+ * number of servers.
+ */
 unsigned replica_build_configuration(const struct consensus *consensus, uint64_t id, const char *name,
                                      enum configure_role role,
                                      struct consensus_server servers[CONSENSUS_SERVERS_MAX]);

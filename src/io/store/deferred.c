@@ -1,8 +1,11 @@
-/* Deferred values: while the store's thread runs, store_set() and store_get() never wait for the disk.
+/*
+ * Deferred writes of the store's key-value pairs: while the store's thread runs, store_set() and store_get()
+ * never wait for the disk.
  *
  * The event loop reads from a cache of all values. A changed value is also appended to a queue, which the
  * store's thread writes at the start of its next transaction. So a value is on disk no later than any job
- * that is queued after it. */
+ * that is queued after it.
+ */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -35,9 +38,11 @@ static void wipe_and_free_values(struct store_value *value)
     }
 }
 
-/* Returns the pointer in the cache's list that points to the key's value. For an unknown key it returns the
- * list's final pointer, which is NULL. */
-static struct store_value **find_cache_link(struct store *store, const char *key)
+/*
+ * Returns the address of the pointer in the cache's linked list that points to the key's value. For an
+ * unknown key it returns the address of the NULL pointer that ends the list.
+ */
+static struct store_value **find_pointer_to_cached_value(struct store *store, const char *key)
 {
     struct store_value **link = &store->deferred.cache;
 
@@ -102,7 +107,7 @@ void store_defer_end(struct store *store)
 
 int store_defer_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len)
 {
-    const struct store_value *value = *find_cache_link(store, key);
+    const struct store_value *value = *find_pointer_to_cached_value(store, key);
 
     if (value == NULL) {
         return STORE_ABSENT;
@@ -138,7 +143,7 @@ static void queue_value_for_disk(struct store *store, struct store_value *value)
 
 int store_defer_set(struct store *store, const char *key, const void *data, size_t len)
 {
-    struct store_value **link = find_cache_link(store, key);
+    struct store_value **link = find_pointer_to_cached_value(store, key);
     struct store_value *old = *link;
 
     if (old != NULL && value_equals_data(old, data, len)) {
@@ -194,7 +199,7 @@ bool store_has_deferred(const struct store *store)
 
 bool store_defer_is_pending(struct store *store, const char *key)
 {
-    const struct store_value *value = *find_cache_link(store, key);
+    const struct store_value *value = *find_pointer_to_cached_value(store, key);
 
     return value != NULL && value->number > store->deferred.n_written;
 }

@@ -9,13 +9,22 @@
 #define IDLE_MIN_MS 10000 /* minimum time between two test writes */
 #define IDLE_MAX_MS 45000 /* A disk failure must be detected within a minute. */
 
-/* Test writes are at least this many sync times apart, because a failover would have to wait for one. */
+/*
+ * The pause between test writes is at least this many times the duration of a sync, because a failover
+ * during a test write would have to wait for it.
+ */
 #define IDLE_SYNCS 20
 
-/* After a sync that takes this long, test writes are repeated soon, until all samples agree. */
+/*
+ * After a sync that takes at least this long, test writes are repeated quickly to confirm that the disk is
+ * slow. That ends with a faster sync, or when all stored samples are this slow.
+ */
 #define CONFIRM_MS 100
 
-/* The pause before such a repetition keeps the disk free for the next write of an election or a failover. */
+/*
+ * The pause before a test write that confirms a slow sync. It keeps the disk free for the next write of an
+ * election or a failover.
+ */
 #define CONFIRM_IDLE_MS 500
 
 void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, uint64_t now_ms)

@@ -1,7 +1,9 @@
 #ifndef VIPD_IO_STORE_SYNC_METER_H
 #define VIPD_IO_STORE_SYNC_METER_H
 
-/* Keeps the times of a disk's last syncs, and decides when an idle disk is tested by a write. It does no I/O.
+/*
+ * Keeps the durations of a disk's last syncs, and decides when an idle disk is tested by a write. The module
+ * does no I/O.
  */
 
 #include <stdbool.h>
