@@ -1,5 +1,8 @@
-/* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them, so that
- * the document can be applied as it is. */
+/*
+ * Removes or changes the parts of the draft (the imported configuration, see draft.h) that a vipd cluster
+ * would reject, so that the resulting cluster document can be applied as it is. Notes report this to the
+ * user.
+ */
 
 #include <string.h>
 
@@ -41,10 +44,12 @@ static bool service_has_vip(const struct draft_service *service, const char *vip
     return false;
 }
 
-/* Returns whether a backend, whose address is the VIP `vip_name`, would pass connections to a service again.
- * A VIP may be a backend, for example with HAProxy listening on it, but only if it is not one of this
- * service's VIPs and no service has the backend's port on it. */
-static bool backend_leads_to_service(const struct draft *draft, const struct draft_service *service,
+/*
+ * Returns whether connections to a backend, whose address is the VIP `vip_name`, would be load-balanced a
+ * second time. A VIP may be a backend, for example with HAProxy listening on it. But it must not be one of
+ * this service's VIPs, and no service may use the backend's port on that VIP.
+ */
+static bool backend_is_balanced_again(const struct draft *draft, const struct draft_service *service,
                                      const struct draft_backend *backend, const char *vip_name)
 {
     if (service_has_vip(service, vip_name)) {
@@ -74,7 +79,7 @@ static const char *validate_backend(const struct draft *draft, const struct draf
         }
     }
     const struct draft_vip *vip = draft_find_vip(draft, &backend->addr);
-    if (vip != NULL && backend_leads_to_service(draft, service, backend, vip->name)) {
+    if (vip != NULL && backend_is_balanced_again(draft, service, backend, vip->name)) {
         return "is a VIP itself, and no server: what listens there on its node needs no service";
     }
     if (!addr_is_unicast(&backend->addr)) {
@@ -183,7 +188,7 @@ static bool is_valid_http_path(const char *path)
     return path[0] == '/' && strpbrk(path, " \t\"") == NULL;
 }
 
-static void limit_service_check(struct import *import, struct draft_service *service)
+static void enforce_service_check_limits(struct import *import, struct draft_service *service)
 {
     bool is_http = service->check != NULL && streq(service->check, "http");
 
@@ -206,7 +211,7 @@ static void enforce_service_limits(struct import *import)
         remove_invalid_service_vips(import, service);
         remove_invalid_service_ports(import, service, n_kept);
         remove_invalid_backends(import, service);
-        limit_service_check(import, service);
+        enforce_service_check_limits(import, service);
         if (n_kept == SERVICES_MAX) {
             import_add_note(import, IMPORT_LOST, service->at, service->name,
                             "a cluster has at most %d services", SERVICES_MAX);
@@ -222,8 +227,10 @@ static void enforce_service_limits(struct import *import)
 
 /* ------------------------------------------------------------------ VIPs */
 
-/* The table stores a VIP's tracked interfaces as one string with separators, so their total length is
- * limited. */
+/*
+ * The cluster's replicated state stores a VIP's tracked interfaces as one string with separators, so the
+ * total length of their names is limited.
+ */
 static void limit_tracked_interfaces(struct import *import, struct draft_vip *vip)
 {
     size_t used_bytes = 0;

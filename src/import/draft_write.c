@@ -34,14 +34,20 @@ static const char *format_duration(struct import *import, uint32_t ms)
     return IMPORT_PRINT(import, "%ums", ms);
 }
 
-/* Initialises `line` with the name of an object and the opening brace of its attributes. */
+/*
+ * Starts the YAML line of an object, such as a VIP or a service: initialises `line` with the object's name
+ * and the opening brace of its attributes.
+ */
 static void begin_object_line(struct import *import, struct text *line, const char *name)
 {
     *line = (struct text){.arena = &import->arena};
     text_append_format(line, "  %s: {", draft_format_yaml_scalar(import, name));
 }
 
-/* Appends `line` to the document, with the closing brace and a comment that names the object's origin. */
+/*
+ * Appends `line` to the document, with the closing brace and a comment that names the input file and line
+ * from which the object was imported.
+ */
 static void finish_object_line(struct import *import, struct text *line, struct place origin)
 {
     text_append_format(&import->document, "%s}", text_get_string(line));
@@ -140,8 +146,10 @@ static void write_settings_section(struct import *import)
 {
     const struct draft *draft = &import->draft;
 
-    /* Only an import from kube-vip sets an AS number, and it sets no announcement options. So the key
-     * "settings" is never written twice. */
+    /*
+     * Only an import from kube-vip sets a BGP AS number, and such an import sets no options for gratuitous
+     * ARP. So the key "settings", which holds both, is never written twice.
+     */
     if (draft->bgp_as != 0) {
         text_append_format(&import->document, "settings: {bgp: {as: %u}}\n", draft->bgp_as);
     }

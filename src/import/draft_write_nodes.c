@@ -29,8 +29,10 @@ static bool is_address_of_named_node(const struct draft *draft, const struct add
     return false;
 }
 
-/* Returns the entries of `peers`, which are the same in every node's file: first the draft's nodes, then the
- * peers of which the input has only an address. */
+/*
+ * Returns the YAML entries of the key `peers`, which are the same in every node's configuration file: first
+ * the draft's nodes, then the peers for which the input gives an address but no name.
+ */
 static const char *format_peer_list(struct import *import)
 {
     const struct draft *draft = &import->draft;

@@ -1,4 +1,7 @@
-/* The public functions of the importer: they run the readers, then write the draft. */
+/*
+ * The public functions of the importer. They parse each input file with the reader for its format, which
+ * fills the draft (draft.h), and then print the draft as a cluster document.
+ */
 
 #include "import/import.h"
 

@@ -77,10 +77,13 @@ void import_disable_probes(struct import *import);
 void import_add_file(struct import *import, const char *node, const char *path, const void *bytes,
                      size_t size);
 
-/* Converts all input files. Returns true if there is a document, or false if there is an error note. */
+/*
+ * Converts all input files to a cluster document. Returns true on success, or false if a note of severity
+ * IMPORT_ERROR was added, in which case there is no document.
+ */
 bool import_finish(struct import *import);
 
-/* Returns the document as YAML. The import owns the string. */
+/* Returns the generated cluster document as YAML. The import owns the string. */
 const char *import_get_document(const struct import *import);
 
 /* Returns the notes, sorted by file and line, and stores their number in *ret_n. The import owns them. */

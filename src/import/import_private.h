@@ -62,7 +62,10 @@ struct import
 
 /* ------------------------------------------------------------------ notes.c */
 
-/* Adds a note about `keyword` at a position of the input. The severity IMPORT_ERROR makes the import fail. */
+/*
+ * Adds a note (a message for the user) about `keyword` at a file and line of the input. The severity
+ * IMPORT_ERROR makes the import fail.
+ */
 void import_add_note(struct import *import, enum import_severity severity, struct place at,
                      const char *keyword, const char *format, ...) PRINTF(5, 6);
 
@@ -71,21 +74,28 @@ void import_sort_notes(struct import *import);
 
 /* ------------------------------------------------------------------ source.c */
 
-/* Converts the content of a file to NUL-terminated UTF-8 with "\n" line endings and no byte order mark.
- * Returns a string in the arena, or NULL after an error note if the file is binary or too large. */
+/*
+ * Converts the content of a file to NUL-terminated UTF-8 with "\n" line endings and no byte order mark.
+ * Returns a string in the arena. If the file is binary or too large, adds an error note and returns NULL.
+ */
 const char *source_decode_text(struct import *import, const char *path, const void *bytes, size_t size,
                                size_t *ret_size);
 
 /* Returns a copy of `path` in which '?' replaces control characters, for use in comments and messages. */
 const char *source_sanitize_path(struct import *import, const char *path);
 
-/* Sets source->kind from the file's content. Returns false after an error note if the file cannot be
- * imported. */
+/*
+ * Sets source->kind from the file's content. If the file cannot be imported, adds an error note and returns
+ * false.
+ */
 bool source_detect_kind(struct import *import, struct import_source *source);
 
-/* Guesses the name of the node that a file belongs to. The candidates are `configured_name`, which may be "",
- * the dot-separated parts of the file's name, and the name of its folder.
- * Returns the first candidate that is neither generic nor in use, or else "node-N". */
+/*
+ * Guesses the name of the node that a file belongs to. The candidates are `configured_name`, which may be
+ * "", the dot-separated parts of the file's name, and the name of its folder. Returns the first candidate
+ * that no other node has and that is not a generic word, such as a usual part of a configuration file's
+ * path. Returns "node-N" if there is no such candidate.
+ */
 const char *source_guess_node_name(struct import *import, const char *configured_name, const char *path);
 
 /* Adds a note for each node whose name was guessed, if there is more than one node. */
@@ -93,7 +103,10 @@ void source_report_guessed_names(struct import *import);
 
 /* ------------------------------------------------------------------ readers */
 
-/* Each of these functions reads all input files of one program into the draft. */
+/*
+ * Each of these functions reads all input files of one format (keepalived, Pacemaker and so on) into the
+ * draft.
+ */
 void keepalived_read_sources(struct import *import);
 void ctdb_read_sources(struct import *import);
 void pacemaker_read_sources(struct import *import);

@@ -70,13 +70,18 @@ const char *statement_get_value(const struct ka_statement *block, const char *ke
 #define NOTE_STATEMENT(import, severity, statement, ...)                                                     \
     import_add_note(import, severity, (statement)->at, (statement)->words[0], __VA_ARGS__)
 
-/* Parses a statement's first argument as a number from `min` to `max`. Returns the number. Returns `fallback`
- * if `statement` is NULL, or after a warning if the argument is invalid. */
+/*
+ * Parses a statement's first argument as a number from `min` to `max`, and returns the number. Returns
+ * `fallback` if `statement` is NULL. If the argument is invalid, adds a warning and returns `fallback`.
+ */
 unsigned statement_parse_number(struct import *import, const struct ka_statement *statement, unsigned min,
                                 unsigned max, unsigned fallback);
 
-/* Parses a statement's first argument as seconds with an optional fraction. Returns milliseconds. Returns
- * `fallback_ms` if `statement` is NULL, or after a warning if the argument is invalid. */
+/*
+ * Parses a statement's first argument as seconds with an optional fraction, and returns milliseconds.
+ * Returns `fallback_ms` if `statement` is NULL. If the argument is invalid, adds a warning and returns
+ * `fallback_ms`.
+ */
 uint32_t statement_parse_duration_ms(struct import *import, const struct ka_statement *statement,
                                      uint32_t fallback_ms);
 
@@ -121,7 +126,10 @@ struct keyword_row
     const char *instead; /* description of what replaces the keywords in vipd */
 };
 
-/* Looks up a keyword of one kind of block. Returns its row of the table, or NULL if it is unknown there. */
+/*
+ * Looks up a keyword among those that one kind of block allows. Returns its row of the keyword table, or
+ * NULL if that kind of block has no such keyword.
+ */
 const struct keyword_row *keyword_find(enum ka_block block_kind, const char *name);
 
 /* Validates the statements of a block and its nested blocks. Adds notes about unknown keywords, misplaced

@@ -1,7 +1,11 @@
-/* Converts the checkers of keepalived's real servers to the health check of a service.
+/*
+ * Converts the checkers of keepalived's real servers (blocks such as TCP_CHECK) to the health check of a
+ * vipd service.
  *
- * In keepalived each real server has its own checker, but a service has one check for all its backends. If no
- * built-in check tests the same, a program is generated, which identifies the backend by $VIPD_BACKEND. */
+ * In keepalived each real server has its own checker, but a service has one check for all its backends. If
+ * none of vipd's built-in checks is equivalent, a shell script is generated, which reads the backend to test
+ * from $VIPD_BACKEND.
+ */
 
 #include <stdlib.h>
 #include <string.h>
@@ -66,8 +70,11 @@ static const char *format_curl_commands(struct import *import, const struct ka_s
     return text_get_string(&lines);
 }
 
-/* Sets the interval, timeout and `fall` of a backend's check from the timing of its checker. */
-static void read_checker_timing(struct import *import, struct ka_backend_check *check)
+/*
+ * Sets the interval, the timeout and `fall` (the number of failures that mark a backend as down) of a
+ * backend's check, from the delays, timeout and retries of its keepalived checker.
+ */
+static void read_checker_intervals(struct import *import, struct ka_backend_check *check)
 {
     const struct ka_statement *checker = check->checker;
     const struct ka_statement *retry = find_inherited_statement(checker, "retry");
@@ -91,8 +98,11 @@ static void read_checker_timing(struct import *import, struct ka_backend_check *
     check->timeout_ms = timeout_ms > 0 && timeout_ms < loop_ms ? timeout_ms : loop_ms;
     check->fall = 1 + retries;
 
-    /* After a failure keepalived retries at a shorter interval, whereas vipd has only one interval. With the
-     * average of keepalived's intervals, vipd detects a dead backend after the same time. */
+    /*
+     * After a failure keepalived retries at a shorter interval, whereas vipd has only one interval. That is
+     * set to the average of keepalived's normal interval and its retry delays, so that vipd takes as long as
+     * keepalived to detect a dead backend.
+     */
     check->every_ms = (uint32_t)((loop_ms + (uint64_t)retries * retry_delay_ms) / check->fall);
     if (check->every_ms > 1000) {
         check->every_ms -= check->every_ms % INTERVAL_STEP_MS;
@@ -100,7 +110,10 @@ static void read_checker_timing(struct import *import, struct ka_backend_check *
     check->every_ms = MAX(check->every_ms, check->timeout_ms);
 }
 
-/* Returns the first supported checker of a real_server, or NULL. A second checker gets a note. */
+/*
+ * Returns the first supported checker of a real_server, or NULL. If there is a second checker, a note
+ * reports it to the user.
+ */
 static const struct ka_statement *find_first_checker(struct import *import,
                                                      const struct ka_statement *real_server)
 {
@@ -123,7 +136,7 @@ static const struct ka_statement *find_first_checker(struct import *import,
 }
 
 /* Returns whether vipd's built-in `http` check can replace a checker whose first URL is `url`. */
-static bool is_plain_http_checker(const struct ka_statement *checker, const struct ka_statement *url)
+static bool fits_builtin_http_check(const struct ka_statement *checker, const struct ka_statement *url)
 {
     if (!streq(checker->words[0], "HTTP_GET") || statement_find(checker, "url", url) != NULL) {
         return false;
@@ -144,12 +157,12 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
     const struct ka_statement *misc_path = statement_find_last(checker, "misc_path");
     const char *port = statement_get_value(checker, "connect_port");
 
-    read_checker_timing(import, &check);
+    read_checker_intervals(import, &check);
     if (!streq(port, statement_get_word(real_server, 2))) {
         check.port = (uint16_t)strtoul(port, NULL, 10);
     }
     if (url != NULL) {
-        check.kind = is_plain_http_checker(checker, url) ? "http" : "exec";
+        check.kind = fits_builtin_http_check(checker, url) ? "http" : "exec";
         check.target = statement_get_value(url, "path");
         check.script = format_curl_commands(import, checker);
     } else if (misc_path != NULL) {
@@ -190,13 +203,13 @@ static bool nullable_strings_equal(const char *a, const char *b)
     return streq(a, b);
 }
 
-static bool checks_have_same_target(const struct ka_backend_check *a, const struct ka_backend_check *b)
+static bool checks_perform_same_test(const struct ka_backend_check *a, const struct ka_backend_check *b)
 {
     return nullable_strings_equal(a->kind, b->kind) && nullable_strings_equal(a->target, b->target) &&
            nullable_strings_equal(a->script, b->script) && a->port == b->port;
 }
 
-static bool checks_have_same_timing(const struct ka_backend_check *a, const struct ka_backend_check *b)
+static bool checks_have_same_intervals(const struct ka_backend_check *a, const struct ka_backend_check *b)
 {
     return a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && a->fall == b->fall;
 }
@@ -266,13 +279,13 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
                 "keepalived does not look whether it answers; here it has the check of the others");
             *check = *first;
         }
-        if (!checks_have_same_target(check, first)) {
+        if (!checks_perform_same_test(check, first)) {
             targets_differ = true;
         }
         if (check->script == NULL) {
             all_have_scripts = false;
         }
-        if (!checks_have_same_timing(check, first)) {
+        if (!checks_have_same_intervals(check, first)) {
             NOTE_STATEMENT(import, IMPORT_LOST, check->checker,
                            "a service has the same times for all its backends: those of line %d",
                            first->checker->at.line);

@@ -1,5 +1,7 @@
-/* Converts the vrrp_script and vrrp_track_process definitions that keepalived tracks to health checks. A
- * definition that is tracked with several different weights becomes one check for each weight. */
+/*
+ * Converts each vrrp_script and vrrp_track_process that keepalived tracks to a vipd health check. A
+ * definition that is tracked with several different weights becomes one check for each weight.
+ */
 
 #include "import/keepalived_unit.h"
 
@@ -17,9 +19,11 @@ static unsigned read_rise_or_fall(struct import *import, const struct ka_stateme
     return MIN(count, TARGET_COUNT_MAX);
 }
 
-/* Compares a tracked script with the vrrp_script of the same name on every node. Returns `command` if all
- * nodes run the same command, and otherwise shell code that branches on $VIPD_NODE. Any other difference gets
- * a note, because a check has the same attributes on all nodes. */
+/*
+ * Compares a tracked script with the vrrp_script of the same name on every node. Returns `command` if all
+ * nodes run the same command, and otherwise shell code that branches on $VIPD_NODE. Other differences
+ * between the nodes are only reported in a note, because a vipd check has the same attributes on all nodes.
+ */
 static const char *merge_script_commands(const struct failover_unit *unit,
                                          const struct ka_config *first_config,
                                          const struct ka_tracked *tracked, const char *command)
@@ -31,7 +35,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
     bool commands_differ = false;
 
     FOR_FIRST(member, unit->members, unit->n_members) {
-        /* The members of one node are consecutive, so this visits each node once. */
+        /* The VRRP instances of one node are consecutive in unit->members, so this visits each node once. */
         if (member->config == config) {
             continue;
         }
@@ -66,7 +70,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
 }
 
 /* Sets the interval and timeout of a check from a vrrp_script, within the limits for the check's kind. */
-static void read_script_timing(struct import *import, const struct ka_statement *definition,
+static void read_interval_and_timeout(struct import *import, const struct ka_statement *definition,
                                struct draft_check *check)
 {
     const struct ka_statement *timeout = statement_find_last(definition, "timeout");
@@ -103,7 +107,7 @@ static bool convert_vrrp_script(const struct failover_unit *unit, const struct k
     check->fall = read_rise_or_fall(import, tracked->definition, "fall");
     check->rise = read_rise_or_fall(import, tracked->definition, "rise");
     script_convert_to_check(import, command, user, script->at, check);
-    read_script_timing(import, tracked->definition, check);
+    read_interval_and_timeout(import, tracked->definition, check);
     if (check->kind == CHECK_EXEC && user != NULL) {
         /* systemd kills the script at least one second after vipd's own timeout. */
         struct user_program program = {

@@ -83,7 +83,7 @@ static void read_virtual_address(struct import *import, const struct ka_statemen
     APPEND(import, instance->addresses, instance->n_addresses, address);
 }
 
-static bool last_address_has_other_family(const struct ka_instance *instance)
+static bool last_address_family_differs(const struct ka_instance *instance)
 {
     if (instance->n_addresses < 2) {
         return false;
@@ -99,7 +99,7 @@ static void read_instance_addresses(struct import *import, struct ka_instance *i
     FOR_STATEMENTS(list, instance->block, "virtual_ipaddress") {
         FOR_LINES(line, list) {
             read_virtual_address(import, line, instance);
-            if (last_address_has_other_family(instance)) {
+            if (last_address_family_differs(instance)) {
                 NOTE_STATEMENT(import, IMPORT_WARNING, line,
                                "is of another family than the first address, and left out by keepalived: "
                                "virtual_ipaddress_excluded takes both");
@@ -145,7 +145,7 @@ static bool parse_tracking_weight(const struct ka_statement *statement, int i, i
 
 /* Reads a line "NAME [weight N]" of a track_script or track_process block. `kind` is the keyword that defines
  * NAME. If the line has no weight, the weight in that definition applies. */
-static void read_tracked_object(struct import *import, const struct ka_statement *root,
+static void read_tracked_script_or_process(struct import *import, const struct ka_statement *root,
                                 const struct ka_statement *line, const char *kind, struct ka_tracks *tracks)
 {
     const struct ka_statement *definition = statement_find_named(root, kind, line->words[0]);
@@ -179,8 +179,10 @@ static void read_tracked_object(struct import *import, const struct ka_statement
     APPEND(import, tracks->tracked, tracks->n_tracked, tracked);
 }
 
-/* Reads a line of a track_interface block. `own_interface` is the instance's interface, or NULL. It is
- * skipped, because vipd always watches the interface of a VIP. */
+/*
+ * Reads a line of a track_interface block. `own_interface` is the VRRP instance's interface, or NULL. A line
+ * that names that interface is skipped, because vipd always monitors the interface of a VIP.
+ */
 static void read_tracked_interface(struct import *import, const struct ka_statement *line,
                                    const char *own_interface, struct ka_tracks *tracks)
 {
@@ -232,11 +234,11 @@ static void read_tracking_and_notify_scripts(struct import *import, const struct
             read_notify_script(import, root, statement, tracks);
         } else if (streq(keyword, "track_script")) {
             FOR_LINES(line, statement) {
-                read_tracked_object(import, root, line, "vrrp_script", tracks);
+                read_tracked_script_or_process(import, root, line, "vrrp_script", tracks);
             }
         } else if (streq(keyword, "track_process")) {
             FOR_LINES(line, statement) {
-                read_tracked_object(import, root, line, "vrrp_track_process", tracks);
+                read_tracked_script_or_process(import, root, line, "vrrp_track_process", tracks);
             }
         } else if (streq(keyword, "track_interface")) {
             FOR_LINES(line, statement) {

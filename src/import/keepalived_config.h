@@ -86,8 +86,11 @@ void keepalived_read_config(struct import *import, const struct ka_statement *ro
 
 /* ------------------------------------------------------------------ keepalived_script.c */
 
-/* Sets the kind and the target of `check` so that it tests the same as a shell command. If no built-in kind
- * does, this generates a program, which runs as `user` unless that is NULL. */
+/*
+ * Sets the kind and the target of `check` so that the check is equivalent to a shell command. If no built-in
+ * kind of check is equivalent, this generates a script for an `exec` check, which runs as `user` unless that
+ * is NULL.
+ */
 void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
                              struct draft_check *check);
 
@@ -97,7 +100,9 @@ void script_convert_to_check(struct import *import, const char *command, const c
  * Returns the user's name, or NULL if the file names no valid one. */
 const char *script_find_user(const struct ka_statement *root, const struct ka_statement *script);
 
-/* The program of a health check or user hook that systemd runs as another user than the daemon's. */
+/*
+ * A generated script, for a health check or user hook, that systemd runs as a user other than the daemon's.
+ */
 struct user_program
 {
     bool is_hook;     /* The program belongs to a user hook, and not to a health check. */
@@ -106,11 +111,14 @@ struct user_program
     unsigned timeout_s; /* time after which systemd kills the program */
 };
 
-/* Generates the first shell lines of a program, which hand the run over to its systemd socket if that exists.
- * Returns a string in the arena. */
+/*
+ * Generates the first shell lines of such a script. If the script's systemd socket exists, these lines
+ * connect to it, so that systemd runs the script again as the configured user. Returns a string in the
+ * arena.
+ */
 const char *user_program_format_prologue(struct import *import, const struct user_program *program);
 
-/* Generates the systemd socket and service units that run the program `file` as the program's user. */
+/* Generates the systemd socket and service units that run the script `file` as program->user. */
 void user_program_add_units(struct import *import, const struct user_program *program, const char *file,
                             struct place at);
 

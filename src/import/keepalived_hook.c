@@ -1,6 +1,9 @@
-/* Converts keepalived's notify scripts to user hooks. Each failover unit gets one program for `after-take`
- * and one for `after-release`. These call the scripts of the node that they run on, with keepalived's
- * arguments. */
+/*
+ * Converts keepalived's notify scripts to vipd's user hooks. Each failover unit (a set of VRRP instances
+ * whose addresses move together) gets one generated script for the hook `after-take` and one for
+ * `after-release`. A generated script calls the notify scripts of the node that it runs on, with the
+ * arguments that keepalived would pass.
+ */
 
 #include <string.h>
 
@@ -8,8 +11,10 @@
 
 #define HOOK_TIMEOUT_S 300 /* time after which systemd kills a notify script that runs as another user */
 
-/* The note names this user if the file names none. keepalived would run the scripts as root, unless the host
- * has a user keepalived_script. */
+/*
+ * A note to the user gives this text as the user account of the notify scripts if keepalived.conf names
+ * none. keepalived would then run the scripts as root, unless the host has a user keepalived_script.
+ */
 #define DEFAULT_USER_TEXT "vipd (if it needs root, add `script_user root` to global_defs, and import again)"
 
 /* The shell lines that call one node's notify scripts, for each VRRP state. */
@@ -24,8 +29,10 @@ struct notify_calls
         check_causes_fault; /* A script or process is tracked without a weight, so its failure means FAULT. */
 };
 
-/* Adds the calls of the notify scripts of an instance or a sync group. A script of the keyword `notify` is
- * called in every state, with the arguments `type` ("INSTANCE" or "GROUP"), `name`, the state and `priority`.
+/*
+ * Appends to `calls` the shell lines that run the notify scripts of an instance or a sync group. A script
+ * that is configured with the plain keyword `notify` is called in every state, with the arguments `type`
+ * ("INSTANCE" or "GROUP"), `name`, the state and `priority`.
  */
 static void add_notify_calls(struct arena *arena, struct notify_calls *calls, const struct ka_tracks *tracks,
                              const char *type, const char *name, unsigned priority)
@@ -68,7 +75,7 @@ static const struct notify_calls *collect_notify_calls(const struct failover_uni
 
     FOR_MEMBERS(unit, member) {
         const struct ka_instance *instance = member->instance;
-        /* The members of one node are consecutive. */
+        /* The VRRP instances of one node are consecutive in unit->members. */
         bool is_new_node = n == 0 || calls[n - 1].node != member->config->node;
 
         if (is_new_node) {
@@ -169,7 +176,9 @@ static const struct ka_notify *find_first_notify_script(const struct failover_un
     return NULL;
 }
 
-/* All notify scripts of a VIP run as `user`, which may be NULL. This adds a note for each that names another.
+/*
+ * Adds a note for each notify script that is configured with a user other than `user`, because vipd runs all
+ * notify scripts of a VIP as that one user. `user` may be NULL.
  */
 static void report_conflicting_script_users(struct import *import, const struct ka_tracks *tracks,
                                             const char *user)
@@ -183,8 +192,10 @@ static void report_conflicting_script_users(struct import *import, const struct 
     }
 }
 
-/* Generates the program "UNIT-SUFFIX" in hooks.d, which runs `commands` as the user of the script `first`.
- * Returns the program's file name, or NULL if `commands` is empty. */
+/*
+ * Generates the script "UNIT-SUFFIX" in hooks.d, which runs `commands` as the user of the notify script
+ * `first`. Returns the generated script's file name, or NULL if `commands` is empty.
+ */
 static const char *add_hook_program(const struct failover_unit *unit, const struct ka_notify *first,
                                     const char *suffix, const char *commands)
 {

@@ -274,7 +274,10 @@ static void validate_nested_block(struct import *import, const struct ka_stateme
         NOTE_STATEMENT(import, outer_kind == BLOCK_TOP ? IMPORT_ERROR : IMPORT_WARNING, statement,
                        "a '{' is missing behind it");
     }
-    /* In a block where none is expected, the kind BLOCK_NONE makes every line an unknown keyword. */
+    /*
+     * If the keyword takes no block but has one, that block has the kind BLOCK_NONE. This kind allows no
+     * keywords, so each of its lines is reported as unknown.
+     */
     if ((row->opens & (BLOCK_ADDRESS | BLOCK_UNCHECKED)) == 0) {
         keywords_validate_block(import, statement, row->opens);
     }

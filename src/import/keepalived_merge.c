@@ -1,7 +1,10 @@
-/* Merges the VRRP instances of all nodes into VIPs and groups.
+/*
+ * Merges the VRRP instances of all nodes into VIPs and groups of VIPs.
  *
- * Instances belong to the same failover unit if they have an address in common, whatever their names are, if
- * they are in the same sync group, or if they have the same name and virtual_router_id on different nodes. */
+ * A failover unit is a set of instances whose addresses move together. Two instances belong to the same unit
+ * in three cases: they have an address in common, whatever their names are; they are in the same sync group;
+ * or they are on different nodes and have the same name and virtual_router_id.
+ */
 
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +41,7 @@ struct ka_merge
     size_t n_entries;
 };
 
-static const struct ka_config *get_entry_config(const struct ka_merge *merge,
+static const struct ka_config *get_entry_node_config(const struct ka_merge *merge,
                                                 const struct address_entry *entry)
 {
     return merge->members[entry->member].config;
@@ -64,7 +67,10 @@ static const char *get_entry_interface(const struct ka_merge *merge, const struc
 
 /* ------------------------------------------------------------------ failover units */
 
-/* Merges the failover units of the members `a` and `b`. The merged unit is identified by the lower index. */
+/*
+ * Merges the failover units of the VRRP instances with the indexes `a` and `b` in merge->members. Each unit
+ * is identified by the index of its first instance, so the merged unit gets the lower one.
+ */
 static void merge_failover_units(struct ka_merge *merge, size_t a, size_t b)
 {
     size_t kept = MIN(merge->members[a].unit, merge->members[b].unit);
@@ -127,7 +133,7 @@ static bool other_node_has_same_vip(const struct ka_merge *merge, const struct a
 {
     FOR_FIRST(other, merge->entries, merge->n_entries) {
         if (entries_are_same_vip(entry, other) &&
-            get_entry_config(merge, other) != get_entry_config(merge, entry)) {
+            get_entry_node_config(merge, other) != get_entry_node_config(merge, entry)) {
             return true;
         }
     }
@@ -138,26 +144,29 @@ static bool config_has_same_vip(const struct ka_merge *merge, const struct ka_co
                                 const struct address_entry *entry)
 {
     FOR_FIRST(other, merge->entries, merge->n_entries) {
-        if (entries_are_same_vip(entry, other) && get_entry_config(merge, other) == config) {
+        if (entries_are_same_vip(entry, other) && get_entry_node_config(merge, other) == config) {
             return true;
         }
     }
     return false;
 }
 
-/* The nodes may have different names for the interface of a link-local address, which gives it different
- * identities. An entry that no other node shares therefore takes the identity of the same address of the same
- * virtual router in an earlier file. merge->entries must still be in the order of the files. */
-static void pair_link_local_address(struct ka_merge *merge, struct address_entry *entry)
+/*
+ * Makes a link-local address the same VIP on all nodes. Its `identity` includes the interface, so it differs
+ * between nodes that have different names for that interface. If no other node has the identity of `entry`,
+ * this looks in the earlier files for the same address with the same virtual_router_id, and copies that
+ * entry's identity. merge->entries must still be in the order of the files.
+ */
+static void unify_link_local_identity(struct ka_merge *merge, struct address_entry *entry)
 {
-    const struct ka_config *config = get_entry_config(merge, entry);
+    const struct ka_config *config = get_entry_node_config(merge, entry);
     unsigned virtual_router_id = get_entry_instance(merge, entry)->virtual_router_id;
 
     if (addr_zone(&entry->identity) == 0 || config == merge->configs ||
         other_node_has_same_vip(merge, entry)) {
         return;
     }
-    for (const struct address_entry *earlier = merge->entries; get_entry_config(merge, earlier) != config;
+    for (const struct address_entry *earlier = merge->entries; get_entry_node_config(merge, earlier) != config;
          earlier++) {
         bool is_same_router = get_entry_instance(merge, earlier)->virtual_router_id == virtual_router_id;
 
@@ -172,7 +181,7 @@ static void pair_link_local_address(struct ka_merge *merge, struct address_entry
 static void merge_units_by_address(struct ka_merge *merge)
 {
     FOR_FIRST(entry, merge->entries, merge->n_entries) {
-        pair_link_local_address(merge, entry);
+        unify_link_local_identity(merge, entry);
     }
     if (merge->n_entries > 0) {
         qsort(merge->entries, merge->n_entries, sizeof *merge->entries, compare_entries_by_identity);
@@ -184,7 +193,7 @@ static void merge_units_by_address(struct ka_merge *merge)
         if (!entries_are_same_vip(previous, entry)) {
             continue;
         }
-        if (get_entry_config(merge, previous) == get_entry_config(merge, entry)) {
+        if (get_entry_node_config(merge, previous) == get_entry_node_config(merge, entry)) {
             import_add_note(merge->import, IMPORT_WARNING, entry->address->at, entry->address->word,
                             "this is an address of two instances, which do not know of each other: here it "
                             "is one VIP, and they move together");
@@ -311,8 +320,10 @@ static bool all_nodes_track_interface(const struct ka_merge *merge, const struct
     return true;
 }
 
-/* Adds the interfaces in `tracks` to the VIP's `track`, if all nodes track them. The attribute applies to
- * every node, and an interface that a node does not track may not even exist there. */
+/*
+ * Adds each interface in `tracks` to the VIP's attribute `track`, if all nodes track that interface. The
+ * attribute applies to every node, and an interface that a node does not track may not even exist there.
+ */
 static void add_tracked_interfaces(const struct ka_merge *merge, const struct vip_entries *same_vip,
                                    const struct ka_tracks *tracks, struct draft_vip *vip)
 {
@@ -380,9 +391,12 @@ static const char *make_vip_name(struct import *import, const struct ka_instance
     return UNIQUE_NAME(import, vips, name);
 }
 
-/* Returns the nodes that may hold a VIP, which are those of its failover unit, or 0 for all nodes if only one
- * node's file is imported. Adds a warning if one of these nodes lacks the address in keepalived. */
-static uint64_t determine_vip_nodes(const struct ka_merge *merge, const struct failover_unit *unit,
+/*
+ * Returns the bit set of the nodes that may hold a VIP, which are the nodes of its failover unit. Returns 0,
+ * which means all nodes, if only one node's file is imported. Adds a warning if a node of the unit lacks the
+ * address in keepalived.
+ */
+static uint64_t determine_eligible_nodes(const struct ka_merge *merge, const struct failover_unit *unit,
                                     const struct vip_entries *same_vip)
 {
     const struct ka_address *address = same_vip->entries[0].address;
@@ -396,7 +410,7 @@ static uint64_t determine_vip_nodes(const struct ka_merge *merge, const struct f
     }
     uint64_t without_address = nodes;
     FOR_FIRST(entry, same_vip->entries, same_vip->n) {
-        without_address &= ~(1ull << get_entry_config(merge, entry)->node);
+        without_address &= ~(1ull << get_entry_node_config(merge, entry)->node);
     }
     if (without_address != 0) {
         import_add_note(merge->import, IMPORT_WARNING, address->at, address->word,
@@ -446,7 +460,7 @@ static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries
             add_tracked_interfaces(merge, same_vip, &node_instance->sync->tracks, &vip);
         }
     }
-    vip.nodes = determine_vip_nodes(merge, unit, same_vip);
+    vip.nodes = determine_eligible_nodes(merge, unit, same_vip);
     if (group_index == DRAFT_NO_GROUP) {
         vip.wish = *placement;
     }
@@ -493,7 +507,10 @@ static const struct vip_entries *list_unit_addresses(struct ka_merge *merge, siz
 
 /* ------------------------------------------------------------------ routes and rules */
 
-/* Returns whether a VIP's routes, or its rules, are valid and short enough with `text` added to `list`. */
+/*
+ * Returns whether `list`, which holds a VIP's routes or its policy routing rules, stays valid and within its
+ * size limit if the route or rule `text` is added.
+ */
 static bool vip_accepts_route_or_rule(struct import *import, const struct draft_vip *vip,
                                       const struct draft_route_list *list, const char *text, bool is_rule)
 {
@@ -529,9 +546,12 @@ static const char *convert_route_syntax(struct import *import, const struct ka_s
     return text_get_string(&text);
 }
 
-/* Gives a route or rule to the first of `vips` that can have it. Only the first node's file may add one;
- * those of later files must be there already. Returns whether one of the VIPs now has the route or rule. */
-static bool assign_route_or_rule(struct import *import, const char *text, bool is_rule, bool is_first_file,
+/*
+ * Adds a route or policy routing rule to the first of `vips` for which it is valid and fits. Only the first
+ * node's file may add one. For a later file, this only checks that a VIP has the route or rule already.
+ * Returns whether one of the VIPs now has it.
+ */
+static bool assign_route_or_rule_to_vip(struct import *import, const char *text, bool is_rule, bool is_first_file,
                                  struct draft_vip *vips, size_t n_vips)
 {
     FOR_FIRST(vip, vips, n_vips) {
@@ -561,7 +581,7 @@ static void convert_instance_routes_or_rules(struct import *import, const struct
     FOR_LINES(line, block) {
         const char *text = convert_route_syntax(import, line);
 
-        if (assign_route_or_rule(import, text, is_rule, is_first_file, vips, n_vips)) {
+        if (assign_route_or_rule_to_vip(import, text, is_rule, is_first_file, vips, n_vips)) {
             continue;
         }
         if (is_first_file) {
@@ -588,8 +608,10 @@ static void convert_unit_routes_and_rules(const struct failover_unit *unit, stru
 
 /* ------------------------------------------------------------------ units and files */
 
-/* Adds the VIPs, and a group if there are several, for the failover unit whose first member is
- * `first_member`. */
+/*
+ * Adds the VIPs of a failover unit to the draft, and a group if there are several VIPs. `first_member` is
+ * the index of the unit's first VRRP instance.
+ */
 static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
 {
     struct import *import = merge->import;

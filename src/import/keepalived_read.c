@@ -258,7 +258,7 @@ static void expand_include(struct ka_parser *parser, const char *pattern, struct
 /* ------------------------------------------------------------------ lines */
 
 /* Works like strcspn(), but ignores the `terminators` that are inside double quotes. */
-static size_t count_until_unquoted(const char *text, const char *terminators)
+static size_t strcspn_outside_quotes(const char *text, const char *terminators)
 {
     bool is_in_quotes = false;
     size_t len = 0;
@@ -274,9 +274,12 @@ static size_t count_until_unquoted(const char *text, const char *terminators)
     return len;
 }
 
-/* Returns whether a line still needs a template engine, as with {{ vip }} or ${VIP}, or keepalived's own
- * preprocessor, as when it begins with `$NAME`, `@id` or `~SEQ`. Markers in quotes belong to a script, and a
- * lone '$' within a line may be part of a password, so neither counts. */
+/*
+ * Returns whether a line contains placeholders that have not been expanded. These are either for a template
+ * engine, such as {{ vip }} or ${VIP}, or for keepalived's own preprocessor, when the line begins with
+ * `$NAME`, `@id` or `~SEQ`. Such text in quotes belongs to a script, and a lone '$' within a line may be
+ * part of a password, so neither counts as a placeholder.
+ */
 static bool line_has_placeholders(const char *line)
 {
     static const char *const TEMPLATE_MARKERS[] = {"{{", "{%", "<%", "${"};
@@ -355,7 +358,7 @@ static void parse_statement(struct ka_parser *parser, const char *text, size_t l
     parser->previous = statement;
 }
 
-static void handle_opening_brace(struct ka_parser *parser, struct place at)
+static void open_block_at_brace(struct ka_parser *parser, struct place at)
 {
     if (parser->previous == NULL) {
         import_add_note(parser->import, IMPORT_ERROR, at, "{", "no keyword stands before it");
@@ -370,7 +373,7 @@ static void handle_opening_brace(struct ka_parser *parser, struct place at)
     parser->block->has_block = true;
 }
 
-static void handle_closing_brace(struct ka_parser *parser, struct place at)
+static void close_block_at_brace(struct ka_parser *parser, struct place at)
 {
     if (parser->block->parent == NULL) {
         import_add_note(parser->import, IMPORT_WARNING, at, "}",
@@ -385,7 +388,7 @@ static void handle_closing_brace(struct ka_parser *parser, struct place at)
 static void parse_config_line(struct ka_parser *parser, const char *line, struct place at)
 {
     while (*line != '\0' && !parser->import->failed) {
-        size_t len = count_until_unquoted(line, "{}");
+        size_t len = strcspn_outside_quotes(line, "{}");
 
         if (len > 0) {
             parse_statement(parser, line, len, at);
@@ -393,9 +396,9 @@ static void parse_config_line(struct ka_parser *parser, const char *line, struct
             continue;
         }
         if (*line == '{') {
-            handle_opening_brace(parser, at);
+            open_block_at_brace(parser, at);
         } else {
-            handle_closing_brace(parser, at);
+            close_block_at_brace(parser, at);
         }
         parser->previous = NULL;
         line++;
@@ -413,7 +416,7 @@ static void parse_file_content(struct ka_parser *parser, const char *path, const
         char *line = IMPORT_COPY(import, start, strcspn(start, "\n"));
 
         at.line++;
-        line[count_until_unquoted(line, "#!")] = '\0'; /* Both characters begin a comment. */
+        line[strcspn_outside_quotes(line, "#!")] = '\0'; /* Both characters begin a comment. */
         if (line_has_placeholders(line)) {
             import_add_note(import, IMPORT_ERROR, at, "",
                             "a template, or one of keepalived's variables ($), conditions (@) and sequences "

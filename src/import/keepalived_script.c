@@ -1,7 +1,9 @@
-/* Converts the command of a vrrp_script to a health check.
+/*
+ * Converts the command of a vrrp_script to a vipd health check.
  *
- * The usual one-line commands become built-in kinds of check, which need no program on the nodes and no
- * privileges (`killall -0` needs some). Any other command becomes an `exec` check with a generated program.
+ * Common one-line commands become built-in kinds of check. These need no script on the nodes and no
+ * privileges, whereas a command such as `killall -0` needs privileges. Any other command becomes an `exec`
+ * check with a generated script.
  */
 
 #include <stdio.h>
@@ -27,7 +29,10 @@ enum operand_form
     OPERAND_URL_HOST,      /* The operand is a URL, of which only the host and port are used. */
 };
 
-/* A form of a command whose exit status means the same as the result of a built-in check. */
+/*
+ * A pattern for a well-known command and its options. A command that matches can be replaced by a built-in
+ * check, because its exit status means the same as that check's result.
+ */
 struct command_pattern
 {
     const char *program;
@@ -229,7 +234,7 @@ static bool convert_dev_tcp_command(struct import *import, const char *command, 
     if (redirection == NULL) {
         return false;
     }
-    /* The redirection must be in the first command of the line, and only a quote may follow it. */
+    /* The redirection must be in the first command of the line, and only a closing quote may follow it. */
     if (command + strcspn(command, "&|;") <= redirection) {
         return false;
     }

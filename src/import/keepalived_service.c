@@ -30,8 +30,11 @@ static unsigned parse_port_or_zero(const char *word)
     return (unsigned)port;
 }
 
-/* Adds a VIP for the address of a virtual server that no VRRP instance has. In keepalived that can be a
- * static address of the host, but a service needs a VIP. Returns the VIP, or NULL after an error note. */
+/*
+ * Adds a VIP for a virtual server whose address belongs to no VRRP instance. In keepalived that can be a
+ * static address of the host, but a vipd service needs a VIP. Returns the VIP. On failure, adds an error
+ * note and returns NULL.
+ */
 static const struct draft_vip *add_vip_for_virtual_server(struct import *import, const struct addr *addr,
                                                           struct place at)
 {
@@ -48,7 +51,7 @@ static const struct draft_vip *add_vip_for_virtual_server(struct import *import,
 
 /* Adds the VIP and port of a line such as "10.0.0.50 80" to a service. The address is word `address_index`.
  */
-static void read_frontend(struct import *import, const struct ka_statement *line, int address_index,
+static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line, int address_index,
                           struct draft_service *service)
 {
     const char *address = statement_get_word(line, address_index);
@@ -85,14 +88,14 @@ static void read_server_frontends(struct import *import, const struct ka_stateme
                                   const struct ka_statement *server, struct draft_service *service)
 {
     if (!streq(statement_get_word(server, 1), "group")) {
-        read_frontend(import, server, 1, service);
+        read_frontend_vip_and_port(import, server, 1, service);
         return;
     }
     const char *group_name = statement_get_word(server, 2);
     FOR_STATEMENTS(group, root, "virtual_server_group") {
         if (streq(statement_get_word(group, 1), group_name)) {
             FOR_LINES(line, group) {
-                read_frontend(import, line, 0, service);
+                read_frontend_vip_and_port(import, line, 0, service);
             }
         }
     }
@@ -112,7 +115,9 @@ static bool earlier_frontend_has_same_port(const struct draft_service *server, s
     return false;
 }
 
-/* Returns a copy of a virtual server's service that has no ports, and only the VIPs that `port` is used on.
+/*
+ * Returns a copy of the service that was read from a virtual server. The copy has an empty list of ports,
+ * and only those VIPs on which the virtual server uses `port`.
  */
 static struct draft_service copy_service_for_port(struct import *import, const struct draft_service *server,
                                                   unsigned port)
@@ -147,8 +152,10 @@ static struct draft_service *find_service_with_same_vips(const struct draft *dra
     return NULL;
 }
 
-/* Adds the services for one virtual server. A service has all its ports on all its VIPs, so only ports that
- * are used on the same VIPs share a service. */
+/*
+ * Adds one or more vipd services for one virtual server. A service listens on each of its ports at each of
+ * its VIPs, so two ports share a service only if they are used on the same VIPs.
+ */
 static void split_frontends_into_services(struct import *import, const struct draft_service *server)
 {
     struct draft *draft = &import->draft;
@@ -203,7 +210,9 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
     const struct ka_statement **blocks = NULL;
     size_t n_blocks = 0;
 
-    /* The service uses direct routing only if all backends do. Otherwise it uses NAT, which reaches them all.
+    /*
+     * The service uses direct routing only if all backends do. Otherwise it uses NAT, which works with every
+     * backend.
      */
     service->is_direct = true;
     FOR_STATEMENTS(real_server, server, "real_server") {
@@ -292,7 +301,7 @@ static bool real_server_is_node_itself(const struct import *import, const struct
     if (is_loopback_address(&addr)) {
         return true;
     }
-    /* A real server that the files of two nodes name is a shared backend. */
+    /* If the files of two nodes name the same real server, it is a shared backend and not the node itself. */
     FOR_FIRST(other_config, configs, n_configs) {
         if (other_config == config) {
             continue;
@@ -309,8 +318,11 @@ static bool real_server_is_node_itself(const struct import *import, const struct
     return statement_find_last(real_server, "notify_down") != NULL;
 }
 
-/* Adds a health check of a virtual server's port on the loopback address, for `vip` to require.
- * Returns the check's name, or NULL if no built-in check can replace the real server's checker. */
+/*
+ * Adds a health check that tests a virtual server's port on the loopback address. The caller adds it to the
+ * required checks of `vip`. Returns the check's name, or NULL if no built-in check can replace the real
+ * server's checker.
+ */
 static const char *add_loopback_check(struct import *import, const struct ka_statement *server,
                                       const struct ka_backend_check *backend_check,
                                       const struct draft_vip *vip)
@@ -373,8 +385,10 @@ static void convert_local_server_to_check(struct import *import, const struct ka
 
 /* ------------------------------------------------------------------ virtual servers */
 
-/* Sets service->is_udp from a virtual server's protocol. Returns false after a note if that is neither TCP
- * nor UDP. */
+/*
+ * Sets service->is_udp from a virtual server's protocol. If that is neither TCP nor UDP, adds a note and
+ * returns false.
+ */
 static bool read_server_protocol(struct import *import, const struct ka_statement *server,
                                  struct draft_service *service)
 {

@@ -9,7 +9,7 @@
 #define ANNOUNCE_TIME_MAX_S 86400
 #define GARP_REPEAT_DEFAULT 5 /* keepalived's default for garp_master_repeat */
 #define ANNOUNCE_INTERVAL_MIN_MS 10
-#define ANNOUNCE_INTERVAL_MAX_MS 1000 /* longest wait of a neighbour that has missed an announcement */
+#define ANNOUNCE_INTERVAL_MAX_MS 1000 /* limits the wait of a neighbour that missed a gratuitous ARP */
 
 /* ------------------------------------------------------------------ nodes */
 
@@ -52,8 +52,11 @@ static void read_node_addresses(struct import *import, const struct ka_config *c
 
 /* ------------------------------------------------------------------ announcements */
 
-/* Reads a garp_* keyword, and its global form vrrp_garp_*, from all nodes and instances. vipd has one value
- * for the whole cluster, so this returns the first non-zero value, limited to `min` and `max`, or else 0. */
+/*
+ * Reads a garp_* keyword, and its global form vrrp_garp_*, from all nodes and instances, and clamps each
+ * value to the range `min` to `max`. vipd has one value for the whole cluster, so this returns the first
+ * value that is not 0, or 0 if there is none.
+ */
 static uint32_t read_garp_setting(struct import *import, const struct ka_config *configs, size_t n_configs,
                                   const char *keyword, unsigned min, unsigned max)
 {
@@ -82,7 +85,7 @@ static uint32_t read_garp_setting(struct import *import, const struct ka_config 
     return first_value;
 }
 
-static void read_announcement_settings(struct import *import, const struct ka_config *configs,
+static void read_gratuitous_arp_settings(struct import *import, const struct ka_config *configs,
                                        size_t n_configs)
 {
     struct draft *draft = &import->draft;
@@ -96,8 +99,10 @@ static void read_announcement_settings(struct import *import, const struct ka_co
     if (delay_ms == 0) {
         return;
     }
-    /* keepalived sends a second burst after garp_master_delay. vipd has one evenly spaced series instead, so
-     * the announcements of both bursts are spread over that delay. */
+    /*
+     * keepalived sends a second burst of gratuitous ARP after garp_master_delay. vipd sends one evenly
+     * spaced series instead, so the packets of both bursts are spread over that delay.
+     */
     uint32_t n_per_burst = draft->announce_count != 0 ? draft->announce_count : GARP_REPEAT_DEFAULT;
     uint32_t interval_ms = delay_ms / (2 * n_per_burst - 1);
 
@@ -208,7 +213,7 @@ void keepalived_read_settings(struct import *import, const struct ka_config *con
             read_node_addresses(import, config, instance);
         }
     }
-    read_announcement_settings(import, configs, n_configs);
+    read_gratuitous_arp_settings(import, configs, n_configs);
     FOR_FIRST(config, configs, n_configs) {
         read_mail_settings(import, config->root, has_smtp_alert);
     }

@@ -32,8 +32,10 @@ struct failover_unit
 
 /* ------------------------------------------------------------------ keepalived_weight.c */
 
-/* Converts a failover unit's priorities, tracked weights and preemption to `prefer`, `require` and
- * `failback`. The required health checks are added to the draft. */
+/*
+ * Converts a failover unit's VRRP priorities, tracking weights and preemption to vipd's attributes `prefer`,
+ * `require` and `failback`. The health checks that `require` names are added to the draft.
+ */
 void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement);
 
 /* Returns the VRRP priority that an instance has while all its tracked scripts and processes succeed. */
@@ -41,16 +43,20 @@ unsigned unit_member_get_healthy_priority(const struct unit_member *member);
 
 /* ------------------------------------------------------------------ keepalived_check.c */
 
-/* Converts a tracked script or process to a health check with this weight, unless the draft has that check
- * already. `config` is the first configuration that tracks it.
- * Returns the name of the check, or NULL after a note. */
+/*
+ * Converts a tracked script or process to a health check with this weight, unless the draft has that check
+ * already. `config` is the configuration of the first node that tracks the script or process. Returns the
+ * name of the check. On failure, adds a note and returns NULL.
+ */
 const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_config *config,
                                    const struct ka_tracked *tracked, unsigned weight);
 
 /* ------------------------------------------------------------------ keepalived_hook.c */
 
-/* Generates the programs that call a failover unit's notify scripts, and makes them the user hooks
- * `after-take` and `after-release` of `vip`. */
+/*
+ * Generates the scripts that call a failover unit's notify scripts, and makes them the user hooks
+ * `after-take` and `after-release` of `vip`.
+ */
 void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip);
 
 /* ------------------------------------------------------------------ keepalived_settings.c */

@@ -1,8 +1,10 @@
-/* Supports scripts that keepalived runs as a particular user.
+/*
+ * Supports scripts that keepalived runs as a particular user.
  *
- * vipd has no privilege to change its user, so systemd does it: the generated program of a health check or
- * user hook connects to a socket unit, whose service runs the program again as that user. If these units are
- * not installed, the script runs as the daemon's user. */
+ * vipd has no privilege to change its user, so systemd does that. The script that is generated for a health
+ * check or user hook connects to a systemd socket unit, whose service runs the same script again as that
+ * user. If these units are not installed, the script runs as the daemon's user.
+ */
 
 #include <string.h>
 
@@ -10,8 +12,10 @@
 
 #define USER_NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-/* A user hook needs the environment variables that describe the event. The program sends them to the socket
- * as one line, and the service reads that line from its standard input. */
+/*
+ * A user hook needs the environment variables that describe the event. The generated script sends them to
+ * the systemd socket as one line, and the systemd service reads that line from its standard input.
+ */
 #define PERL_SEND_HOOK_VARIABLES "print $s \"@ENV{qw(VIPD_NODE VIPD_REASON VIPD_STOPPING)}\\n\"; "
 #define SHELL_READ_HOOK_VARIABLES                                                                            \
     "read -r VIPD_NODE VIPD_REASON VIPD_STOPPING; export VIPD_NODE VIPD_REASON VIPD_STOPPING; "

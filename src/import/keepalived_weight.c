@@ -1,14 +1,17 @@
-/* Converts keepalived's priorities and tracking weights to vipd's preferences and weighted health checks.
+/*
+ * Converts keepalived's priorities and tracking weights to vipd's preferences and weighted health checks. A
+ * "tracked object" is a vrrp_script or a vrrp_track_process.
  *
- * In keepalived, an instance's priority is its base priority, plus the positive weight of each tracked object
- * that succeeds, minus the negative weight of each that fails, limited to the range 1 to 254. The instance
- * with the highest priority takes the addresses from a lower one, unless it has nopreempt. An instance of
- * priority 255 ignores every object that is tracked with a weight, and so does an instance in a sync group
- * without sync_group_tracking_weight.
+ * In keepalived, an instance's priority starts at its base priority. An object with a positive weight raises
+ * it while the object succeeds, and one with a negative weight lowers it while the object fails. The result
+ * is limited to the range 1 to 254. The instance with the highest priority takes the addresses from a lower
+ * one, unless it has nopreempt. An instance of priority 255 ignores every object that is tracked with a
+ * weight, and so does an instance in a sync group without sync_group_tracking_weight.
  *
- * In the document, a node's preference is the priority that it has while all objects succeed. A failing check
- * subtracts its weight, whatever the sign was in keepalived. The VIP then moves to a node with a higher
- * preference, and `failback: auto` moves it back. */
+ * In vipd's cluster document, a node's preference is the priority that it has while all objects succeed. A
+ * failing check subtracts its weight, whatever the sign was in keepalived. The VIP then moves to a node with
+ * a higher preference, and `failback: auto` moves it back.
+ */
 
 #include <string.h>
 
@@ -53,7 +56,10 @@ static int clamp_vrrp_priority(int priority)
     return MIN(priority, PRIORITY_MAX);
 }
 
-/* Returns a node's VRRP priority while tracked objects with the total weight `failed_weight` fail. */
+/*
+ * Returns a node's VRRP priority while some of its tracked scripts or processes fail. `failed_weight` is the
+ * sum of their absolute weights.
+ */
 static int compute_effective_priority(const struct node_priority *node, int failed_weight)
 {
     if (node->is_owner) {
@@ -85,7 +91,10 @@ static struct tracked_object *find_or_add_tracked_object(struct unit_priorities 
     return &priorities->objects[priorities->n_objects - 1];
 }
 
-/* Records that a node tracks an object. Only the node's first reference to the object counts. */
+/*
+ * Records the weight with which a node tracks a script or process. If the node refers to it several times,
+ * only the first reference counts.
+ */
 static void record_tracked_weight(struct unit_priorities *priorities, const struct ka_config *config,
                                   const struct ka_tracked *tracked)
 {
@@ -101,9 +110,11 @@ static void record_tracked_weight(struct unit_priorities *priorities, const stru
     }
 }
 
-/* Returns the reason why keepalived ignores an instance's weights, as part of a message, or NULL if it does
- * not. */
-static const char *explain_ignored_weights(const struct ka_instance *instance)
+/*
+ * Returns a phrase for a note that says why keepalived ignores an instance's tracking weights, such as "in a
+ * sync group". Returns NULL if keepalived applies the weights.
+ */
+static const char *explain_why_weights_ignored(const struct ka_instance *instance)
 {
     if (instance->priority == PRIORITY_OWNER) {
         return "at priority 255";
@@ -119,7 +130,7 @@ static void record_instance_priority(struct unit_priorities *priorities, const s
     struct import *import = priorities->unit->import;
     const struct ka_instance *instance = member->instance;
     struct node_priority *node = &priorities->nodes[member->config->node];
-    const char *why_ignored = explain_ignored_weights(instance);
+    const char *why_ignored = explain_why_weights_ignored(instance);
     bool is_owner = instance->priority == PRIORITY_OWNER;
 
     if (!node->is_member) {
@@ -161,7 +172,10 @@ static void record_instance_priority(struct unit_priorities *priorities, const s
 
 /* ------------------------------------------------------------------ weights */
 
-/* Returns the node that is VRRP master while all tracked objects succeed, or -1 if the unit has no node. */
+/*
+ * Returns the node that is VRRP master while all tracked scripts and processes succeed, or -1 if the
+ * failover unit has no node.
+ */
 static int find_master_node(const struct unit_priorities *priorities)
 {
     const struct node_priority *nodes = priorities->nodes;
@@ -178,8 +192,10 @@ static int find_master_node(const struct unit_priorities *priorities)
     return master;
 }
 
-/* Returns whether a check with this weight ranks every pair of nodes as keepalived does, when the tracked
- * object fails on one node of the pair. */
+/*
+ * Returns whether a vipd check with this weight ranks every pair of nodes as keepalived does, when the
+ * tracked script or process fails on one node of the pair.
+ */
 static bool weight_preserves_node_order(const struct unit_priorities *priorities,
                                         const struct tracked_object *object, int weight)
 {
@@ -205,8 +221,11 @@ static bool weight_preserves_node_order(const struct unit_priorities *priorities
     return true;
 }
 
-/* Returns a weight for the check that ranks the nodes as keepalived does. The object's weight on `node` is
- * tried first, and is also returned, after a warning, if no weight achieves that ranking. */
+/*
+ * Returns a weight with which vipd's check ranks the nodes as keepalived does. The weight that is configured
+ * on `node` is tried first. If no weight achieves that ranking, adds a warning and returns the configured
+ * weight.
+ */
 static int choose_check_weight(const struct unit_priorities *priorities, const struct tracked_object *object,
                                int node)
 {
@@ -227,7 +246,7 @@ static int choose_check_weight(const struct unit_priorities *priorities, const s
     return configured;
 }
 
-/* The effect in keepalived when a tracked object fails on the VRRP master. */
+/* What happens in keepalived when a tracked script or process fails on the VRRP master. */
 enum failure_effect
 {
     FAILURE_KEEPS_MASTER,         /* The master still has the highest priority. */
@@ -236,7 +255,7 @@ enum failure_effect
     FAILURE_MOVES_ADDRESSES,
 };
 
-static enum failure_effect predict_failure_on_master(const struct unit_priorities *priorities,
+static enum failure_effect predict_effect_of_master_failure(const struct unit_priorities *priorities,
                                                      const struct tracked_object *object, int master)
 {
     int lowered_priority = compute_effective_priority(&priorities->nodes[master], object->weight[master]);
@@ -256,8 +275,10 @@ static enum failure_effect predict_failure_on_master(const struct unit_prioritie
     return effect;
 }
 
-/* Adds the check for a tracked object to `require`. With weight 0, the VIP leaves a node where the check
- * fails. */
+/*
+ * Adds the health check for a tracked script or process to the attribute `require`. With weight 0, the VIP
+ * leaves a node where the check fails.
+ */
 static void add_required_check(const struct unit_priorities *priorities, const struct tracked_object *object,
                                int weight, struct draft_placement *placement)
 {
@@ -287,7 +308,9 @@ static bool is_user_written_script(const struct ka_tracked *tracked)
     return command[0] == '/';
 }
 
-/* Converts a tracked object to an entry of `require`, with a weight that moves the VIP as keepalived would.
+/*
+ * Converts a tracked script or process to an entry of the attribute `require`, with a weight that moves the
+ * VIP as keepalived would.
  */
 static void convert_tracked_object(const struct unit_priorities *priorities,
                                    const struct tracked_object *object, int master,
@@ -312,7 +335,7 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
         return;
     }
     if (node == master) {
-        enum failure_effect effect = predict_failure_on_master(priorities, object, master);
+        enum failure_effect effect = predict_effect_of_master_failure(priorities, object, master);
         bool is_only_object = priorities->n_objects == 1;
 
         if (effect != FAILURE_MOVES_ADDRESSES && is_only_object && is_user_written_script(tracked)) {

@@ -79,7 +79,7 @@ static const char *parse_yaml_value(struct import *import, const char **cursor, 
 }
 
 /* Stores an environment variable when a `value` key directly follows a `name` key. */
-static void handle_key_and_value(struct manifest *manifest, const char *key, const char *value,
+static void collect_env_variable(struct manifest *manifest, const char *key, const char *value,
                                  struct place at)
 {
     if (streq(key, "name")) {
@@ -117,7 +117,7 @@ static void parse_manifest_line(struct manifest *manifest, const char *line, str
         const char *key = IMPORT_COPY(manifest->import, line, key_len);
         line = colon + 1;
         const char *value = parse_yaml_value(manifest->import, &line, is_flow_map ? ",}" : "");
-        handle_key_and_value(manifest, key, value, at);
+        collect_env_variable(manifest, key, value, at);
     } while (is_flow_map && *line == ',');
 }
 
@@ -133,7 +133,7 @@ static void parse_manifest(struct manifest *manifest, const struct import_source
 
 /* Returns the last non-empty environment variable called `name` or `old_name`, or NULL if there is none.
  * `old_name` is the variable's name in older versions of kube-vip, and may be NULL. */
-static const struct manifest_variable *find_variable(const struct manifest *manifest, const char *name,
+static const struct manifest_variable *find_env_variable(const struct manifest *manifest, const char *name,
                                                      const char *old_name)
 {
     const struct manifest_variable *found = NULL;
@@ -149,25 +149,28 @@ static const struct manifest_variable *find_variable(const struct manifest *mani
     return found;
 }
 
-static bool is_variable_true(const struct manifest *manifest, const char *name)
+static bool is_env_variable_true(const struct manifest *manifest, const char *name)
 {
-    const struct manifest_variable *variable = find_variable(manifest, name, NULL);
+    const struct manifest_variable *variable = find_env_variable(manifest, name, NULL);
 
     return variable != NULL && strcasecmp(variable->value, "true") == 0;
 }
 
 /* ------------------------------------------------------------------ conversion to the draft */
 
-/* Makes kube-vip's AS number that of the nodes. The BGP peers go into a note only, because a node's file
- * needs them only if they are not its default gateways. */
+/*
+ * Imports kube-vip's AS number as the AS number of the vipd nodes. The BGP peers are only reported in a
+ * note: vipd peers with a node's default gateways, so the node's configuration file needs to list only other
+ * routers.
+ */
 static void read_bgp_settings(const struct manifest *manifest)
 {
     struct import *import = manifest->import;
-    const struct manifest_variable *as = find_variable(manifest, "bgp_as", NULL);
-    const struct manifest_variable *peers = find_variable(manifest, "bgp_peers", "bgp_peeraddress");
+    const struct manifest_variable *as = find_env_variable(manifest, "bgp_as", NULL);
+    const struct manifest_variable *peers = find_env_variable(manifest, "bgp_peers", "bgp_peeraddress");
     struct text addresses = {.arena = &import->arena};
 
-    if (!is_variable_true(manifest, "bgp_enable")) {
+    if (!is_env_variable_true(manifest, "bgp_enable")) {
         return;
     }
     import->draft.bgp_as = DEFAULT_BGP_AS;
@@ -210,21 +213,23 @@ static void report_unsupported_features(const struct manifest *manifest)
     };
 
     FOR_ALL(feature, FEATURES) {
-        const struct manifest_variable *variable = find_variable(manifest, feature->variable, NULL);
+        const struct manifest_variable *variable = find_env_variable(manifest, feature->variable, NULL);
 
-        if (is_variable_true(manifest, feature->variable)) {
+        if (is_env_variable_true(manifest, feature->variable)) {
             import_add_note(manifest->import, IMPORT_LOST, variable->at, variable->name, "%s",
                             feature->advice);
         }
     }
 }
 
-/* Adds a TCP check of the node's own API server, unless the draft has a check with that target already.
- * Returns the name of the check, or NULL after a note. */
+/*
+ * Adds a TCP health check of the node's own Kubernetes API server, unless the draft has a check with that
+ * target already. Returns the name of the check. On failure, adds a note and returns NULL.
+ */
 static const char *add_api_server_check(const struct manifest *manifest, struct place at)
 {
     struct import *import = manifest->import;
-    const struct manifest_variable *port = find_variable(manifest, "port", NULL);
+    const struct manifest_variable *port = find_env_variable(manifest, "port", NULL);
     struct draft_check check = {.kind = CHECK_TCP, .target = "127.0.0.1:" DEFAULT_API_PORT, .at = at};
 
     if (port != NULL) {
@@ -247,13 +252,16 @@ static const char *add_api_server_check(const struct manifest *manifest, struct 
     return draft_add_check(import, &check);
 }
 
-/* Returns the interface for the VIP of the API servers, or NULL if the document is to name none. */
+/*
+ * Returns the interface for the VIP of the Kubernetes API servers, or NULL if the cluster document should
+ * leave the interface unset.
+ */
 static const char *find_vip_interface(const struct manifest *manifest)
 {
-    const struct manifest_variable *interface = find_variable(manifest, "vip_interface", NULL);
+    const struct manifest_variable *interface = find_env_variable(manifest, "vip_interface", NULL);
 
     /* With BGP, vipd uses the interface towards the router, whereas kube-vip may have put the VIP on lo. */
-    if (interface == NULL || is_variable_true(manifest, "bgp_enable")) {
+    if (interface == NULL || is_env_variable_true(manifest, "bgp_enable")) {
         return NULL;
     }
     if (strlen(interface->value) >= DEV_SIZE) {
@@ -292,7 +300,7 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
         .name = UNIQUE_NAME(import, vips, "kube-api"),
         .address = prefix,
         .dev = dev,
-        .is_bgp = is_variable_true(manifest, "bgp_enable"),
+        .is_bgp = is_env_variable_true(manifest, "bgp_enable"),
         .group = DRAFT_NO_GROUP,
         .nodes = nodes,
         .wish.failback_ms = DRAFT_FAILBACK_UNSET,
@@ -317,7 +325,7 @@ static void import_manifest(struct import *import, const struct import_source *s
     report_unsupported_features(&manifest);
     read_bgp_settings(&manifest);
 
-    const struct manifest_variable *addresses = find_variable(&manifest, "address", "vip_address");
+    const struct manifest_variable *addresses = find_env_variable(&manifest, "address", "vip_address");
     if (addresses == NULL) {
         import_add_note(import, IMPORT_WARNING, whole_file, "address",
                         "no address of API servers stands in it");

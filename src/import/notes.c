@@ -6,8 +6,10 @@
 
 #include "import/import_private.h"
 
-/* One message about one keyword is shown for at most this many lines. The last of these notes counts the
- * lines that are left out. */
+/*
+ * If the same message about the same keyword applies to many input lines, at most this many notes are shown.
+ * The last of them says how many more lines were left out.
+ */
 #define NOTE_REPEATS_MAX 8
 
 void import_add_note(struct import *import, enum import_severity severity, struct place at,

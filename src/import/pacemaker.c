@@ -47,7 +47,7 @@ static bool element_has_tag(const struct xml_element *element, const char *tag)
 }
 
 /* Returns the value of an XML attribute, or "" if the element does not have it. */
-static const char *get_attribute(const struct xml_element *element, const char *name)
+static const char *get_attribute_or_empty(const struct xml_element *element, const char *name)
 {
     const char *value = xml_find_attribute(element, name);
 
@@ -64,8 +64,11 @@ static const struct xml_element *find_element_by_tag(const struct cib *cib, cons
     return element;
 }
 
-/* Looks up a name-value pair in those children of `element` that have the tag `set_tag`. Returns the value,
- * or NULL if `element` is NULL, there is no such pair, or a rule limits the pair to some nodes. */
+/*
+ * Looks up a name-value pair (an nvpair element) in those children of `element` that have the tag `set_tag`.
+ * Returns the value. Returns NULL if `element` is NULL, if there is no such pair, or if a Pacemaker rule
+ * limits the pair to some nodes.
+ */
 static const char *find_nvpair_value(const struct xml_element *element, const char *set_tag, const char *name)
 {
     if (element == NULL) {
@@ -79,8 +82,8 @@ static const char *find_nvpair_value(const struct xml_element *element, const ch
             if (element_has_tag(pair, "rule")) {
                 break;
             }
-            if (streq(get_attribute(pair, "name"), name)) {
-                return get_attribute(pair, "value");
+            if (streq(get_attribute_or_empty(pair, "name"), name)) {
+                return get_attribute_or_empty(pair, "value");
             }
         }
     }
@@ -98,7 +101,7 @@ static const struct xml_element *find_resource_template(const struct cib *cib,
     }
     for (const struct xml_element *element = cib->root; element != NULL;
          element = xml_next_element(cib->root, element)) {
-        if (element_has_tag(element, "template") && streq(get_attribute(element, "id"), id)) {
+        if (element_has_tag(element, "template") && streq(get_attribute_or_empty(element, "id"), id)) {
             return element;
         }
     }
@@ -161,7 +164,7 @@ static int parse_score(const char *text)
     return (int)(is_negative ? -magnitude : magnitude);
 }
 
-static struct place get_element_position(const struct cib *cib, const struct xml_element *element)
+static struct place get_element_file_and_line(const struct cib *cib, const struct xml_element *element)
 {
     return (struct place){cib->file, element->line};
 }
@@ -212,8 +215,8 @@ static void read_address_resource(struct cib *cib, const struct xml_element *res
 {
     struct import *import = cib->import;
     struct cib_address address = {
-        .element = resource, .name = get_attribute(resource, "id"), .group = group, .unit = cib->n_addresses};
-    struct place at = get_element_position(cib, resource);
+        .element = resource, .name = get_attribute_or_empty(resource, "id"), .group = group, .unit = cib->n_addresses};
+    struct place at = get_element_file_and_line(cib, resource);
     const char *ip = find_instance_attribute(cib, resource, "ip");
 
     if (ip == NULL) {
@@ -252,16 +255,16 @@ static void read_primitive_resource(struct cib *cib, const struct xml_element *r
     const struct xml_element *group = element_has_tag(resource->parent, "group") ? resource->parent : NULL;
     const struct xml_element *container = group != NULL ? group->parent : resource->parent;
     const struct xml_element *template = find_resource_template(cib, resource);
-    const char *type = get_attribute(template != NULL ? template : resource, "type");
-    const char *name = get_attribute(resource, "id");
-    struct place at = get_element_position(cib, resource);
+    const char *type = get_attribute_or_empty(template != NULL ? template : resource, "type");
+    const char *name = get_attribute_or_empty(resource, "id");
+    struct place at = get_element_file_and_line(cib, resource);
     bool is_address = word_list_contains("IPaddr2 IPaddr IPv6addr", type);
 
     if (!is_address && !streq(type, "IPsrcaddr")) {
         import_add_note(cib->import, IMPORT_LOST, at, name,
                         "%s:%s stays with Pacemaker, or systemd starts it on every node; a check that the "
                         "VIP requires takes it away where the service is not well",
-                        get_attribute(resource, "class"), type);
+                        get_attribute_or_empty(resource, "class"), type);
     } else if (element_has_tag(container, "clone")) {
         import_add_note(cib->import, IMPORT_LOST, at, name,
                         "an address that several nodes have at a time (clusterip_hash) cannot be a VIP");
@@ -278,11 +281,11 @@ static void collect_cib_elements(struct cib *cib)
     for (const struct xml_element *element = cib->root; element != NULL;
          element = xml_next_element(cib->root, element)) {
         if (element_has_tag(element, "node") && element_has_tag(element->parent, "nodes")) {
-            const char *name = get_attribute(element, "uname");
+            const char *name = get_attribute_or_empty(element, "uname");
 
             if (name[0] != '\0') {
                 draft_find_or_add_node(import, draft_sanitize_name(import, name), true,
-                                       get_element_position(cib, element));
+                                       get_element_file_and_line(cib, element));
             }
         } else if (element_has_tag(element, "primitive")) {
             read_primitive_resource(cib, element);
@@ -298,14 +301,19 @@ static void collect_cib_elements(struct cib *cib)
 
 /* ------------------------------------------------------------------ colocation */
 
-/* Returns whether a resource id in a constraint refers to an address, directly or through its group. */
-static bool address_matches_id(const struct cib_address *address, const char *id)
+/*
+ * Returns whether a resource id in a constraint is that of an IP address resource or of its resource group.
+ */
+static bool address_has_resource_id(const struct cib_address *address, const char *id)
 {
     return streq(address->name, id) ||
-           (address->group != NULL && streq(get_attribute(address->group, "id"), id));
+           (address->group != NULL && streq(get_attribute_or_empty(address->group, "id"), id));
 }
 
-/* Merges the failover units of two addresses. The merged unit is identified by the lower index. */
+/*
+ * Merges the failover units (sets of addresses that move together) of two addresses. Each unit is identified
+ * by the index of its first address, so the merged unit gets the lower one.
+ */
 static void merge_failover_units(struct cib *cib, const struct cib_address *a, const struct cib_address *b)
 {
     size_t kept = MIN(a->unit, b->unit);
@@ -324,14 +332,14 @@ static int get_colocation_score(const struct xml_element *constraint)
     if (!element_has_tag(constraint, "rsc_colocation")) {
         return 0;
     }
-    return parse_score(get_attribute(constraint, "score"));
+    return parse_score(get_attribute_or_empty(constraint, "score"));
 }
 
-static bool colocation_matches_pair(const struct xml_element *constraint, const struct cib_address *address,
+static bool colocation_names_both_addresses(const struct xml_element *constraint, const struct cib_address *address,
                                     const struct cib_address *other)
 {
-    return address_matches_id(address, get_attribute(constraint, "rsc")) &&
-           address_matches_id(other, get_attribute(constraint, "with-rsc"));
+    return address_has_resource_id(address, get_attribute_or_empty(constraint, "rsc")) &&
+           address_has_resource_id(other, get_attribute_or_empty(constraint, "with-rsc"));
 }
 
 /* Merges the failover units of the addresses that a constraint puts on the same node. */
@@ -342,14 +350,17 @@ static void apply_positive_colocation(struct cib *cib, const struct xml_element 
     }
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
         FOR_FIRST(other, cib->addresses, cib->n_addresses) {
-            if (colocation_matches_pair(constraint, address, other)) {
+            if (colocation_names_both_addresses(constraint, address, other)) {
                 merge_failover_units(cib, address, other);
             }
         }
     }
 }
 
-/* Sets `apart-from` for the addresses that a constraint puts on different nodes. Their VIPs must exist. */
+/*
+ * Sets the attribute `apart-from` for the addresses that a constraint puts on different nodes. Their VIPs
+ * must already be in the draft.
+ */
 static void apply_negative_colocation(struct cib *cib, const struct xml_element *constraint)
 {
     struct draft *draft = &cib->import->draft;
@@ -359,7 +370,7 @@ static void apply_negative_colocation(struct cib *cib, const struct xml_element 
     }
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
         FOR_FIRST(other, cib->addresses, cib->n_addresses) {
-            if (!colocation_matches_pair(constraint, address, other) || address->unit == other->unit) {
+            if (!colocation_names_both_addresses(constraint, address, other) || address->unit == other->unit) {
                 continue;
             }
             struct draft_vip *vip = &draft->vips[address->vip];
@@ -441,8 +452,8 @@ static const char *find_location_node(const struct xml_element *location)
     if (expression == NULL || expression->next != NULL) {
         return NULL;
     }
-    if (!streq(get_attribute(expression, "attribute"), "#uname") ||
-        !streq(get_attribute(expression, "operation"), "eq")) {
+    if (!streq(get_attribute_or_empty(expression, "attribute"), "#uname") ||
+        !streq(get_attribute_or_empty(expression, "operation"), "eq")) {
         return NULL;
     }
     return xml_find_attribute(expression, "value");
@@ -453,13 +464,13 @@ static int get_location_score(const struct xml_element *location)
 {
     bool has_rule = xml_find_attribute(location, "node") == NULL && location->first_child != NULL;
 
-    return parse_score(get_attribute(has_rule ? location->first_child : location, "score"));
+    return parse_score(get_attribute_or_empty(has_rule ? location->first_child : location, "score"));
 }
 
-static bool unit_matches_id(const struct cib *cib, size_t unit, const char *id)
+static bool unit_has_resource_id(const struct cib *cib, size_t unit, const char *id)
 {
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
-        if (address->unit == unit && address_matches_id(address, id)) {
+        if (address->unit == unit && address_has_resource_id(address, id)) {
             return true;
         }
     }
@@ -474,7 +485,10 @@ struct location_scores
     uint64_t enabled_nodes; /* nodes that have a constraint with a positive score */
 };
 
-/* Adds up the location constraints of a failover unit. Nodes that only a constraint names join the draft. */
+/*
+ * Adds up the scores of the location constraints of a failover unit, for each node. If a constraint names a
+ * node that is not in the draft yet, the node is added.
+ */
 static struct location_scores sum_location_scores(const struct cib *cib, size_t unit)
 {
     struct import *import = cib->import;
@@ -487,11 +501,11 @@ static struct location_scores sum_location_scores(const struct cib *cib, size_t 
             continue;
         }
         const char *name = find_location_node(location);
-        if (name == NULL || !unit_matches_id(cib, unit, get_attribute(location, "rsc"))) {
+        if (name == NULL || !unit_has_resource_id(cib, unit, get_attribute_or_empty(location, "rsc"))) {
             continue;
         }
         int node = draft_find_or_add_node(import, draft_sanitize_name(import, name), true,
-                                          get_element_position(cib, location));
+                                          get_element_file_and_line(cib, location));
         if (node == DRAFT_NO_NODE) {
             continue;
         }
@@ -507,8 +521,11 @@ static struct location_scores sum_location_scores(const struct cib *cib, size_t 
     return scores;
 }
 
-/* Converts the location scores of a failover unit to preferences, shifted so that none is negative, and
- * derives `failback` from the stickiness. Returns the nodes that may hold the unit, or 0 for all nodes. */
+/*
+ * Converts the location scores of a failover unit to node preferences, shifted so that none is negative, and
+ * derives `failback` from the resource-stickiness. Returns the bit set of the nodes that may hold the unit's
+ * VIPs, or 0 for all nodes.
+ */
 static uint64_t convert_location_scores(const struct cib *cib, size_t unit, struct draft_placement *placement)
 {
     const struct draft *draft = &cib->import->draft;
@@ -567,11 +584,11 @@ static int add_group_for_unit(struct cib *cib, size_t unit, const struct draft_p
     if (draft->n_groups >= GROUPS_MAX) {
         return DRAFT_NO_GROUP;
     }
-    const char *name = named->group != NULL ? get_attribute(named->group, "id") : named->name;
+    const char *name = named->group != NULL ? get_attribute_or_empty(named->group, "id") : named->name;
     struct draft_group group = {
         .name = UNIQUE_NAME(import, groups, name),
         .wish = *placement,
-        .at = get_element_position(cib, named->element),
+        .at = get_element_file_and_line(cib, named->element),
     };
     APPEND(import, draft->groups, draft->n_groups, group);
     return (int)draft->n_groups - 1;
@@ -598,7 +615,7 @@ static void add_vips_for_unit(struct cib *cib, size_t unit)
             .nodes = nodes,
             .is_disabled =
                 strcasecmp(get_meta_attribute(cib, address->element, "target-role"), "Stopped") == 0,
-            .at = get_element_position(cib, address->element),
+            .at = get_element_file_and_line(cib, address->element),
         };
         if (group == DRAFT_NO_GROUP) {
             vip.wish = placement;
@@ -610,10 +627,10 @@ static void add_vips_for_unit(struct cib *cib, size_t unit)
 
 /* ------------------------------------------------------------------ other constraints and resources */
 
-static bool any_address_matches_id(const struct cib *cib, const char *id)
+static bool any_address_has_resource_id(const struct cib *cib, const char *id)
 {
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
-        if (address_matches_id(address, id)) {
+        if (address_has_resource_id(address, id)) {
             return true;
         }
     }
@@ -627,7 +644,7 @@ static void report_unsupported_constraint(const struct cib *cib, const struct xm
     static const char UNSUPPORTED_FORM[] =
         "rules, sets and patterns are not read: give the VIPs that are meant a group, `prefer`, or a check "
         "(like `ping: gateway` in place of pingd)";
-    struct place at = get_element_position(cib, constraint);
+    struct place at = get_element_file_and_line(cib, constraint);
 
     if (element_has_tag(constraint, "rsc_location")) {
         if (find_location_node(constraint) == NULL) {
@@ -636,12 +653,12 @@ static void report_unsupported_constraint(const struct cib *cib, const struct xm
         return;
     }
     bool is_order = element_has_tag(constraint, "rsc_order");
-    const char *dependent = get_attribute(constraint, is_order ? "then" : "rsc");
-    const char *dependency = get_attribute(constraint, is_order ? "first" : "with-rsc");
+    const char *dependent = get_attribute_or_empty(constraint, is_order ? "then" : "rsc");
+    const char *dependency = get_attribute_or_empty(constraint, is_order ? "first" : "with-rsc");
 
     if (dependent[0] == '\0' || dependency[0] == '\0') {
         import_add_note(cib->import, IMPORT_LOST, at, constraint->name, "%s", UNSUPPORTED_FORM);
-    } else if (any_address_matches_id(cib, dependent) && !any_address_matches_id(cib, dependency)) {
+    } else if (any_address_has_resource_id(cib, dependent) && !any_address_has_resource_id(cib, dependency)) {
         import_add_note(cib->import, IMPORT_LOST, at, dependent,
                         "it depends on %s, which is no address: a check of that, in `require`, does the same",
                         dependency);
@@ -659,8 +676,8 @@ static void read_ipsrcaddr_resource(struct cib *cib, const struct xml_element *r
         vip = draft_find_vip(&cib->import->draft, &prefix.addr);
     }
     if (vip == NULL) {
-        import_add_note(cib->import, IMPORT_LOST, get_element_position(cib, resource),
-                        get_attribute(resource, "id"), "%s is no address of an IPaddr2",
+        import_add_note(cib->import, IMPORT_LOST, get_element_file_and_line(cib, resource),
+                        get_attribute_or_empty(resource, "id"), "%s is no address of an IPaddr2",
                         ip != NULL ? ip : "it");
         return;
     }
@@ -682,7 +699,7 @@ static void convert_cib_to_draft(struct cib *cib)
     }
     for (const struct xml_element *element = cib->root; element != NULL;
          element = xml_next_element(cib->root, element)) {
-        if (element_has_tag(element, "primitive") && streq(get_attribute(element, "type"), "IPsrcaddr")) {
+        if (element_has_tag(element, "primitive") && streq(get_attribute_or_empty(element, "type"), "IPsrcaddr")) {
             read_ipsrcaddr_resource(cib, element);
         }
     }

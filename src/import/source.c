@@ -131,8 +131,10 @@ static bool any_line_begins_with(const char *text, const char *keywords)
     return false;
 }
 
-/* A file belongs to CTDB if most of its lines begin with an address. It is public_addresses if one of these
- * has a prefix length, and otherwise the list of nodes. */
+/*
+ * Detects CTDB's files, in which most lines begin with an IP address. If one of these addresses has a prefix
+ * length, the file is CTDB's `public_addresses`; otherwise it is CTDB's list of nodes.
+ */
 static enum source_kind detect_ctdb_file_kind(const char *text)
 {
     unsigned n_addresses = 0;
@@ -289,8 +291,10 @@ const char *source_guess_node_name(struct import *import, const char *configured
 {
     struct text candidates = {.arena = &import->arena};
 
-    /* The candidates are listed one to a line. The paths /tmp/lb1.conf, keepalived.conf.lb1 and
-     * lb1/keepalived.conf all lead to the name "lb1". */
+    /*
+     * The candidate names are collected in one string, one on each line. The paths /tmp/lb1.conf,
+     * keepalived.conf.lb1 and lb1/keepalived.conf all lead to the name "lb1".
+     */
     text_append_format(&candidates, "%s\n", configured_name);
     for (const char *part = path_skip_directory(path); *part != '\0'; part = string_skip_past(part, '.')) {
         text_append_format(&candidates, "%.*s\n", (int)strcspn(part, "."), part);

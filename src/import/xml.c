@@ -24,7 +24,7 @@ struct xml_reader
     int depth;
 };
 
-static void handle_start_tag(void *user, const char *name, const char **attributes)
+static void open_element_at_start_tag(void *user, const char *name, const char **attributes)
 {
     struct xml_reader *reader = user;
     struct import *import = reader->import;
@@ -60,7 +60,7 @@ static void handle_start_tag(void *user, const char *name, const char **attribut
     }
 }
 
-static void handle_end_tag(void *user, const char *name)
+static void close_element_at_end_tag(void *user, const char *name)
 {
     struct xml_reader *reader = user;
 
@@ -76,7 +76,7 @@ struct xml_element *xml_parse_source(struct import *import, const struct import_
         abort();
     }
     XML_SetUserData(reader.parser, &reader);
-    XML_SetElementHandler(reader.parser, handle_start_tag, handle_end_tag);
+    XML_SetElementHandler(reader.parser, open_element_at_start_tag, close_element_at_end_tag);
     if (XML_Parse(reader.parser, source->bytes, (int)source->size, XML_TRUE) != XML_STATUS_OK) {
         struct place at = {source->path, (int)XML_GetCurrentLineNumber(reader.parser)};
 

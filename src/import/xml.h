@@ -18,7 +18,10 @@ struct xml_element
     struct xml_element *next;
 };
 
-/* Parses an input file as XML. Returns the root element in the arena, or NULL after an error note. */
+/*
+ * Parses an input file as XML. Returns the root element, which is in the import's arena. On failure, adds an
+ * error note and returns NULL.
+ */
 struct xml_element *xml_parse_source(struct import *import, const struct import_source *source);
 
 /* Returns the value of an element's attribute, or NULL if the element does not have it. */

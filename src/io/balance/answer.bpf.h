@@ -1,6 +1,9 @@
 /* Part of balance.bpf.c: handles replies from backends to clients. */
 
-/* Writes the tuple of the client's packets to the VIP, which is the flow's key, to work->reply. */
+/*
+ * Builds the key of the flow that a backend's reply belongs to, in work->reply. The key is the tuple of the
+ * packets that the client sends to the VIP.
+ */
 static __always_inline void build_flow_key_from_reply(struct work *work, const struct origin *origin)
 {
     work->reply.source[0] = origin->client[0];
@@ -26,8 +29,11 @@ static __always_inline void build_reversed_tuple(struct work *work)
     work->reply.family = work->packet.family;
 }
 
-/* Updates the flow for a backend's reply, on FIN or RST and otherwise once a second. A backend may send for a
- * long time while its client is idle. */
+/*
+ * Updates a flow's last-seen time and flags for a backend's reply: on FIN or RST, and otherwise once a
+ * second. Replies must keep the flow alive, because a backend may send for a long time while its client is
+ * idle.
+ */
 static __always_inline void update_flow_for_reply(struct work *work, struct origin *origin)
 {
     bool ends = work->tcp_flags & (TCP_FIN | TCP_RST);

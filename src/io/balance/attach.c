@@ -1,5 +1,8 @@
-/* Attaches the load balancer's programs to interfaces, directly after the packet fence. If the fence is at
- * the tcx hook, the programs are attached there too; otherwise they are tc filters. */
+/*
+ * Attaches the load balancer's eBPF programs to interfaces, directly after the packet fence (the eBPF
+ * program that enforces the lease). If the fence is at the tcx hook, the programs are attached there too;
+ * otherwise they are tc filters.
+ */
 
 #include <errno.h>
 #include <string.h>
@@ -17,27 +20,29 @@ int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side
     return fence_set_error_if_failed(err, "%s: cannot read its tc filters", dev);
 }
 
-/* The program at the ingress of `lo` handles what this host's own processes send to a VIP on this host. `lo`
- * has no packet fence, because these packets do not leave the host; they pass the fence of the VIP's
- * interface afterwards. The program is a tc filter, and is also attached to the tcx hook if foreign programs
- * are there. */
+/*
+ * The eBPF program at the ingress of `lo` handles the packets that this host's own processes send to a VIP
+ * on this host. `lo` has no packet fence, because these packets do not leave the host; they pass the fence
+ * of the VIP's interface afterwards. The program is a tc filter. If other software has programs at the tcx
+ * hook, which runs before tc filters, it is also attached there, ahead of them.
+ */
 #define LO_FILTER_PRIORITY 1
 #define LO_NAME "lo"
 
-static bool is_other_program_first_on_lo(const struct balance *balance)
+static bool is_other_tcx_program_first_on_lo(const struct balance *balance)
 {
     struct tcx_list list;
     return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) == 0 && list.n > 0 && list.ids[0] != balance->lo_id;
 }
 
-static int check_lo_program(const struct balance *balance)
+static int check_lo_program_attached(const struct balance *balance)
 {
     struct fence_hook hook;
     int err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_IN, &hook);
     if (err) {
         return err;
     }
-    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id || is_other_program_first_on_lo(balance)) {
+    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id || is_other_tcx_program_first_on_lo(balance)) {
         return fence_set_error(FENCE_ABSENT, "%s: the program of services is not there", LO_NAME);
     }
     return 0;
@@ -67,13 +72,16 @@ static int attach_lo_program(const struct balance *balance)
         return err;
     }
     err = install_lo_filter(balance, &hook);
-    if (err == 0 && is_other_program_first_on_lo(balance)) {
+    if (err == 0 && is_other_tcx_program_first_on_lo(balance)) {
         err = tcx_attach_program(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
     }
     return fence_set_error_if_failed(err, LO_NAME ": cannot attach the program of services");
 }
 
-/* Also removes the qdisc of `lo`, if vipd has created it and no foreign filter uses it. */
+/*
+ * Detaches the load balancer's eBPF programs from `lo`. Also removes the qdisc of `lo`, if vipd has created
+ * it and no filter of other software uses it.
+ */
 static int remove_lo_programs(void)
 {
     struct fence_hook ingress, egress;
@@ -155,12 +163,15 @@ static int remove_all_filters(const char *dev, unsigned ifindex, enum fence_side
     return remove_listed_filters(dev, ifindex, side, &hook, 0);
 }
 
-/* Attaches the program as a tc filter. An old filter in the right position is replaced atomically; otherwise
- * the new filter is added before the old one is removed.
+/*
+ * Attaches the eBPF program as a tc filter. An old filter in the right position is replaced atomically;
+ * otherwise the new filter is added before the old one is removed.
  *
- * If a foreign filter is between the packet fence and the old filter, the new one gets the fence's priority.
- * The newest filter of a priority runs first, so it precedes the fence until the fence is attached again. */
-static int attach_as_filter(const struct balance *balance, const char *dev, unsigned ifindex,
+ * If a filter of other software is between the packet fence and the old filter, the new filter gets the
+ * fence's priority. Within a priority the newest filter runs first, so the new filter runs before the fence
+ * until the fence is attached again.
+ */
+static int attach_as_tc_filter(const struct balance *balance, const char *dev, unsigned ifindex,
                             enum fence_side side)
 {
     struct fence_hook hook = {0};
@@ -210,7 +221,7 @@ static int attach_after_fence(const struct balance *balance, const char *dev, un
 {
     uint32_t tcx_fence_id = fence_first(balance->fence, (int)ifindex, side);
     if (!tcx_fence_id) {
-        return attach_as_filter(balance, dev, ifindex, side);
+        return attach_as_tc_filter(balance, dev, ifindex, side);
     }
     int err = tcx_attach_program((int)ifindex, side, balance->prog_fd[side], tcx_fence_id);
     if (err < 0) {
@@ -221,7 +232,7 @@ static int attach_after_fence(const struct balance *balance, const char *dev, un
 }
 
 /* Detaches the programs from ingress and egress. Continues after an error, and returns the first one. */
-static int detach_both_sides(const char *dev, unsigned ifindex)
+static int detach_ingress_and_egress(const char *dev, unsigned ifindex)
 {
     int first_err = 0;
 
@@ -249,9 +260,11 @@ int balance_attach(struct balance *balance, const char *dev)
         return attach_lo_program(balance);
     }
     if (interface_is_port(ifindex)) {
-        return detach_both_sides(dev, ifindex);
+        return detach_ingress_and_egress(dev, ifindex);
     }
-    /* The second pass finds foreign filters between the packet fence and a filter that the first has added.
+    /*
+     * The first pass may add a filter that has a filter of other software between itself and the packet
+     * fence. The second pass detects and corrects that.
      */
     for (int pass = 0; pass < 2; pass++) {
         for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
@@ -280,7 +293,7 @@ static bool has_balancer_at_tcx(unsigned ifindex, enum fence_side side)
 }
 
 /* A port of a bridge or bond must have no program of the load balancer. */
-static int check_port_has_no_program(const char *dev, unsigned ifindex, enum fence_side side)
+static int check_bridge_or_bond_port_unused(const char *dev, unsigned ifindex, enum fence_side side)
 {
     struct fence_hook hook;
 
@@ -295,7 +308,7 @@ static int check_port_has_no_program(const char *dev, unsigned ifindex, enum fen
     return 0;
 }
 
-static int check_tcx_position(const struct balance *balance, const char *dev, unsigned ifindex,
+static int check_tcx_follows_fence(const struct balance *balance, const char *dev, unsigned ifindex,
                               enum fence_side side)
 {
     struct tcx_list list;
@@ -317,7 +330,7 @@ static int check_tcx_position(const struct balance *balance, const char *dev, un
     return 0;
 }
 
-static int check_filter_position(const struct balance *balance, const char *dev, unsigned ifindex,
+static int check_filter_follows_fence(const struct balance *balance, const char *dev, unsigned ifindex,
                                  enum fence_side side)
 {
     struct fence_hook hook, fence;
@@ -347,17 +360,17 @@ int balance_check_attached(const struct balance *balance, const char *dev)
         return fence_set_error(-ENODEV, "%s: no such interface", dev);
     }
     if (ifindex == LO_IFINDEX) {
-        return check_lo_program(balance);
+        return check_lo_program_attached(balance);
     }
     bool is_port = interface_is_port(ifindex);
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         int err;
         if (is_port) {
-            err = check_port_has_no_program(dev, ifindex, side);
+            err = check_bridge_or_bond_port_unused(dev, ifindex, side);
         } else if (fence_first(balance->fence, (int)ifindex, side) != 0) {
-            err = check_tcx_position(balance, dev, ifindex, side);
+            err = check_tcx_follows_fence(balance, dev, ifindex, side);
         } else {
-            err = check_filter_position(balance, dev, ifindex, side);
+            err = check_filter_follows_fence(balance, dev, ifindex, side);
         }
         if (err) {
             return err;
@@ -372,7 +385,7 @@ static int detach_from_link(const char *dev, unsigned ifindex, void *ud)
         return fence_set_error_if_failed(remove_lo_programs(),
                                          LO_NAME ": cannot detach the program of services");
     }
-    return detach_both_sides(dev, ifindex);
+    return detach_ingress_and_egress(dev, ifindex);
 }
 
 int balance_detach_all(void)

@@ -1,20 +1,23 @@
-/* The load balancer's eBPF programs. They run at the ingress and egress of interfaces, after the packet
- * fence.
+/*
+ * The load balancer's eBPF programs. They run at the ingress and egress of interfaces, after the packet
+ * fence (the eBPF program that enforces the lease).
  *
- * On the node that holds a VIP, the ingress program forwards a client's packet to the backend of its flow or
- * slot, and a backend's reply to the client. Another node to which routers send the VIP's packets does the
- * same for services in mode direct, and passes the rest to the owner. On a backend's node, the ingress
- * program delivers the packets that the owner has forwarded unchanged, and the egress program gives the
- * replies the VIP as their source.
+ * On the node that holds a VIP (its owner), the ingress program forwards a client's packet to a backend, and
+ * a backend's reply to the client. A new flow gets its backend from the slot table, which maps a hash of the
+ * client to a backend. Routers may also send the VIP's packets to another node. That node forwards them
+ * itself for services in mode direct (direct server return), and passes the rest to the owner. On a
+ * backend's node, the ingress program delivers the packets that the owner has forwarded unchanged, and the
+ * egress program gives the replies the VIP as their source.
  *
- * Nothing is forwarded without a running lease, from frames addressed to other hosts, or for a VIP that
- * neither the packet fence's set nor the map `places` has on this host. Otherwise a stale ARP entry or a
- * flooding switch would make this node serve a VIP that it does not hold. A service's packet that cannot be
- * forwarded is dropped, because the host would reply with a RST.
+ * A packet is not forwarded if this node's lease has expired, if the frame is addressed to another host, or
+ * if neither the packet fence's set of VIPs nor the map `places` lists the VIP as being on this host.
+ * Otherwise a stale ARP entry or a flooding switch would make this node serve a VIP that it does not hold. A
+ * service's packet that cannot be forwarded is dropped, because the host's stack would reply with a RST.
  *
  * The programs load on Linux 6.1 and later with CAP_BPF and CAP_NET_ADMIN. Without CAP_PERFMON, older
- * verifiers are strict about the stack (see ../fence/fence.bpf.c), so everything larger than a register is in
- * per-CPU memory. No GPL-only helper is used. */
+ * verifiers are strict about the stack (see ../fence/fence.bpf.c), so everything larger than a register is
+ * in per-CPU memory. No GPL-only helper is used.
+ */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -68,7 +71,10 @@ static __always_inline struct service_value *lookup_service(struct work *work)
     return &work->service_value;
 }
 
-/* Returns whether the packet is for a service in mode direct, which any node can forward. */
+/*
+ * Returns whether the packet is for a service in mode direct (direct server return). Any node can forward
+ * such a packet, not only the VIP's owner.
+ */
 static __always_inline bool is_for_direct_service(struct work *work)
 {
     struct service_value *service = NULL;
@@ -153,8 +159,11 @@ static __always_inline int handle_packet_for_local_backend(struct __sk_buff *skb
     return NOT_HANDLED;
 }
 
-/* A client may contact a local backend at its own address, from a port that it has used for the VIP before.
- * This deletes the old flow, so that the replies do not get the VIP as their source. */
+/*
+ * Handles a client that contacts a backend on this host at the backend's own address, from a source port
+ * that it has used for the VIP before. This deletes the old flow, so that the replies do not get the VIP as
+ * their source.
+ */
 static __always_inline void drop_flow_on_direct_access(struct work *work)
 {
     bool udp = work->packet.protocol == IPPROTO_UDP;
@@ -175,9 +184,12 @@ static __always_inline void drop_flow_on_direct_access(struct work *work)
     }
 }
 
-/* Handles a reply from a VIP to an address of this host. It is either for a health check of a backend in mode
- * direct (balance_redirect_health_check()), or for a transit client, from such a backend or from the VIP's
- * new owner. */
+/*
+ * Handles a reply from a VIP to an address of this host. There are two cases. The reply belongs to a health
+ * check of a backend in mode direct (balance_redirect_health_check()). Or it is for a transit client (a
+ * client behind this host, such as a container), and comes from a backend in mode direct or from the VIP's
+ * new owner.
+ */
 static __always_inline int handle_reply_to_host(struct __sk_buff *skb, struct work *work,
                                                 const struct place *place, struct origin *origin)
 {
@@ -191,7 +203,7 @@ static __always_inline int handle_reply_to_host(struct __sk_buff *skb, struct wo
         }
         return drop_packet(COUNT_UNREADABLE);
     }
-    if (has_local_socket(skb, work, false)) { /* A process of this host uses the port by now. */
+    if (has_local_socket(skb, work, false)) { /* A process of this host has since taken the port. */
         return TC_ACT_UNSPEC;
     }
     bool has_lease = is_lease_running(work);
@@ -388,7 +400,10 @@ int vipd_balance_out(struct __sk_buff *skb)
     if (!origin || (origin->vip[0] == work->packet.target[0] && origin->vip[1] == work->packet.target[1])) {
         return TC_ACT_UNSPEC; /* The packet is of no flow, or is a NAT reply to a VIP on another node. */
     }
-    /* The source stays the same only for a health check; see balance_redirect_health_check(). */
+    /*
+     * The entry leaves the packet's source address unchanged only if it belongs to a health check; see
+     * balance_redirect_health_check().
+     */
     bool is_health_check =
         origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1];
     bool has_lease = is_lease_running(work);
@@ -402,9 +417,11 @@ int vipd_balance_out(struct __sk_buff *skb)
     return drop_packet(COUNT_UNREADABLE);
 }
 
-/* The program at the ingress of `lo`. It redirects the packets that this host's processes send to a VIP, as
+/*
+ * The program at the ingress of `lo`. It redirects the packets that this host's processes send to a VIP, as
  * clients or as backends, to the VIP's interface, as if they had come from outside. It also sends out the
- * packets that the daemon injects, which so bypass the host's packet filter. */
+ * packets that the daemon injects (inject.c), so that they bypass the host's packet filter.
+ */
 SEC("tc")
 int vipd_balance_lo(struct __sk_buff *skb)
 {
@@ -431,7 +448,10 @@ int vipd_balance_lo(struct __sk_buff *skb)
     if (!lookup_service(work) && !bpf_map_lookup_elem(&replies, &work->packet)) {
         return TC_ACT_UNSPEC;
     }
-    /* This state lasts for a moment while the address is added or removed. The host would reply with a RST.
+    /*
+     * For a moment while the VIP is added or removed, its packets pass `lo` although `places` does not have
+     * the VIP on an interface of this host. Packets of load-balanced connections are then dropped, because
+     * the host's stack would reply with a RST.
      */
     if (place->state == PLACE_ELSEWHERE || !place->ifindex) {
         bool begins = (work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN;

@@ -24,7 +24,10 @@ void balance_close_inherited_maps(struct balance_tables *tables)
     }
 }
 
-/* Stores in `ud`, unless it is already set, the id of a load balancer program at the interface's ingress. */
+/*
+ * Looks for a load balancer program at the ingress of an interface, and stores its id in the uint32_t at
+ * `ud`. Does nothing if an id is stored already.
+ */
 static int find_program_on_link(const char *dev, unsigned ifindex, void *ud)
 {
     uint32_t *id = ud;
@@ -72,7 +75,7 @@ void balance_inherit_maps(struct balance_tables *ret)
     uint32_t program_id = 0;
 
     tcx_register_attached_programs();
-    /* After an error there is nothing to inherit. */
+    /* An error is ignored: it only means that no maps are inherited. */
     (void)fence_each_link(find_program_on_link, &program_id);
     *ret = (struct balance_tables){.cgroups = local_open_cgroup_root()};
     FOR_ALL(fd, ret->fds) {
@@ -94,7 +97,7 @@ void balance_inherit_maps(struct balance_tables *ret)
     }
 }
 
-static struct bpf_map *find_inheritable_map(const struct balance *balance, enum balance_table table)
+static struct bpf_map *get_map_kept_across_restarts(const struct balance *balance, enum balance_table table)
 {
     return bpf_object__find_map_by_name(balance->skeleton->obj, MAP_NAMES[table]);
 }
@@ -102,7 +105,7 @@ static struct bpf_map *find_inheritable_map(const struct balance *balance, enum 
 void balance_tables(const struct balance *balance, struct balance_tables *ret)
 {
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        ret->fds[i] = bpf_map__fd(find_inheritable_map(balance, i));
+        ret->fds[i] = bpf_map__fd(get_map_kept_across_restarts(balance, i));
     }
 }
 
@@ -125,12 +128,12 @@ static int reuse_inherited_maps(struct balance *balance, const struct balance_ta
         return 0;
     }
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        if (!map_layout_matches(find_inheritable_map(balance, i), earlier->fds[i])) {
+        if (!map_layout_matches(get_map_kept_across_restarts(balance, i), earlier->fds[i])) {
             return 0;
         }
     }
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
-        int err = bpf_map__reuse_fd(find_inheritable_map(balance, i), earlier->fds[i]);
+        int err = bpf_map__reuse_fd(get_map_kept_across_restarts(balance, i), earlier->fds[i]);
         if (err) {
             return err;
         }
@@ -245,7 +248,7 @@ static void create_shadow_maps(struct balance *balance)
     balance->greedy = shadow_map_create(skeleton->maps.greedy);
 }
 
-static int read_program_ids(struct balance *balance)
+static int read_program_fds_and_ids(struct balance *balance)
 {
     const struct balance_bpf *skeleton = balance->skeleton;
 
@@ -273,7 +276,7 @@ int balance_open(struct balance **ret, const struct fence *fence, const struct b
     balance->inject_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int err = load_supported_programs(balance, fence, earlier);
     if (!err) {
-        err = read_program_ids(balance);
+        err = read_program_fds_and_ids(balance);
     }
     if (err < 0) {
         balance_close(balance, false);

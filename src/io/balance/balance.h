@@ -1,19 +1,21 @@
 #ifndef VIPD_IO_BALANCE_H
 #define VIPD_IO_BALANCE_H
 
-/* The load balancer's data plane: eBPF programs at the tc ingress and egress of interfaces, after the packet
- * fence. They forward the packets for a service's VIP to its backends, and the replies back. They act only on
- * frames addressed to this host, only for VIPs that the packet fence lists as held here, and only while the
- * fence's lease runs.
+/*
+ * The load balancer's data plane: eBPF programs at the tc ingress and egress of interfaces. They run after
+ * the packet fence, the eBPF program that enforces this node's lease on its VIPs. They forward the packets
+ * for a service's VIP to its backends, and the replies back. They act only on frames addressed to this host,
+ * only for VIPs that the packet fence lists as held here, and only until the lease expires.
  *
- * At startup, call balance_open(), which adopts the flows of the previous daemon, whose programs keep
- * running. Then call balance_set_services() with all services. Then call balance_attach() for every
- * interface, which replaces the previous programs atomically. Call balance_set_vip_state() before a VIP's
- * address is added and before it is removed.
+ * At startup, call balance_open(). It adopts the flows of the previous daemon process, whose eBPF programs
+ * keep running meanwhile. Then call balance_set_services() with all services. Then call balance_attach() for
+ * every interface, which replaces the previous programs atomically. Call balance_set_vip_state() before a
+ * VIP's address is added and before it is removed.
  *
  * All functions act on the network namespace of the calling thread, and fence_error() describes the last
  * error. The module is not thread-safe, except that the functions for interfaces and balance_count() may run
- * on another thread than the rest. See docs/design/services.md. */
+ * on another thread than the rest. See docs/design/services.md.
+ */
 
 #include "io/fence/fence.h"
 #include "wire/flows.h"
@@ -31,7 +33,10 @@ enum balance_state
     /* The address may be on an interface, but this node may not hold it yet, or any more. Packets for its
      * services are dropped. */
     BALANCE_IN_TRANSITION,
-    /* Another node holds the VIP, but this node also forwards connections of its services in mode direct. */
+    /*
+     * Another node holds the VIP, but this node also forwards the connections of those services of the VIP
+     * that are in mode direct (direct server return).
+     */
     BALANCE_CO_FORWARDING,
 };
 
@@ -43,18 +48,25 @@ struct balance_vip
     /* The index, in the array of balance_set_nodes(), of the node that holds the VIP or is about to. It is -1
      * if there is none or if it is this node. */
     int owner;
-    /* The index of the previous owner, which may still hold the VIP; -1 as for `owner`. */
+    /*
+     * The index of the VIP's previous owner, which may still hold the VIP. It is -1 if there is none or if
+     * it is this node.
+     */
     int before;
     /* This host's own address, on the VIP's link if it has one there; 0.0.0.0 if it has none. */
     struct addr own;
     /* In state BALANCE_CO_FORWARDING, the owner's address on the VIP's link. Packets that this node does not
      * forward itself are passed to that address. */
     struct addr beside;
-    /* If the VIP is going to no other node, its connections are reset until this time (CLOCK_BOOTTIME), even
-     * after its address is removed. Otherwise the value is 0. */
+    /*
+     * If the VIP leaves this node and no other node takes it over, its connections are reset until this time
+     * (CLOCK_BOOTTIME), even after its address is removed. Otherwise the value is 0.
+     */
     uint32_t ends_s;
-    /* The time (CLOCK_BOOTTIME) at which the VIP's owner began to send all its flows to this node. Older
-     * flows that the owner did not send have ended. */
+    /*
+     * The time (CLOCK_BOOTTIME) at which the VIP's owner began a full synchronisation of its flows to this
+     * node. A flow that was last seen before that time was not part of it, and so counts as ended.
+     */
     uint32_t since_s;
 };
 
@@ -62,7 +74,7 @@ struct balance_backend
 {
     struct endpoint at; /* Port 0 means the port to which the client has connected. */
     uint16_t weight;    /* at least 1 */
-    uint8_t place;      /* position in the service's pool; see placement/slots.h */
+    uint8_t place;      /* index in the service's array of backends (pool); see placement/slots.h */
     /* The backend accepts new flows. If no backend of an address family does, that family's packets are
      * dropped. */
     bool takes;
@@ -71,19 +83,21 @@ struct balance_backend
     bool keeps;
     /* For mode direct: this host's address on the link to the backend; 0.0.0.0 if unknown. */
     struct addr own;
-    /* The backend is a node of the cluster that has a lease and runs these programs. Where possible, such a
-     * backend sees the client's address. */
+    /*
+     * The backend is a node of the cluster that has a lease and runs the load balancer's eBPF programs.
+     * Where possible, such a backend sees the client's address as the source of the packets.
+     */
     bool node;
 };
 
 struct balance_service
 {
-    uint16_t id; /* the service's slot in the replicated table, below BALANCE_SERVICES_MAX */
+    uint16_t id; /* the service's index in the replicated state, below BALANCE_SERVICES_MAX */
     bool udp;    /* false for TCP */
     bool direct; /* The backends have the VIP too, and reply to clients directly. */
     bool sticky; /* The client's address alone, without its port, selects the backend. */
     uint64_t seed;
-    uint64_t clients; /* seed of the hash from client to slot; 0 to use `seed` */
+    uint64_t clients; /* seed of the client hash that selects a backend; 0 to use `seed` */
     const struct balance_vip *vips;
     const uint16_t *ports;
     const struct prefix *allow;             /* allowed clients; an empty list allows all */
@@ -105,18 +119,24 @@ struct balance_tables
     int cgroups;               /* descriptor of the cgroup root, needed to serve this host's own processes */
 };
 
-/* Finds the maps of the previous daemon through its programs on the interfaces, and opens the cgroup root.
- * Without CAP_SYS_ADMIN it finds no maps. The caller owns the descriptors. */
+/*
+ * Finds the BPF maps of the previous daemon process through its eBPF programs, which are still attached to
+ * the interfaces. Also opens the cgroup root. Without CAP_SYS_ADMIN it finds no maps. The caller owns the
+ * descriptors.
+ */
 void balance_inherit_maps(struct balance_tables *ret);
 /* Closes the descriptors of the maps in `tables`, but not that of the cgroup root. */
 void balance_close_inherited_maps(struct balance_tables *tables);
 
-/* Loads the programs. They share the packet fence's set of VIPs and its lease, so `fence` must outlive the
- * result. Flows continue in the maps of `earlier` if these have this version's layout. `earlier` may be NULL,
- * and its descriptors remain the caller's.
+/*
+ * Loads the load balancer's eBPF programs. They share the packet fence's set of VIPs and its lease, so
+ * `fence` must outlive the result. `earlier` holds the BPF maps of the previous daemon process, or is NULL.
+ * If these maps have this version's layout, they are reused and their flows continue. Their descriptors
+ * remain the caller's.
  *
- * Returns 0, -EPERM, -EOPNOTSUPP if the kernel is older than Linux 6.1, -ENOMEM or another negative errno. It
- * takes about 100 ms, mostly to allocate the maps, so do not call it on the event loop. */
+ * Returns 0, -EPERM, -EOPNOTSUPP if the kernel is older than Linux 6.1, -ENOMEM or another negative errno.
+ * It takes about 100 ms, mostly to allocate the maps, so do not call it on the event loop.
+ */
 NODISCARD int balance_open(struct balance **ret, const struct fence *fence,
                            const struct balance_tables *earlier);
 
@@ -132,16 +152,21 @@ bool balance_serves_local_clients(const struct balance *balance);
  * errno if detaching failed. */
 int balance_close(struct balance *balance, bool remove);
 
-/* Detaches the programs of any run of the daemon from every interface, for an uninstall. Returns 0 or a
- * negative errno. */
+/*
+ * Detaches the load balancer's eBPF programs from every interface, whichever daemon process attached them.
+ * This is for uninstalling vipd. Returns 0 or a negative errno.
+ */
 NODISCARD int balance_detach_all(void);
 
-/* Attaches the programs to the ingress and egress of `dev`, after the packet fence, which must already be
- * attached. If a foreign filter is between the two, the programs are put before the fence, and the caller
- * must attach the fence again. A port of a bridge or bond gets no programs, because its master has them. The
- * call is cheap if the programs are in place, so make it on every link event.
+/*
+ * Attaches the eBPF programs to the ingress and egress of `dev`, after the packet fence, which must already
+ * be attached. If a tc filter of other software is between the fence and the programs, the programs are put
+ * before the fence, and the caller must attach the fence again. A port of a bridge or bond gets no programs,
+ * because its master has them. The call is cheap if the programs are in place, so make it on every link
+ * event.
  *
- * Returns 0, -ENODEV or another negative errno. */
+ * Returns 0, -ENODEV or another negative errno.
+ */
 NODISCARD int balance_attach(struct balance *balance, const char *dev);
 /* Checks that this daemon's programs directly follow the packet fence at the ingress and egress of `dev`.
  * Returns 0 if they do, else FENCE_ABSENT, FENCE_BEHIND, -ENODEV or another negative errno. */
@@ -172,8 +197,10 @@ struct balance_node
  * balance_set_services(). */
 NODISCARD int balance_set_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
 
-/* An address of this host that is not a VIP, with its prefix length. The subnets give the interface to a
- * client that has sent nothing since its VIP moved here. */
+/*
+ * An address of this host that is not a VIP, with its prefix length. The subnets are used to find the
+ * outgoing interface for a client that has sent no packet since its VIP moved here.
+ */
 struct subnet
 {
     struct prefix address;
@@ -184,8 +211,11 @@ struct subnet
 /* Sets this host's subnets, and reads the MTUs of their interfaces. Returns 0 or a negative errno. */
 NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
 
-/* A removed VIP, port or backend stays in the maps for this long. Meanwhile its clients are probed once a
- * second, so that both ends of their connections can be reset. */
+/*
+ * A removed VIP, port or backend stays in the BPF maps for this long. Meanwhile its clients get a TCP
+ * keepalive probe once a second. Their replies reveal the sequence numbers that are needed to reset both
+ * ends of their connections.
+ */
 #define BALANCE_RESET_GRACE_S 5
 
 /* Replaces all services, and writes only the difference to the maps. An open flow stays with its backend if
@@ -206,10 +236,12 @@ NODISCARD int balance_set_vip_state(struct balance *balance, const struct addr *
                                     enum balance_state state);
 /* Returns the interface of a VIP that has services, or 0. */
 unsigned balance_get_vip_ifindex(const struct balance *balance, const struct addr *vip);
-/* Begins a planned move of a VIP from this node to another. The state becomes BALANCE_IN_TRANSITION, and for
- * one second, if the lease lasts, packets that still arrive for the VIP are passed to its new owner. The
- * caller first deletes the VIP's neighbour entry on balance_get_vip_ifindex(), which may name an earlier
- * owner. Returns 0 or a negative errno. */
+/*
+ * Begins a planned move of a VIP from this node to another. The state becomes BALANCE_IN_TRANSITION. For one
+ * second, unless the lease expires sooner, packets that still arrive for the VIP are passed to its new
+ * owner. The caller must first delete the VIP's neighbour entry on the interface balance_get_vip_ifindex(),
+ * because that entry may have the MAC address of an earlier owner. Returns 0 or a negative errno.
+ */
 NODISCARD int balance_hand_over_vip(struct balance *balance, const struct addr *vip);
 
 /* Arranges that a TCP connection from `own`, an address and port of this host, to `backend` arrives there
@@ -219,8 +251,10 @@ NODISCARD int balance_hand_over_vip(struct balance *balance, const struct addr *
 NODISCARD int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
                                             const struct endpoint *backend, const struct endpoint *vip);
 
-/* The statistics of one backend on this node. The counters are as old as the BPF maps, which survive a
- * restart of the daemon. */
+/*
+ * The statistics of one backend on this node. The counters start when the BPF maps are created, and so
+ * survive a restart of the daemon.
+ */
 struct balance_count
 {
     /* The caller sets `service`, `at` and `seed`, as in balance_set_services(), to identify the backend. */
@@ -235,9 +269,12 @@ struct balance_count
     uint64_t packets, bytes; /* traffic from clients to the backend through this node */
 };
 
-/* If a backend replies to clients directly, this host does not see it reset a connection. So balance_count()
- * sends keepalive probes to idle clients. It lists here the flows whose clients ignored several probes or
- * that cannot continue, and the caller passes them to balance_end_flows(). */
+/*
+ * If a backend replies to clients directly, this host does not see it reset a connection. So balance_count()
+ * sends TCP keepalive probes to idle clients. It lists two kinds of flow in struct balance_dead_flows: those
+ * whose clients ignored several probes, and those that must be reset. The caller passes them to
+ * balance_end_flows().
+ */
 #define BALANCE_DEAD_FLOWS_MAX 1024
 struct balance_dead_flows
 {
@@ -246,12 +283,15 @@ struct balance_dead_flows
     size_t ending; /* number of connections that still have to be reset */
 };
 
-/* Fills in the statistics of `n` backends, and probes idle clients unless `silent` is NULL. If ports or flow
- * entries are scarce, clients above their fair share give way to others until the next call. `ret_known`
- * receives the number of entries in the flow map.
+/*
+ * Fills in the statistics of `n` backends. Unless `silent` is NULL, it also sends keepalive probes to idle
+ * clients and lists the dead flows in `silent`. If source ports or entries of the flow map are scarce, it
+ * marks the clients that use more than their fair share; until the next call, other clients take precedence
+ * over these. `ret_known` receives the number of entries in the flow map.
  *
  * Returns 0, -ENOMEM or another negative errno. It reads the whole flow map, which takes 35 ms for 100,000
- * flows, so do not call it on the event loop. */
+ * flows, so do not call it on the event loop.
+ */
 NODISCARD int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
                             struct balance_dead_flows *silent, size_t *ret_known);
 
@@ -269,9 +309,11 @@ NODISCARD int balance_export_open_flows(const struct balance *balance, balance_f
 /* Stores at most FLOWS_MAX flows received from another node, so that they continue here if their VIP moves
  * here. Flows of unknown backends are ignored. Returns 0 or a negative errno. */
 NODISCARD int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n);
-/* Marks `*n` flows of VIPs held here as ended. They come from balance_count(), or from the nodes of their
- * backends, whose replies this node does not see. Afterwards `flows` and `*n` contain only the flows that
- * were still open. Returns 0 or a negative errno. */
+/*
+ * Marks `*n` flows of VIPs held here as ended. The flows were either found dead by balance_count(), or
+ * reported by the node of their backend, because this node does not see that backend's replies. On return,
+ * `flows` and `*n` contain only the flows that were open before the call. Returns 0 or a negative errno.
+ */
 NODISCARD int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n);
 
 /* A node remembers this many flows. Beyond that it evicts those that have been idle longest. */
@@ -281,7 +323,7 @@ struct balance_stats
 {
     uint64_t packets;     /* packets forwarded to backends or back to clients */
     uint64_t flows;       /* new flows */
-    uint64_t moved;       /* flows that their backend did not keep */
+    uint64_t moved;       /* flows that could not stay with their backend */
     uint64_t no_backend;  /* packets dropped because no backend accepts flows */
     uint64_t no_port;     /* packets dropped because no source port to the backend was free */
     uint64_t not_allowed; /* packets dropped because the client is not in the allow list */

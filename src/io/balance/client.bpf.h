@@ -18,9 +18,11 @@ static __always_inline bool is_same_reply_entry(const struct origin *a, const st
            a->vip[1] == b->vip[1] && a->client_port == b->client_port && a->vip_port == b->vip_port;
 }
 
-/* Returns whether the source port that another client's flow has at the backend can be reused, and leaves
- * that flow's tuple in work->inner. The backend may keep a closed connection in TIME_WAIT, so a recently used
- * port qualifies only if `urgent` is set. */
+/*
+ * Returns whether a new flow may reuse the source port that another client's flow uses towards the backend.
+ * Stores the tuple of that other flow in work->inner. The backend may keep a closed connection in TIME_WAIT,
+ * so a recently used port qualifies only if `urgent` is set.
+ */
 static __always_inline bool is_port_reusable(struct work *work, const struct origin *occupant, bool urgent)
 {
     work->inner.source[0] = occupant->client[0];
@@ -49,8 +51,10 @@ static __always_inline bool exceeds_fair_share(struct work *work, __u64 client, 
     return bpf_map_lookup_elem(&greedy, &work->share) != NULL;
 }
 
-/* Takes the port from the flow work->inner if that flow's client exceeds its fair share and the current
- * client does not. Returns whether it did. */
+/*
+ * Gives the new flow the source port of the flow work->inner, if that flow's client exceeds its fair share
+ * of ports and the current client does not. Returns whether the port was taken.
+ */
 static __always_inline bool steal_port_from_heavy_client(struct work *work)
 {
     if (!exceeds_fair_share(work, work->inner.source[0], work->flow.backend) ||
@@ -86,7 +90,10 @@ static __always_inline bool reserve_source_port(struct work *work)
         }
         if (occupant && is_port_reusable(work, occupant, i >= PORT_TRIES / 2) &&
             bpf_map_update_elem(&replies, &work->reply, &work->origin, BPF_ANY) == 0) {
-            /* Otherwise replies to the old client's late packets would reach the new client. */
+            /*
+             * The port's previous flow is deleted. Otherwise replies to delayed packets of its client would
+             * reach the new client.
+             */
             bpf_map_delete_elem(&flows, &work->inner);
             return true;
         }
@@ -169,9 +176,11 @@ static __always_inline __u16 choose_flow_kind(struct work *work, const struct ba
                                                                                     : FLOW_LINK;
 }
 
-/* Reports a flow to the daemon, which sends it to the other nodes. A node reports the flows that it forwards
- * for its VIPs. A backend's node also reports resets by its backend, because the VIP's owner does not see
- * them. */
+/*
+ * Reports a flow to the daemon, which sends it to the other nodes. A node reports the flows that it forwards
+ * for its VIPs. A node that runs a backend also reports the flows that this backend resets, because the
+ * VIP's owner does not see the RST.
+ */
 static __always_inline void report_flow_to_daemon(struct work *work, const struct tuple *key,
                                                   const struct flow_value *flow)
 {
@@ -200,8 +209,10 @@ static __always_inline void update_flow_last_seen(struct work *work, const struc
     }
 }
 
-/* Creates the flow for the current packet and reserves its port. Returns 0, or the counter for the reason of
- * the failure. */
+/*
+ * Creates the flow for the current packet and reserves its source port. Returns 0 on success. On failure it
+ * returns the enum balance_counter under which the dropped packet is to be counted.
+ */
 static __always_inline int create_flow(struct work *work, const struct backend_value *backend)
 {
     if (exceeds_fair_share(work, work->packet.source[0], 0)) {
@@ -252,8 +263,11 @@ static __always_inline void count_new_flow(struct work *work)
 
 static __always_inline void update_flow_for_client_packet(struct flow_value *flow, struct work *work)
 {
-    /* The client is active, so its unanswered probes no longer count. A reset reported by the backend's node
-     * was for an earlier connection from this port. */
+    /*
+     * The client is active, so the count of unanswered keepalive probes is cleared. For a FLOW_LINK the
+     * other flags are cleared too: a reset that the backend's node has reported was for an earlier
+     * connection from this port.
+     */
     if (flow->answer_flags && flow->seen_s != work->now_s) {
         flow->answer_flags = flow->kind == FLOW_LINK ? 0 : flow->answer_flags & (FLOW_PROBE_UNIT - 1);
     }
@@ -293,10 +307,12 @@ static __always_inline void set_backend_as_destination(struct work *work, const 
     }
 }
 
-/* Updates the flow's entry in `replies` after the client has changed its interface or paused. The entry is
- * recreated if it was evicted while the flow was not. Returns false if the port belongs to another client by
- * now, which can happen with flows received from the previous owner. The flow is then deleted, and the next
- * packet creates a new one. */
+/*
+ * Updates the flow's entry in the map `replies` when the client's packets arrive on another interface than
+ * before, or after a pause. The entry is recreated if the LRU map has evicted it while the flow remained.
+ * Returns false if the flow's source port belongs to another client by now, which can happen with flows
+ * received from the VIP's previous owner. The flow is then deleted, and the next packet creates a new one.
+ */
 static __always_inline bool refresh_reply_entry(struct work *work)
 {
     work->reply = work->next;
@@ -326,7 +342,7 @@ static __always_inline int deliver_to_local_backend(struct __sk_buff *skb, struc
                                                     const struct backend_value *backend, bool held)
 {
     set_backend_as_destination(work, backend);
-    /* The daemon has injected the packet in the client's name. */
+    /* The daemon has injected the packet (inject.c) with the client's address as its source. */
     if (held && skb->tc_index == LOCAL_ORIGIN_MARK) {
         return deliver_via_loopback(skb, work);
     }
@@ -336,20 +352,25 @@ static __always_inline int deliver_to_local_backend(struct __sk_buff *skb, struc
     if (rewrite_packet(skb, work) != 0) {
         return drop_packet(COUNT_UNREADABLE);
     }
-    /* UDP is not cached, because the client may switch to the backend's own address at any time; see
-     * drop_flow_on_direct_access(). */
+    /*
+     * UDP flows get no fast-path entry, because the client may switch to the backend's own address at any
+     * time; see drop_flow_on_direct_access().
+     */
     if (work->packet.protocol == IPPROTO_TCP) {
         store_fast_path_entry(skb, work, 0, held ? work->flow.backend : 0, work->now_ns + PATH_LIFETIME_NS);
     }
     return TC_ACT_UNSPEC;
 }
 
-/* Replaces the source of a transit client's packet with this host's address, so that a backend in mode direct
- * replies to this host. handle_reply_to_host() translates the replies back. */
+/*
+ * Replaces the source of a packet from a transit client (a client behind this host, such as a container)
+ * with this host's address, so that a backend in mode direct replies to this host. handle_reply_to_host()
+ * translates the replies back.
+ */
 static __always_inline bool masquerade_transit_client(struct __sk_buff *skb, struct work *work,
                                                       const struct backend_value *backend)
 {
-    /* This entry exists once the daemon has exported the flow. */
+    /* This entry exists once the daemon has sent the flow to the other nodes; see transit_export_flow(). */
     struct origin *rewrite_entry = bpf_map_lookup_elem(&replies, &work->packet);
     work->next = work->packet;
     if (rewrite_entry) {
@@ -383,8 +404,11 @@ static __always_inline bool is_source_mac_of_node(struct work *work)
     return bpf_map_lookup_elem(&forwarders, &work->forwarder);
 }
 
-/* The VIP's previous owner passes back packets that this host has sent, or has routed for a container. For
- * such a packet, returns the interface that really leads to the client. Otherwise returns 0. */
+/*
+ * Just after a VIP has moved here, its previous owner passes back packets that this host has sent to it, or
+ * has routed to it for a container. For such a packet, returns the interface that really leads to the
+ * client. Otherwise returns 0.
+ */
 static __always_inline __u32 find_returned_packet_ifindex(struct work *work)
 {
     __u32 client_ifindex = 0;
@@ -396,7 +420,10 @@ static __always_inline __u32 find_returned_packet_ifindex(struct work *work)
                : 0;
 }
 
-/* Returns whether an existing flow cannot continue. A RST is always forwarded to the flow's backend. */
+/*
+ * Returns whether an existing flow cannot continue. Returns false for a RST, which is always forwarded to
+ * the flow's backend.
+ */
 static __always_inline bool flow_must_end(struct work *work, const struct service_value *service,
                                           const struct backend_value *backend)
 {
@@ -456,7 +483,10 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             backend = NULL;
             increment_counter(COUNT_MOVED);
         } else {
-            /* This may be a RST that the daemon has injected in the name of a remote client. */
+            /*
+             * A RST from `lo` may be one that the daemon has injected with a remote client's address. So the
+             * flow keeps its interface.
+             */
             if (work->tcp_flags & TCP_RST && work->from == LOOPBACK_IFINDEX) {
                 work->from = flow->ifindex;
             }
@@ -494,7 +524,10 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             return drop_packet(COUNT_NOT_ALLOWED);
         }
         backend = choose_backend_by_slot(work, service);
-        /* A backend with neither flag was removed a moment ago, and the slots are rewritten next. */
+        /*
+         * A backend with neither flag was removed a moment ago, and the daemon has not yet rewritten the
+         * slot table that points to it.
+         */
         if (!backend || !(backend->flags & (BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS))) {
             return drop_packet(COUNT_NO_BACKEND);
         }
@@ -525,8 +558,10 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
     return forward_unchanged(skb, work, backend->ifindex, backend->addr, work->flow.backend);
 }
 
-/* Returns whether the node whose MAC address is in work->forwarder may forward this VIP's packets: its
- * present or previous owner may, and in state PLACE_CO_FORWARDING any node. */
+/*
+ * Returns whether the node whose MAC address is in work->forwarder may forward this VIP's packets. The VIP's
+ * present and previous owners may. In the state PLACE_CO_FORWARDING, any node may.
+ */
 static __always_inline bool is_forwarded_by_owner(struct work *work, const struct place *place)
 {
     __u64 mac = work->forwarder;
@@ -556,8 +591,11 @@ static __always_inline int handle_packet_from_owner(struct __sk_buff *skb, struc
         backend = bpf_map_lookup_elem(&backends, &work->flow.backend);
         if (backend && !(backend->flags & BACKEND_LOCAL) && work->tcp_flags & TCP_ACK &&
             flow_is_open(IPPROTO_TCP, flow, work->now_s)) {
-            /* The next owner does not know of the move yet and has routed the packet here. A local backend
-             * would reset the connection. */
+            /*
+             * The flow's backend is on another host. The VIP's next owner does not know of the move yet and
+             * has routed the packet here. It is dropped, because a backend on this host would reset the
+             * connection.
+             */
             return drop_packet(COUNT_UNKNOWN);
         }
         if (backend && (!(backend->flags & BACKEND_LOCAL) || work->flow.kind != FLOW_LOCAL)) {
@@ -565,7 +603,10 @@ static __always_inline int handle_packet_from_owner(struct __sk_buff *skb, struc
         }
     }
     if (!backend) {
-        /* The owner never forwards a node's own packets unchanged. */
+        /*
+         * A packet from a node's own address is not for a backend here, because the VIP's owner never
+         * forwards such packets unchanged.
+         */
         if (is_source_a_node(work) || !is_forwarded_by_owner(work, place)) {
             return NOT_HANDLED;
         }

@@ -58,7 +58,10 @@ struct port_info
     bool served;
 };
 
-/* Caches the first ports that a scan meets, so that not every flow needs two system calls. */
+/*
+ * Caches the map entries of the first PORT_CACHE_SIZE service ports that a scan of the flow map encounters,
+ * so that not every flow needs two system calls.
+ */
 struct port_cache
 {
     int places_fd, services_fd;
@@ -67,7 +70,7 @@ struct port_cache
     size_t n;
 };
 
-static const struct port_info *lookup_port_info(struct port_cache *cache, const struct tuple *key)
+static const struct port_info *lookup_service_port_cached(struct port_cache *cache, const struct tuple *key)
 {
     const struct service_key port = {.vip = {key->target[0], key->target[1]},
                                      .port = key->target_port,
@@ -92,14 +95,18 @@ static const struct port_info *lookup_port_info(struct port_cache *cache, const 
     return info;
 }
 
-/* Is called for each open flow. That includes flows of VIPs on other nodes, which were received from their
- * owner or have their backend on this host. */
+/*
+ * The callback that scan_open_flows() calls for each open flow. That includes flows of VIPs on other nodes:
+ * such a flow was received from the VIP's owner, or has its backend on this host.
+ */
 typedef void flow_visitor(void *ud, const struct tuple *key, const struct flow_value *flow,
                           const struct port_info *port);
 
-/* Returns whether the VIP's owner has since sent all its flows without this one. The flow then ended while
- * this node missed the owner's updates. A flow to a local backend is never stale, because this host sees its
- * packets. */
+/*
+ * Returns whether a flow was missing from the last full synchronisation of flows by the VIP's owner. Such a
+ * flow ended while this node missed the owner's updates. A flow to a backend on this host is never stale,
+ * because this host sees its packets.
+ */
 static bool is_stale_flow(const struct flow_value *flow, const struct place *place)
 {
     return flow->kind != FLOW_LOCAL && flow->seen_s < place->since_s;
@@ -127,7 +134,7 @@ static int scan_open_flows(const struct balance *balance, flow_visitor *visit, v
             return fence_set_error_if_failed(err, "cannot read the flows of services");
         }
         for (uint32_t i = 0; i < n; i++) {
-            const struct port_info *port = lookup_port_info(&cache, &batch->keys[i]);
+            const struct port_info *port = lookup_service_port_cached(&cache, &batch->keys[i]);
             const struct flow_value *flow = &batch->values[i];
             if (flow_is_open(batch->keys[i].protocol, flow, now_s) && !is_stale_flow(flow, &port->place)) {
                 visit(ud, &batch->keys[i], flow, port);
@@ -202,7 +209,7 @@ static void delete_flow(const struct balance *balance, const struct tuple *key, 
     (void)bpf_map_delete_elem(MAP_FD(balance, flows), key);
 }
 
-static void count_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
+static void count_and_probe_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
                             const struct port_info *port)
 {
     struct flow_tally *tally = ud;
@@ -281,7 +288,7 @@ static void append_client_usage(struct usage_list *usages, uint64_t backend, uin
     }
 }
 
-static void record_flow_usage(void *ud, const struct tuple *key, const struct flow_value *flow,
+static void charge_flow_to_client(void *ud, const struct tuple *key, const struct flow_value *flow,
                               const struct port_info *port)
 {
     struct usage_list *usages = ud;
@@ -333,10 +340,12 @@ static void sum_usage_by_client(struct usage_list *usages)
     qsort(usages->entries, n, sizeof *usages->entries, compare_usage_by_flow_count);
 }
 
-/* Adds the clients of one backend that exceed their max-min fair share to the map `greedy`. A client that
- * uses less than an equal part leaves the rest to the others. `clients` is sorted by the number of flows, the
- * smallest first. */
-static int add_clients_above_share(struct shadow_map *greedy, const struct client_usage *clients, size_t n)
+/*
+ * Finds the clients of one backend that exceed their max-min fair share, and adds them to the map `greedy`.
+ * A client that uses less than an equal part leaves the rest to the others. `clients` is sorted by the
+ * number of flows, the smallest first.
+ */
+static int add_clients_above_fair_share(struct shadow_map *greedy, const struct client_usage *clients, size_t n)
 {
     size_t available =
         clients->backend ? SCARCITY_THRESHOLD(NAT_PORTS_N) : SCARCITY_THRESHOLD(BALANCE_FLOWS_MAX);
@@ -355,9 +364,9 @@ static int add_clients_above_share(struct shadow_map *greedy, const struct clien
     return 0;
 }
 
-static int find_clients_above_share(struct balance *balance, const struct flow_tally *tally)
+static int find_clients_above_fair_share(struct balance *balance, const struct flow_tally *tally)
 {
-    /* A flow may count for its backend and for the whole map. */
+    /* A flow may need two entries: one for the share of its backend's ports, one for that of the flow map. */
     const size_t capacity = 2 * BALANCE_FLOWS_MAX;
     AUTO_FREE struct client_usage *entries = calloc(capacity, sizeof *entries);
     struct usage_list usages = {.tally = tally, .entries = entries, .capacity = capacity};
@@ -366,7 +375,7 @@ static int find_clients_above_share(struct balance *balance, const struct flow_t
     if (!entries) {
         return fence_set_error(-ENOMEM, "cannot share out flows: out of memory");
     }
-    int err = scan_open_flows(balance, record_flow_usage, &usages, &n_known);
+    int err = scan_open_flows(balance, charge_flow_to_client, &usages, &n_known);
     if (err) {
         return err;
     }
@@ -378,7 +387,7 @@ static int find_clients_above_share(struct balance *balance, const struct flow_t
         while (end < usages.n && entries[end].backend == entries[first].backend) {
             end++;
         }
-        err = add_clients_above_share(&balance->greedy, &entries[first], end - first);
+        err = add_clients_above_fair_share(&balance->greedy, &entries[first], end - first);
         if (err) {
             return err;
         }
@@ -397,11 +406,14 @@ static bool are_ports_or_entries_scarce(const struct flow_tally *tally)
     return are_flow_entries_scarce(tally);
 }
 
-/* Rewrites the map `greedy`, which is empty unless ports or flow entries are scarce. */
-static int update_fair_shares(struct balance *balance, const struct flow_tally *tally)
+/*
+ * Rewrites the map `greedy`, which lists the clients that exceed their fair share. The map is empty unless
+ * source ports or flow entries are scarce.
+ */
+static int update_greedy_clients_map(struct balance *balance, const struct flow_tally *tally)
 {
     if (are_ports_or_entries_scarce(tally)) {
-        int err = find_clients_above_share(balance, tally);
+        int err = find_clients_above_fair_share(balance, tally);
         if (err) {
             shadow_map_discard(&balance->greedy);
             return err;
@@ -457,11 +469,11 @@ int balance_count(struct balance *balance, struct balance_count *backends, size_
         }
     }
     qsort(counted, n, sizeof *counted, compare_backend_ids);
-    int err = scan_open_flows(balance, count_open_flow, &tally, ret_known);
+    int err = scan_open_flows(balance, count_and_probe_open_flow, &tally, ret_known);
     if (err) {
         return err;
     }
-    return update_fair_shares(balance, &tally);
+    return update_greedy_clients_map(balance, &tally);
 }
 
 struct flow_exporter

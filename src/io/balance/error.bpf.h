@@ -78,7 +78,9 @@ static __always_inline int rewrite_icmp_error(struct __sk_buff *skb, struct work
     return err | rewrite_packet(skb, work);
 }
 
-/* Forwards an ICMP error about a packet that was sent to a client to the flow's backend. */
+/*
+ * Handles an ICMP error about a packet that was sent to a client: forwards the error to the flow's backend.
+ */
 static __always_inline int forward_icmp_error_to_backend(struct __sk_buff *skb, struct work *work,
                                                          const struct flow_value *flow, __u32 offset,
                                                          bool here)
@@ -111,7 +113,9 @@ static __always_inline int forward_icmp_error_to_backend(struct __sk_buff *skb, 
     return redirect_by_route(skb, ifindex);
 }
 
-/* Forwards an ICMP error about a packet that was sent to a backend to the flow's client. */
+/*
+ * Handles an ICMP error about a packet that was sent to a backend: forwards the error to the flow's client.
+ */
 static __always_inline int forward_icmp_error_to_client(struct __sk_buff *skb, struct work *work,
                                                         const struct origin *origin, __u32 offset,
                                                         __u32 ifindex)

@@ -15,8 +15,10 @@ static inline __attribute__((always_inline)) __u32 flow_get_flags(const struct f
     return flow->flags | flow->answer_flags;
 }
 
-/* Returns whether a flow is neither closed nor timed out. Of a FLOW_LINK this host sees only the client's
- * packets, so the client's FIN closes it. */
+/*
+ * Returns whether a flow is neither closed nor timed out. For a flow of the kind FLOW_LINK, this host sees
+ * only the client's packets, so the client's FIN alone closes the flow.
+ */
 static inline __attribute__((always_inline)) int flow_is_open(__u16 protocol, const struct flow_value *flow,
                                                               __u32 now_s)
 {

@@ -1,5 +1,7 @@
-/* Flow synchronisation: exports flows to other nodes and imports theirs, so that connections survive the node
- * that forwards them. */
+/*
+ * Flow synchronisation: exports flows to other nodes and imports theirs, so that connections survive the
+ * failure of the node that forwards them.
+ */
 
 #include <errno.h>
 
@@ -10,7 +12,7 @@
 
 #include "io/balance/flow_open.h"
 
-static void export_transit_client(const struct balance *balance, const struct tuple *key,
+static void translate_transit_client(const struct balance *balance, const struct tuple *key,
                                   const struct flow_value *value, struct flow_copy *flow)
 {
     const struct fence_key vip = tuple_get_vip(key);
@@ -20,11 +22,15 @@ static void export_transit_client(const struct balance *balance, const struct tu
     }
 }
 
-/* Marks a flow as reset in the map, and sends the RSTs if it is waiting for them. `value` is the flow's
- * current entry. */
+/*
+ * Marks a flow as reset in the map `flows`. If the flow has FLOW_MUST_RESET and has not been reset yet, also
+ * sends a RST to both ends. `value` is the flow's current entry.
+ */
 static int mark_flow_reset(const struct balance *balance, const struct tuple *key, struct flow_value *value)
 {
-    /* If FLOW_RESET is set, the client has reset the connection, or this node has done so in its name. */
+    /*
+     * If FLOW_RESET is set, the client has sent a RST, or this node has sent one with the client's address.
+     */
     bool needs_resets = (value->flags & (FLOW_MUST_RESET | FLOW_RESET)) == FLOW_MUST_RESET;
     value->answer_flags |= FLOW_RESET;
     if (bpf_map_update_elem(MAP_FD(balance, flows), key, value, BPF_EXIST) != 0 && errno != ENOENT) {
@@ -38,7 +44,7 @@ static int mark_flow_reset(const struct balance *balance, const struct tuple *ke
 
 /* Handles one event of the ring buffer. Returns 0, or -EAGAIN to stop reading when the deadline has passed.
  */
-static int handle_ring_event(void *ud, void *data, size_t size)
+static int dispatch_ring_buffer_event(void *ud, void *data, size_t size)
 {
     struct balance *balance = ud;
     const struct flow_news *news = data;
@@ -48,10 +54,10 @@ static int handle_ring_event(void *ud, void *data, size_t size)
     } else if (size >= sizeof *news) {
         struct flow_value value = news->value;
         make_flow_copy(&news->key, &value, &flow);
-        export_transit_client(balance, &news->key, &value, &flow);
+        translate_transit_client(balance, &news->key, &value, &flow);
         balance->listener(balance->listener_ud, &flow);
         if (value.flags & FLOW_MUST_RESET && mark_flow_reset(balance, &news->key, &value)) {
-            return 0; /* The next balance_count() finds the flow again. */
+            return 0; /* The error is ignored, because the next balance_count() finds the flow again. */
         }
     }
     return clock_ns(CLOCK_MONOTONIC) < balance->poll_deadline_ns ? 0 : -EAGAIN;
@@ -61,7 +67,7 @@ int balance_poll_flow_events(struct balance *balance, balance_flow_callback *eac
                              uint32_t within_us)
 {
     if (!balance->ring) {
-        balance->ring = ring_buffer__new(MAP_FD(balance, news), handle_ring_event, balance, NULL);
+        balance->ring = ring_buffer__new(MAP_FD(balance, news), dispatch_ring_buffer_event, balance, NULL);
     }
     if (!balance->ring) {
         return fence_set_error_if_failed(-errno, "cannot read the news of flows");
@@ -92,7 +98,10 @@ static struct tuple make_flow_key(const struct flow_copy *flow)
     return make_tuple(&flow->client, &flow->vip, flow->udp ? IPPROTO_UDP : IPPROTO_TCP);
 }
 
-/* `transit_ifindex` leads to the flow's client if that is behind this host, and is 0 otherwise. */
+/*
+ * Adds a received flow to the batch. If the flow's client is behind this host, such as a container,
+ * `transit_ifindex` is the interface that leads to it. Otherwise it is 0.
+ */
 static void add_flow_to_batch(const struct backend_value *backend, const struct flow_copy *flow,
                               uint32_t transit_ifindex, uint32_t now_s, struct import_batch *batch)
 {
@@ -145,7 +154,10 @@ int balance_import_flows(struct balance *balance, const struct flow_copy *flows,
         const struct backend_value *backend = shadow_map_lookup(&balance->backends, &flows[i].backend);
         struct flow_copy flow = flows[i];
         uint32_t transit_ifindex = transit_import_flow(balance, &flow);
-        /* If a backend on this host sees the client's address, this host has recorded the flow itself. */
+        /*
+         * A flow is skipped if its backend is on this host and sees the client's address, because this host
+         * has then recorded the flow itself.
+         */
         if (backend && !(backend->flags & BACKEND_LOCAL && flows[i].seen)) {
             add_flow_to_batch(backend, &flow, transit_ifindex, now_s, &batch);
         }
@@ -172,7 +184,7 @@ int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *
             return err;
         }
         flows[*n] = *flow;
-        export_transit_client(balance, &key, &value, &flows[*n]);
+        translate_transit_client(balance, &key, &value, &flows[*n]);
         (*n)++;
     }
     return 0;

@@ -44,7 +44,10 @@
 #define DIRECT_IDLE_S 900  /* idle time before the client of a FLOW_LINK is probed; IPVS's TCP timeout */
 #define PROBES_MAX 5
 
-/* More are needed before a reset, because the first ones follow each other quickly. */
+/*
+ * The limit of probes for a connection that must be reset. It is higher than PROBES_MAX, because the first
+ * of these probes follow each other quickly.
+ */
 #define RESET_PROBES_MAX 8
 #define PROBES_PER_PASS_MAX 8192
 #define HOP_LIMIT 64
@@ -52,8 +55,11 @@
 #define ICMP_HEADER_SIZE 8
 #define ICMP_QUOTED_SIZE 8 /* An ICMP error quotes this many bytes after the IP header. */
 
-/* A probe's timestamp is this far ahead of the last one that the client has echoed. The backend may have sent
- * later ones, for example in repeated SYN-ACKs, but at 1000 ticks a second not this much later. */
+/*
+ * A probe's TCP timestamp is this far ahead of the last one that the client has echoed. The backend may have
+ * sent later timestamps, for example in repeated SYN-ACKs. But at 1000 ticks a second, none of them is this
+ * far ahead.
+ */
 #define TIMESTAMP_ADVANCE_TICKS 10000
 
 struct tcp_segment
@@ -129,7 +135,7 @@ static struct tuple reverse_tuple(const struct tuple *packet)
                           .family = packet->family};
 }
 
-/* The error quotes as much of the packet as its sender needs (RFC 1191, 4; RFC 4443, 3.2). */
+/* The ICMP error quotes as much of the oversized packet as its sender needs (RFC 1191, 4; RFC 4443, 3.2). */
 void inject_packet_too_big(const struct balance *balance, const struct too_big *packet)
 {
     const struct tuple reply = reverse_tuple(&packet->packet);
@@ -184,7 +190,10 @@ static void send_segment_to_client(const struct balance *balance, const struct t
     }
 }
 
-/* The probe has timestamps if the connection uses them, because the client may drop a segment without. */
+/*
+ * The probe has the TCP timestamps option if the connection uses it, because the client may then drop a
+ * segment that lacks the option.
+ */
 static void send_keepalive_probe(const struct balance *balance, const struct tuple *key,
                                  const struct flow_value *flow)
 {
@@ -222,7 +231,7 @@ static void add_dead_flow(struct keepalive_pass *pass, const struct tuple *key, 
 }
 
 /* Returns how long a client must have been idle before it is probed. */
-static uint32_t get_idle_threshold_s(const struct flow_value *flow, enum keepalive_reason reason)
+static uint32_t get_idle_before_probe_s(const struct flow_value *flow, enum keepalive_reason reason)
 {
     switch (reason) {
     case KEEPALIVE_RESET:
@@ -245,7 +254,7 @@ void inject_keepalive_if_due(struct keepalive_pass *pass, const struct tuple *ke
         return;
     }
     uint32_t idle_s = pass->now_s > flow->seen_s ? pass->now_s - flow->seen_s : 0;
-    if (idle_s < get_idle_threshold_s(flow, reason)) {
+    if (idle_s < get_idle_before_probe_s(flow, reason)) {
         return;
     }
 

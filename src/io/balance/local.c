@@ -112,9 +112,12 @@ bool balance_serves_local_clients(const struct balance *balance)
     return balance->cgroup_links[0] > 0;
 }
 
-/* Linux keeps using the cached route of an open socket after its IPv6 destination has moved to this host, and
- * soon finds no neighbour there. Adding and removing a route invalidates the cache. This is done twice,
- * because the address may be added just after the first round has begun. */
+/*
+ * Linux keeps using the cached route of an open socket after its IPv6 destination has moved to this host,
+ * and neighbour discovery for that destination soon fails. Adding and removing a route invalidates the
+ * cache. This is done in two rounds, because the VIP may be added to its interface just after the first
+ * round has begun.
+ */
 #define ROUTE_REFRESH_ROUNDS 2
 
 void local_schedule_route_refresh(struct balance *balance)

@@ -7,7 +7,8 @@
 
 #include <linux/types.h>
 
-#define BALANCE_TABLES_MAX 512  /* slot tables: one for IPv4 and one for IPv6 per service */
+/* slot tables, which map a client's hash to a backend: one for IPv4 and one for IPv6 per service */
+#define BALANCE_TABLES_MAX 512
 #define BALANCE_POOL_MAX 32     /* backends per slot table */
 #define BALANCE_SLOT_WORDS 2048 /* words of eight slots in a slot table: SLOTS_N / 8, rounded up */
 #define BALANCE_NO_BACKEND 0xff /* value of a slot without a backend */
@@ -43,14 +44,17 @@ enum place_state
     PLACE_CO_FORWARDING, /* Another node holds the VIP; this one forwards for SERVICE_ANY_NODE. */
 };
 
-/* The value of the map `places`: where a VIP with services is. The key is struct fence_key. */
+/*
+ * The value of the map `places`: the state, interface and owner of a VIP that has services. The key is
+ * struct fence_key.
+ */
 struct place
 {
     __u32 state;
     __u32 ifindex; /* the VIP's interface, and the default interface to its clients */
-    __u32 owner;   /* node slot + 1 of the present or next owner; 0 for none or this node */
-    __u32 before;  /* node slot + 1 of the previous owner; 0 for none or this node */
-    __u32 since_s; /* when the owner began to send all flows of the VIP (CLOCK_BOOTTIME) */
+    __u32 owner;   /* 1 + index of the present or next owner node; 0 for none or this node */
+    __u32 before;  /* 1 + index of the previous owner node; 0 for none or this node */
+    __u32 since_s; /* start of the owner's last full synchronisation of flows (CLOCK_BOOTTIME) */
     /* If no service has the VIP any more, the entry stays until this time (CLOCK_BOOTTIME), so that the VIP's
      * connections can be reset. Otherwise the value is 0. */
     __u32 until_s;
@@ -92,7 +96,7 @@ enum backend_flag
     BACKEND_KEEPS_FLOWS = 2, /* The backend keeps its existing flows. */
     BACKEND_LOCAL = 4,       /* The backend's address belongs to this host. */
     BACKEND_LINK = 8,        /* The backend gets the client's packets unchanged. */
-    BACKEND_NODE = 16,       /* The backend is a node, so clients that are nodes need NAT. */
+    BACKEND_NODE = 16,       /* The backend is a cluster node, so flows from cluster nodes need NAT. */
 };
 
 /* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
@@ -115,8 +119,10 @@ struct allow_key
     __u64 client[2];
 };
 
-/* The key of the trie `near`: an address or subnet of this host. The trie gives the interface to a client
- * that has sent nothing since its VIP moved here. */
+/*
+ * The key of the trie `near`: an address or subnet of this host. The trie is used to find the outgoing
+ * interface for a client that has sent no packet since its VIP moved here.
+ */
 struct near_key
 {
     __u32 bits; /* 32 for `family`, plus the prefix length */
@@ -124,8 +130,10 @@ struct near_key
     __u64 client[2];
 };
 
-/* The key of the map `greedy`: a client of a backend. A client is an IPv4 address or an IPv6 /64, because one
- * host may use a whole /64. */
+/*
+ * The key of the map `greedy`, which lists the clients above their fair share: a client of a backend. A
+ * client is an IPv4 address or an IPv6 /64, because one host may use a whole /64.
+ */
 struct share_key
 {
     __u64 client;
@@ -142,20 +150,24 @@ struct fragment_key
     __u16 family;
 };
 
-/* A key of the map `forwarders`: the MAC address of a node that may forward a VIP's packets. `owner` is the
- * node's slot + 1, or 0 to match any node. */
+/*
+ * A key of the map `forwarders`: the MAC address of a node that may forward a VIP's packets. `owner` is 1 +
+ * the node's index, or 0 to match any node.
+ */
 #define FORWARDER(mac, owner) ((__u64)(mac) | (__u64)(owner) << 48)
 
 struct balance_settings
 {
     __u64 netns; /* cookie of the daemon's network namespace */
-    /* The BALANCE_PORT_BIT()s of backends on this host. The egress program skips other ports. */
+    /* The BALANCE_PORT_BIT()s of the ports of backends on this host. The egress program skips other ports. */
     __u64 local_ports;
-    /* The BALANCE_PORT_BIT()s of all services. Only packets from these ports can be replies to clients on
-     * this host or behind it. */
+    /*
+     * The BALANCE_PORT_BIT()s of the ports of all services. Only packets from these ports can be replies to
+     * clients on this host, or to clients behind it such as containers.
+     */
     __u64 service_ports;
     __u64 ports6;          /* BALANCE_PORT_BIT()s of services with an IPv6 VIP */
-    __u32 has_direct;      /* whether there are backends in mode direct, which this host checks */
+    __u32 has_direct;      /* whether there are backends in mode direct, which this host health-checks */
     __u32 mtu;             /* smallest MTU of the interfaces that lead to backends */
     __u32 changes;         /* generation number, incremented after each change of the maps */
     __u32 safe_frame_size; /* size of the largest frame that fits every interface */
@@ -172,8 +184,11 @@ enum flow_kind
     FLOW_TRANSIT, /* The backend has no route to the client, so it sees this host's address. */
 };
 
-/* The port of this host by which other nodes know the connection of a client behind this host. It is below
- * the ephemeral ports that processes and netfilter choose. */
+/*
+ * Maps the source port of a client behind this host, such as a container, to the port of this host by which
+ * other nodes know the connection. The result is below the ephemeral ports that processes and netfilter
+ * choose.
+ */
 #define TRANSIT_PORT(port) (((port)&0x3fff) | 0x4000)
 
 /* The first word of the TCP timestamps option (two NOPs, kind and length), and the size in words of a TCP
@@ -244,9 +259,11 @@ struct too_big
 
 #define BALANCE_NEWS_SIZE (1u << 20) /* size of the ring buffer `news` in bytes */
 
-/* The value of the map `replies`: the addresses to which a packet is rewritten, `vip` as its source and
- * `client` as its destination. The key is the tuple of a backend's reply, or of a client's packet that is
- * forwarded with this host's address (transit.c). */
+/*
+ * The value of the map `replies`: the addresses to which a packet is rewritten. `vip` becomes its source and
+ * `client` its destination. The key is the tuple of a backend's reply, or the tuple of a client's packet
+ * that is forwarded with this host's address as its source (transit.c).
+ */
 struct origin
 {
     __u64 client[2];

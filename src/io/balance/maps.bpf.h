@@ -7,7 +7,10 @@
 #define PORT_STEAL_TRIES 4   /* further attempts, which may take the port of a client above its fair share */
 #define PORT_QUARANTINE_S 60 /* A backend may keep a closed connection in TIME_WAIT for this long. */
 
-/* The later attempts try other ports after this time, during which a client repeats its SYN. */
+/*
+ * The later attempts to find a source port try a different set of ports after this time. A client repeats
+ * its SYN meanwhile, and so gets another chance.
+ */
 #define PORT_ROTATION_S 8
 #define PORT_FIRST 1024
 
@@ -38,7 +41,10 @@
 /* A handler returns this instead of a tc action, which is -1 or more, if the next handler must decide. */
 #define NOT_HANDLED (-2)
 
-/* This is BPF_F_IPV6. If the kernel rejects the flag, the call is repeated without it. */
+/*
+ * This is BPF_F_IPV6, a flag of the checksum helper. If the kernel rejects the flag, the helper is called
+ * again without it.
+ */
 #define CHECKSUM_IPV6 (1ull << 7)
 
 /* The VIPs that have services. */
@@ -51,9 +57,11 @@ struct
     __type(value, struct place);
 } places SEC(".maps");
 
-/* The VIPs that are moving, each with a deadline (CLOCK_BOOTTIME in ns). Until then, packets for a VIP that
- * has left are passed to its new owner. For a VIP that has arrived, the connections of transit clients may
- * not be adopted until then. */
+/*
+ * The VIPs that are moving, each with a deadline (CLOCK_BOOTTIME in ns). For a VIP that has left this node,
+ * packets are passed to the new owner until the deadline. For a VIP that has arrived, the daemon has until
+ * the deadline to adopt the connections of clients behind this host (transit.c).
+ */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
@@ -73,7 +81,10 @@ struct
     __type(value, struct service_value);
 } services SEC(".maps");
 
-/* The slot tables. Each byte is one slot and holds a backend's position in the table's pool. */
+/*
+ * The slot tables, which select the backend of a new flow. A hash of the client selects a slot. Each slot is
+ * one byte, and holds a backend's position in the table's pool (its array of backends).
+ */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);
@@ -190,8 +201,10 @@ struct early
     __u64 packet[EARLY_WORDS];
 };
 
-/* The fragments that wait for their first one, indexed by a hash of the client and by the offset. So one
- * client can overwrite only the fragments of the few clients in its bucket. */
+/*
+ * The fragments that wait for the first fragment of their datagram, indexed by a hash of the client and by
+ * the offset. So one client can overwrite only the fragments of the few clients in its bucket.
+ */
 struct
 {
     __uint(type, BPF_MAP_TYPE_ARRAY);
@@ -302,7 +315,10 @@ struct hop
 #define HOPS_N 1024
 #define TOO_BIG_INTERVAL_NS 1000000 /* minimum time between two reports of packets that are too big */
 
-/* A packet that leaves later than this was queued for neighbour resolution. */
+/*
+ * A forwarded packet that reaches the egress later than this was queued for neighbour resolution, and is not
+ * used to fill the next-hop cache.
+ */
 #define HOP_LEARN_WINDOW_NS 1000000
 
 struct
@@ -480,8 +496,10 @@ static __always_inline bool is_vip_on_this_host(struct work *work)
     return work->here;
 }
 
-/* Returns whether the lease still runs, and stores the current time in `work`. As in the packet fence, the
- * lease must be read before the clock. */
+/*
+ * Returns whether this node's lease has not expired, and stores the current time in `work`. As in the packet
+ * fence, the lease must be read before the clock.
+ */
 static __always_inline bool is_lease_running(struct work *work)
 {
     __u32 zero = 0;

@@ -5,7 +5,10 @@
 
 #include <net/ethernet.h>
 
-/* Adds a node's MAC address to the map `forwarders` twice: for any owner, and for this node as the owner. */
+/*
+ * Adds a node's MAC address to the map `forwarders` under two keys: one without a node index, to recognise
+ * any node of the cluster, and one with this node's index, to recognise it as a VIP's owner.
+ */
 static int add_forwarder_mac(struct balance *balance, uint64_t mac, size_t node_slot)
 {
     const uint64_t any_owner = FORWARDER(mac, 0);
@@ -42,7 +45,7 @@ static int add_node_entries(struct balance *balance, const struct balance_node *
     return 0;
 }
 
-static int commit_two_maps(struct shadow_map *first, struct shadow_map *second)
+static int commit_shadow_map_pair(struct shadow_map *first, struct shadow_map *second)
 {
     int err = shadow_map_commit(first);
     if (err) {
@@ -60,7 +63,7 @@ int balance_set_nodes(struct balance *balance, const struct balance_node *nodes,
         shadow_map_discard(&balance->node_addrs);
         return err;
     }
-    return commit_two_maps(&balance->forwarders, &balance->node_addrs);
+    return commit_shadow_map_pair(&balance->forwarders, &balance->node_addrs);
 }
 
 static int add_interface_mtu(struct balance *balance, uint32_t ifindex)
@@ -76,7 +79,10 @@ static int add_interface_mtu(struct balance *balance, uint32_t ifindex)
 
 static int add_subnet_entries(struct balance *balance, const struct subnet *subnets, size_t n)
 {
-    /* The host's own addresses are added first, so that they win over a subnet of full length. */
+    /*
+     * The host's own addresses are added first, so that they take precedence over a /32 or /128 subnet with
+     * the same key.
+     */
     for (size_t i = 0; i < n; i++) {
         if (i == 0 || subnets[i].ifindex != subnets[i - 1].ifindex) {
             int err = add_interface_mtu(balance, subnets[i].ifindex);
@@ -110,7 +116,7 @@ int balance_set_subnets(struct balance *balance, const struct subnet *subnets, s
         shadow_map_discard(&balance->near);
         return err;
     }
-    return commit_two_maps(&balance->mtus, &balance->near);
+    return commit_shadow_map_pair(&balance->mtus, &balance->near);
 }
 
 bool nodes_accept_interface(const struct balance *balance, unsigned ifindex)

@@ -265,10 +265,12 @@ static __always_inline bool fetch_next_fragment(struct work *work)
     return is_next;
 }
 
-/* Puts fragments in order, because only the first one has the ports. A fragment that arrives before the first
- * is stored. A fragment that can be forwarded fetches its successor, if that is waiting: a clone of the
- * fragment is reinjected at the ingress, followed by the successor. Returns NOT_HANDLED if the packet is to
- * be processed now. */
+/*
+ * Puts IP fragments in order, because only the first one has the ports. A fragment that arrives before the
+ * first is stored. When a fragment can be forwarded and the next one is stored already, both are reinjected
+ * at the ingress: first a clone of the current fragment, then the stored one. Returns NOT_HANDLED if the
+ * packet is to be processed now.
+ */
 static __noinline int reorder_fragments(struct __sk_buff *skb, struct work *work)
 {
     __u32 from = skb->ifindex;
@@ -397,9 +399,11 @@ static __always_inline int rewrite_packet(struct __sk_buff *skb, struct work *wo
 
 #define OPTION_MSS 2
 
-/* Lowers the MSS option of a SYN (RFC 9293, 3.7.1) to fit this host's interfaces, because no router on the
- * path would report their smaller MTU. Only the first option is examined, which is the MSS with all common
- * senders. Returns false if the packet cannot be changed. */
+/*
+ * Lowers the MSS option of a SYN (RFC 9293, 3.7.1) to fit this host's interfaces, because no router on the
+ * path would report their smaller MTU. Only the first TCP option is examined, because all common senders put
+ * the MSS first. Returns false if the packet cannot be changed.
+ */
 static __always_inline bool clamp_tcp_mss(struct __sk_buff *skb, struct work *work)
 {
     __u32 zero = 0;

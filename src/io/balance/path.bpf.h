@@ -36,8 +36,11 @@ static __always_inline bool has_same_source_mac(const struct path *path, const s
     return !differs;
 }
 
-/* Returns whether a fast-path entry matches the packet and is still valid. A move of the VIP invalidates it
- * through the generation numbers, and the lease is checked for every packet. */
+/*
+ * Returns whether a fast-path entry matches the packet and is still valid. A move of the VIP invalidates the
+ * entry, because it changes the generation numbers `changes` or `vips_changes`. The lease is checked for
+ * every packet.
+ */
 static __always_inline bool is_fast_path_valid(const struct path *path, struct work *work, __u32 from)
 {
     if (!is_same_tuple(&path->packet, &work->packet) || path->from != from ||
@@ -82,9 +85,11 @@ static __always_inline bool lookup_next_hop(struct work *work, __u32 to, const _
     return false;
 }
 
-/* At the egress, caches the MAC addresses that the kernel has chosen for the packet that this CPU has just
- * forwarded. A packet that was queued for neighbour resolution arrives later, perhaps after others, so its IP
- * header is compared first. */
+/*
+ * At the egress, caches the MAC addresses that the kernel has chosen for the packet that this CPU has just
+ * forwarded. A packet that was queued for neighbour resolution reaches the egress later, perhaps after
+ * others. So this first compares the IP header with that of the last forwarded packet.
+ */
 static __always_inline void learn_next_hop(struct __sk_buff *skb, struct work *work)
 {
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
@@ -152,8 +157,11 @@ static __always_inline __u32 find_client_interface(struct work *work, const __u6
     return found ? *found : 0;
 }
 
-/* Rewrites the packet and delivers it to a socket of this host. Its source is the VIP, a local address, which
- * the kernel accepts only from `lo` and with a route attached at the egress. */
+/*
+ * Rewrites the packet and delivers it to a socket of this host. Its source is the VIP, which is a local
+ * address. The kernel accepts such a packet only if it arrives on `lo` with a route already attached, so it
+ * is sent through the egress of `lo`.
+ */
 static __always_inline int deliver_via_loopback(struct __sk_buff *skb, struct work *work)
 {
     if (rewrite_packet(skb, work) != 0) {
@@ -167,8 +175,10 @@ static __always_inline int deliver_via_loopback(struct __sk_buff *skb, struct wo
     return (int)bpf_redirect_neigh(LOOPBACK_IFINDEX, NULL, 0, 0);
 }
 
-/* Returns whether the packet exceeds the MTU of the interface `to`. Redirected packets are not fragmented, so
- * it asks the daemon to send an ICMP error to the sender. */
+/*
+ * Returns whether the packet exceeds the MTU of the interface `to`. The kernel does not fragment redirected
+ * packets, so in that case this also requests that the daemon send an ICMP error to the sender.
+ */
 static __always_inline bool report_if_exceeds_mtu(struct __sk_buff *skb, struct work *work, __u32 to)
 {
     __u32 *mtu = NULL;
@@ -236,8 +246,10 @@ static __always_inline int redirect_to_neighbour(struct work *work, __u32 ifinde
     return (int)bpf_redirect_neigh(ifindex, (struct bpf_redir_neigh *)work->near, sizeof(work->near), 0);
 }
 
-/* Forwards the packet with unchanged IP addresses to the neighbour `addr`. If `backend` is 0, the caches are
- * not used. */
+/*
+ * Forwards the packet with unchanged IP addresses to the neighbour `addr`. If `backend` is 0, the fast-path
+ * and next-hop caches are not used.
+ */
 static __always_inline int forward_unchanged(struct __sk_buff *skb, struct work *work, __u32 ifindex,
                                              const __u64 addr[2], __u64 backend)
 {
@@ -294,10 +306,12 @@ static __always_inline int forward_by_fast_path(struct __sk_buff *skb, struct wo
     return (int)bpf_redirect(to, 0);
 }
 
-/* Passes a packet to the VIP's owner, in two cases. After a planned move, the sender may not know the new
- * owner yet; the kernel then resolves the VIP like a router, and queues the packet meanwhile. With routed
- * VIPs, routers also send this node packets that only the owner handles. Returns NOT_HANDLED in any other
- * case. */
+/*
+ * Passes a packet to the node that holds the VIP, in two cases. First, after a planned move the sender may
+ * not know the new owner yet. This host's kernel then resolves the VIP's MAC address as a router would, and
+ * queues the packet meanwhile. Second, with routed VIPs, routers also send this node packets that only the
+ * owner handles. Returns NOT_HANDLED in any other case.
+ */
 static __always_inline int forward_to_vip_owner(struct __sk_buff *skb, struct work *work,
                                                 const struct place *place)
 {

@@ -21,7 +21,8 @@ struct map_entry
 {
     _Alignas(8) uint8_t key[SHADOW_KEY_MAX];     /* padded with zeros */
     _Alignas(8) uint8_t value[SHADOW_VALUE_MAX]; /* padded with zeros */
-    uint32_t order;                              /* insertion order, which decides between equal keys */
+    /* insertion order; of two entries with equal keys the first is kept */
+    uint32_t order;
 };
 
 /* The daemon's copy of a BPF map: the desired entries, and those that were written last. */
@@ -56,7 +57,9 @@ struct balance
         };
         struct shadow_map maps[SHADOW_MAPS_N];
     };
-    /* For each slot table, a hash of the pool from which it was computed; 0 if it is not written. */
+    /*
+     * For each slot table, a hash of the backends from which it was computed; 0 if the table is not written.
+     */
     uint64_t pool_hashes[BALANCE_TABLES_MAX];
 
     /* These fields are copied to struct balance_settings, which describes them. */
@@ -105,8 +108,11 @@ struct shadow_map shadow_map_create(const struct bpf_map *map);
 /* Adds an entry to the desired content of the map. Returns 0 or -ENOMEM. */
 NODISCARD int shadow_map_add(struct shadow_map *map, const void *key, const void *value);
 
-/* Keeps written entries that are no longer desired for as long as `retain` returns true. `retain` may change
- * the value. Call this before shadow_map_write(). Returns the number of kept entries, or -ENOMEM. */
+/*
+ * Delays the deletion of entries that are in the BPF map but no longer desired: an entry is kept for as long
+ * as `retain` returns true for it. `retain` may change the value. Call this before shadow_map_write().
+ * Returns the number of kept entries, or -ENOMEM.
+ */
 NODISCARD int shadow_map_retain_removed(struct shadow_map *map, bool (*retain)(void *value, uint32_t now_s),
                                         uint32_t now_s);
 
@@ -159,7 +165,10 @@ bool nodes_accept_interface(const struct balance *balance, unsigned ifindex);
 /* Copies the network bits of a prefix into `ret`, which must be zeroed. */
 void prefix_to_words(const struct prefix *prefix, __u64 ret[2]);
 
-/* Returns the key of the trie `near` for the first `len` bits of an address. */
+/*
+ * Returns the key for the first `len` bits of an address in the trie `near`, which maps this host's
+ * addresses and subnets to interfaces.
+ */
 struct near_key make_near_key(const struct addr *addr, unsigned len);
 
 /* Returns the destination address of a tuple as a key of the map `places`. */
@@ -182,8 +191,10 @@ struct tuple make_reply_tuple(const struct tuple *key, const struct backend_valu
 /* Converts an entry of the map `flows` to the form in which it is sent to other nodes. */
 void make_flow_copy(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
 
-/* If the flow's client is behind this host, replaces ret->client with the address and port of this host by
- * which other nodes know the connection. */
+/*
+ * If the flow's client is behind this host, such as a container, replaces ret->client with the address and
+ * port of this host by which other nodes know the connection.
+ */
 void transit_export_flow(const struct balance *balance, const struct tuple *key,
                          const struct flow_value *flow, const struct place *place, struct flow_copy *ret);
 
@@ -191,7 +202,10 @@ void transit_export_flow(const struct balance *balance, const struct tuple *key,
  * the client, or 0 if the client is not behind this host. */
 uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *flow);
 
-/* Records that a VIP is moving here, for the next balance_adopt_masqueraded_flows(). */
+/*
+ * Records that a VIP is moving to this node, so that the next balance_adopt_masqueraded_flows() takes over
+ * the connections to it.
+ */
 void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip);
 
 /* Returns the interface that leads to a client in one of this host's subnets, or 0 for any other client. */
@@ -213,8 +227,10 @@ struct keepalive_pass
     struct balance_dead_flows *dead_flows; /* NULL if no probes are to be sent */
 };
 
-/* Sends a keepalive probe to the client of an open flow, if one is due. A flow that is ready to be reset, or
- * whose client has ignored several probes, is added to pass->dead_flows. */
+/*
+ * Sends a TCP keepalive probe to the client of an open flow, if one is due. A flow is added to
+ * pass->dead_flows instead if it has FLOW_MUST_RESET, or if its client has ignored several probes.
+ */
 void inject_keepalive_if_due(struct keepalive_pass *pass, const struct tuple *key,
                              const struct flow_value *flow, enum keepalive_reason reason);
 
@@ -239,8 +255,10 @@ int local_open_cgroup_root(void);
  * holds. */
 void local_schedule_route_refresh(struct balance *balance);
 
-/* Reads the load balancer's tc filters, of any run of the daemon, on one side of an interface. Returns 0 or a
- * negative errno. */
+/*
+ * Reads the load balancer's tc filters at the ingress or egress of an interface, including those that an
+ * earlier daemon process attached. Returns 0 or a negative errno.
+ */
 NODISCARD int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side,
                                    struct fence_hook *ret);
 

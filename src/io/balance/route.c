@@ -14,7 +14,7 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* Builds a request about the host route to `to`. Returns NULL without memory. */
+/* Builds a netlink request to get, add or delete the host route to `to`. Returns NULL if out of memory. */
 static struct nl_msg *build_route_request(int type, int flags, struct rtmsg header, const struct addr *to)
 {
     header.rtm_family = socket_family(to->family);
@@ -27,7 +27,7 @@ static struct nl_msg *build_route_request(int type, int flags, struct rtmsg head
     return request;
 }
 
-static bool store_route_reply(void *ud, const struct nlmsghdr *message)
+static bool parse_route_reply(void *ud, const struct nlmsghdr *message)
 {
     struct route *route = ud;
     struct parsed_route parsed;
@@ -54,12 +54,12 @@ int route_find(const struct addr *to, struct route *ret)
     if (err < 0) {
         return fence_set_error_if_failed(err, "cannot ask for a route");
     }
-    (void)!nlsock_send_request(sock, request, store_route_reply,
+    (void)!nlsock_send_request(sock, request, parse_route_reply,
                                ret); /* An error means that there is no route. */
     return 0;
 }
 
-static bool query_interface(unsigned ifindex, unsigned long request, struct ifreq *ret)
+static bool query_interface_by_ioctl(unsigned ifindex, unsigned long request, struct ifreq *ret)
 {
     AUTO_CLOSE int fd = socket_open(AF_INET, SOCK_DGRAM, 0);
     memset(ret, 0, sizeof *ret);
@@ -69,7 +69,7 @@ static bool query_interface(unsigned ifindex, unsigned long request, struct ifre
 uint32_t interface_read_mtu(unsigned ifindex)
 {
     struct ifreq link;
-    if (!query_interface(ifindex, SIOCGIFMTU, &link) || link.ifr_mtu <= 0) {
+    if (!query_interface_by_ioctl(ifindex, SIOCGIFMTU, &link) || link.ifr_mtu <= 0) {
         return 0;
     }
     return (uint32_t)link.ifr_mtu;
@@ -78,13 +78,13 @@ uint32_t interface_read_mtu(unsigned ifindex)
 uint64_t interface_read_mac(unsigned ifindex)
 {
     struct ifreq link;
-    if (!query_interface(ifindex, SIOCGIFHWADDR, &link) || link.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
+    if (!query_interface_by_ioctl(ifindex, SIOCGIFHWADDR, &link) || link.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
         return 0;
     }
     return big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE);
 }
 
-static bool store_link_is_port(void *ud, const struct nlmsghdr *message)
+static bool parse_is_port_from_link_reply(void *ud, const struct nlmsghdr *message)
 {
     bool *is_port = ud;
     struct parsed_link link;
@@ -99,10 +99,10 @@ bool interface_is_port(unsigned ifindex)
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, 0, &header, sizeof header);
     bool is_port = false;
 
-    return nlsock_send_query(NETLINK_ROUTE, request, store_link_is_port, &is_port) == 0 && is_port;
+    return nlsock_send_query(NETLINK_ROUTE, request, parse_is_port_from_link_reply, &is_port) == 0 && is_port;
 }
 
-static bool change_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
+static bool add_or_delete_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
 {
     const struct rtmsg header = {
         .rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST};
@@ -117,7 +117,7 @@ static bool change_host_route(uint16_t type, uint16_t flags, const struct addr *
 void route_invalidate_cached(const struct addr *to, unsigned ifindex)
 {
     /* If adding fails, a host route may already exist, and vipd must not delete that one. */
-    if (change_host_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, to, ifindex)) {
-        (void)change_host_route(RTM_DELROUTE, 0, to, ifindex);
+    if (add_or_delete_host_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, to, ifindex)) {
+        (void)add_or_delete_host_route(RTM_DELROUTE, 0, to, ifindex);
     }
 }

@@ -1,5 +1,8 @@
-/* Writes the services to the BPF maps. New entries are written first and stale ones are deleted last, so that
- * no packet finds a service without its slots, or a slot without its backend. */
+/*
+ * Writes the services to the BPF maps. A service refers to a slot table, whose slots map a hash of the
+ * client to a backend. New entries are written first and stale ones are deleted last, so that no packet
+ * finds a service without its slot table, or a slot without its backend.
+ */
 
 #include <errno.h>
 #include <string.h>
@@ -16,8 +19,10 @@ _Static_assert(BALANCE_POOL_MAX == BALANCE_BACKENDS_MAX && SLOTS_BACKENDS_MAX ==
                "one limit");
 _Static_assert(BALANCE_SLOT_WORDS * 8 >= SLOTS_N, "room for all slots");
 
-/* After a planned move, packets are passed to the new owner until all neighbours have learned its MAC
- * address. */
+/*
+ * After a planned move of a VIP, its old owner passes packets to the new owner for this long, so that all
+ * neighbours have time to learn the new MAC address.
+ */
 #define HANDOVER_FORWARDING_NS 1000000000ull
 
 static void copy_addr_to_words(const struct addr *addr, __u64 ret[2])
@@ -40,12 +45,15 @@ static unsigned get_family_index(unsigned family)
     return family == 6 ? 1 : 0;
 }
 
-static unsigned get_slot_table_index(const struct balance_service *service, unsigned family)
+static unsigned get_backend_slot_table_index(const struct balance_service *service, unsigned family)
 {
     return service->id * 2u + get_family_index(family);
 }
 
-/* A backend gets the client's packets unchanged if it is a node on the same link, or in mode direct. */
+/*
+ * Returns the BACKEND_* flags of a backend. It gets the client's packets unchanged (BACKEND_LINK) if it is a
+ * cluster node on the same link, or if the service is in mode direct.
+ */
 static uint16_t compute_backend_flags(const struct balance *balance, const struct balance_service *service,
                                       const struct balance_backend *backend, const struct route *route)
 {
@@ -68,8 +76,10 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
     return flags;
 }
 
-/* Adds the ports from which a backend replies to the map `sources`. A backend without a port of its own uses
- * those of the service. */
+/*
+ * Adds a backend's address, with each port from which it replies, to the map `sources`. A backend without a
+ * port of its own uses those of the service.
+ */
 static int add_backend_ports(struct balance *balance, const struct balance_service *service,
                              const struct balance_backend *backend, bool is_local)
 {
@@ -89,7 +99,10 @@ static int add_backend_ports(struct balance *balance, const struct balance_servi
     return 0;
 }
 
-/* `local_ids` collects, for each address family, the id of the first backend that is on this host. */
+/*
+ * Adds a backend to the shadow maps `backends` and `sources`. `local_ids` collects, for each address family,
+ * the id of the first backend that is on this host.
+ */
 static int add_backend_entries(struct balance *balance, const struct balance_service *service,
                                const struct balance_backend *backend, __u64 local_ids[2])
 {
@@ -137,7 +150,7 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
                           .since_s = vip->since_s};
     struct service_value value = {.seed = service->clients ? service->clients : service->seed,
                                   .local = local_ids[get_family_index(vip->addr.family)],
-                                  .table = get_slot_table_index(service, vip->addr.family)};
+                                  .table = get_backend_slot_table_index(service, vip->addr.family)};
 
     if (service->sticky) {
         value.flags |= SERVICE_STICKY;
@@ -186,7 +199,7 @@ static int add_allowed_prefix(struct balance *balance, const struct balance_serv
                               const struct prefix *prefix)
 {
     struct allow_key key = {.bits = TRIE_KEY_HEADER_BITS + prefix->len,
-                            .table = get_slot_table_index(service, prefix->addr.family)};
+                            .table = get_backend_slot_table_index(service, prefix->addr.family)};
     prefix_to_words(prefix, key.client);
     return shadow_map_add(&balance->allowed, &key, MAP_SET_VALUE);
 }
@@ -213,7 +226,7 @@ static void build_backend_pool(const struct balance_service *service, unsigned f
     ret->hash |= 1;
 }
 
-static int write_slot_table(const struct balance *balance, unsigned table, const uint8_t slots[SLOTS_N],
+static int write_backend_slot_table(const struct balance *balance, unsigned table, const uint8_t slots[SLOTS_N],
                             const struct backend_pool *pool)
 {
     uint32_t keys[BALANCE_SLOT_WORDS];
@@ -234,11 +247,11 @@ static int write_slot_table(const struct balance *balance, unsigned table, const
                                      "cannot write the slots of a service");
 }
 
-static int update_slot_table(struct balance *balance, const struct balance_service *service, unsigned family)
+static int update_backend_slot_table(struct balance *balance, const struct balance_service *service, unsigned family)
 {
     struct backend_pool pool;
     uint8_t slots[SLOTS_N];
-    unsigned table = get_slot_table_index(service, family);
+    unsigned table = get_backend_slot_table_index(service, family);
     build_backend_pool(service, family, &pool);
     if (balance->pool_hashes[table] == pool.hash) {
         return 0;
@@ -246,12 +259,12 @@ static int update_slot_table(struct balance *balance, const struct balance_servi
     if (pool.n) {
         slots_assign_all(pool.backends, pool.n, slots);
     }
-    int err = write_slot_table(balance, table, slots, &pool);
+    int err = write_backend_slot_table(balance, table, slots, &pool);
     balance->pool_hashes[table] = err ? 0 : pool.hash;
     return err;
 }
 
-static int add_pool_entries(struct balance *balance, const struct balance_service *service)
+static int add_backend_pool_entries(struct balance *balance, const struct balance_service *service)
 {
     for (unsigned i = 0; i < service->n_backends; i++) {
         const struct balance_backend *backend = &service->backends[i];
@@ -259,7 +272,7 @@ static int add_pool_entries(struct balance *balance, const struct balance_servic
             continue;
         }
         uint32_t index =
-            get_slot_table_index(service, backend->at.addr.family) * BALANCE_POOL_MAX + backend->place;
+            get_backend_slot_table_index(service, backend->at.addr.family) * BALANCE_POOL_MAX + backend->place;
         __u64 id = slots_compute_backend_id(&backend->at, service->seed);
         int err = shadow_map_add(&balance->pools, &index, &id);
         if (err) {
@@ -269,7 +282,7 @@ static int add_pool_entries(struct balance *balance, const struct balance_servic
     return 0;
 }
 
-static bool has_ip_family(const struct addr *addr)
+static bool is_ipv4_or_ipv6(const struct addr *addr)
 {
     return addr->family == 4 || addr->family == 6;
 }
@@ -280,13 +293,13 @@ static bool is_valid_service(const struct balance_service *service)
         return false;
     }
     for (unsigned i = 0; i < service->n_vips; i++) {
-        if (!has_ip_family(&service->vips[i].addr)) {
+        if (!is_ipv4_or_ipv6(&service->vips[i].addr)) {
             return false;
         }
     }
     for (unsigned i = 0; i < service->n_backends; i++) {
         const struct balance_backend *backend = &service->backends[i];
-        if (!has_ip_family(&backend->at.addr) || backend->weight == 0 || backend->place >= BALANCE_POOL_MAX) {
+        if (!is_ipv4_or_ipv6(&backend->at.addr) || backend->weight == 0 || backend->place >= BALANCE_POOL_MAX) {
             return false;
         }
     }
@@ -318,7 +331,7 @@ static int add_service_entries(struct balance *balance, const struct balance_ser
             return err;
         }
     }
-    return add_pool_entries(balance, service);
+    return add_backend_pool_entries(balance, service);
 }
 
 /* Creates the flow counter of each new backend, before a flow can reach that backend. */
@@ -350,8 +363,11 @@ static int write_settings_map(const struct balance *balance)
         "cannot write the settings of services");
 }
 
-/* Starts the grace period of a removed entry, unless it has begun. Returns whether the period still runs. */
-static bool run_grace_period(uint32_t *until_s, uint32_t now_s)
+/*
+ * Starts the grace period of a removed map entry by setting *until_s, unless that is set already. Returns
+ * whether the grace period has not ended yet.
+ */
+static bool start_or_check_grace_period(uint32_t *until_s, uint32_t now_s)
 {
     if (*until_s == 0) {
         *until_s = now_s + BALANCE_RESET_GRACE_S;
@@ -362,21 +378,21 @@ static bool run_grace_period(uint32_t *until_s, uint32_t now_s)
 static bool retain_removed_vip(void *value, uint32_t now_s)
 {
     struct place *place = value;
-    return run_grace_period(&place->until_s, now_s);
+    return start_or_check_grace_period(&place->until_s, now_s);
 }
 
 static bool retain_removed_port(void *value, uint32_t now_s)
 {
     struct service_value *service = value;
     service->flags |= SERVICE_RESETTING | SERVICE_GONE;
-    return run_grace_period(&service->until_s, now_s);
+    return start_or_check_grace_period(&service->until_s, now_s);
 }
 
 static bool retain_removed_backend(void *value, uint32_t now_s)
 {
     struct backend_value *backend = value;
     backend->flags &= (uint16_t) ~(BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS);
-    return run_grace_period(&backend->until_s, now_s);
+    return start_or_check_grace_period(&backend->until_s, now_s);
 }
 
 /* Keeps removed VIPs, ports and backends in the maps for BALANCE_RESET_GRACE_S, so that their connections can
@@ -411,8 +427,11 @@ bool balance_has_pending_resets(const struct balance *balance)
     return balance->has_pending_resets;
 }
 
-/* Writes the backends, then the pools that refer to them, then the slots that refer to the pools. */
-static int write_backends_and_slots(struct balance *balance, const struct balance_service *services, size_t n)
+/*
+ * Writes three maps in the order of their references: the backends, then the pools (each service's arrays of
+ * backend ids), then the slot tables, whose slots are indexes into the pools.
+ */
+static int write_backends_and_slot_tables(struct balance *balance, const struct balance_service *services, size_t n)
 {
     int err = shadow_map_write(&balance->backends);
     if (err) {
@@ -431,11 +450,11 @@ static int write_backends_and_slots(struct balance *balance, const struct balanc
         return err;
     }
     for (size_t i = 0; i < n; i++) {
-        err = update_slot_table(balance, &services[i], 4);
+        err = update_backend_slot_table(balance, &services[i], 4);
         if (err) {
             return err;
         }
-        err = update_slot_table(balance, &services[i], 6);
+        err = update_backend_slot_table(balance, &services[i], 6);
         if (err) {
             return err;
         }
@@ -455,7 +474,7 @@ static int update_service_maps(struct balance *balance, const struct balance_ser
     if (err) {
         return err;
     }
-    err = write_backends_and_slots(balance, services, n);
+    err = write_backends_and_slot_tables(balance, services, n);
     if (err) {
         return err;
     }
@@ -492,7 +511,7 @@ int balance_set_services(struct balance *balance, const struct balance_service *
 
     int err = update_service_maps(balance, services, n);
 
-    /* Even after an error some maps may have changed, so the programs must drop their caches. */
+    /* Even after an error some maps may have changed, so the eBPF programs must drop their cached lookups. */
     balance->changes++;
     if (balance->held_ipv6_hash != old_ipv6_hash) {
         local_schedule_route_refresh(balance);

@@ -80,7 +80,7 @@ void *shadow_map_lookup(const struct shadow_map *map, const void *key)
     return entry ? entry->value : NULL;
 }
 
-static int report_map_error(int err)
+static int set_map_write_error(int err)
 {
     if (err == -E2BIG) {
         return fence_set_error(-ENOSPC,
@@ -108,7 +108,7 @@ int shadow_map_write(struct shadow_map *map)
         int err = bpf_map_update_elem(map->fd, entry->key, entry->value, BPF_ANY);
         if (err) {
             map->in_sync = false;
-            return report_map_error(err);
+            return set_map_write_error(err);
         }
     }
     return 0;
@@ -141,12 +141,15 @@ static int delete_key_if_stale(const struct shadow_map *map, int fd, const void 
     }
     int err = bpf_map_delete_elem(fd, key);
     if (err && err != -ENOENT) {
-        return report_map_error(err);
+        return set_map_write_error(err);
     }
     return 1;
 }
 
-/* Deletes the keys that are not desired from `fd`, which is the shadowed map or one with the same keys. */
+/*
+ * Deletes the keys that are not desired from the BPF map `fd`. That is either the map of which `map` is the
+ * shadow copy, or another map with the same keys.
+ */
 static int delete_stale_keys(const struct shadow_map *map, int fd)
 {
     if (map->in_sync) {
@@ -169,7 +172,7 @@ static int delete_stale_keys(const struct shadow_map *map, int fd)
             return deleted;
         }
         current = next;
-        /* A deleted key is no valid cursor, so the listing restarts. */
+        /* bpf_map_get_next_key() cannot continue from a deleted key, so the listing restarts. */
         cursor = deleted ? NULL : current.key;
     }
     return 0;

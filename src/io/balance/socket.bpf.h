@@ -1,8 +1,11 @@
 /* Part of balance.bpf.c: looks up the sockets of processes on this host. */
 
-/* Returns whether a socket of this host, other than a listener, would receive the packet. A health check has
- * such a socket if the kernel has chosen the VIP as its source. If `sent` is true, returns whether such a
- * socket has sent the packet, rather than a client behind this host. */
+/*
+ * If `sent` is false, returns whether a socket of this host, other than a listener, would receive the
+ * packet. A health check has such a socket if the kernel has chosen the VIP as its source address. If `sent`
+ * is true, returns whether such a socket has sent the packet, as opposed to a client behind this host, such
+ * as a container.
+ */
 static __always_inline bool has_local_socket(struct __sk_buff *skb, struct work *work, bool sent)
 {
     const struct tuple *packet = &work->packet;

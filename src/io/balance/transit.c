@@ -23,15 +23,21 @@
 #define ADOPTION_TIMEOUT_NS 1000000000ull /* time allowed for the conntrack dump after a VIP has arrived */
 #define PORT_STEP 2029                    /* A prime step spreads the tried ports over the range. */
 
-/* Returns whether the client's packets arrive on another interface than the VIP's, for a remote backend. */
+/*
+ * Returns whether a flow belongs to a transit client: its packets arrive on an interface that is neither the
+ * VIP's nor `lo`, and it is not a FLOW_LOCAL to a backend on this host.
+ */
 static bool is_transit_flow(const struct flow_value *flow, const struct place *place)
 {
     return place->ifindex && flow->ifindex && flow->ifindex != place->ifindex &&
            flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL;
 }
 
-/* Makes replies from `vip` to `own`, an address and port of this host, go to `client`. Returns false if
- * another client has that port. */
+/*
+ * Reserves `own`, an address and port of this host, for a transit client: adds an entry to the map `replies`
+ * that rewrites packets from `vip` to `own` so that they go to `client`. Returns false if another client has
+ * that port.
+ */
 static bool claim_transit_port(int fd, const struct endpoint *own, const struct endpoint *vip,
                                const struct endpoint *client, uint8_t protocol, uint32_t ifindex)
 {
@@ -132,8 +138,11 @@ uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *fl
     return find_client_ifindex(balance, &client.addr);
 }
 
-/* Moves a flow that the previous owner knew by this host's masqueraded address to the tuple of the real
- * client. If a map cannot be updated, the flow stays under its old key. */
+/*
+ * Takes over one masqueraded connection. The VIP's previous owner knew its flow by this host's address, so
+ * this moves the flow's entry to the tuple of the real client. If a map cannot be updated, the flow stays
+ * under its old key.
+ */
 static void adopt_masqueraded_flow(void *ud, const struct masquerade *connection)
 {
     const struct balance *balance = ud;
@@ -204,7 +213,10 @@ int balance_adopt_masqueraded_flows(struct balance *balance)
     for (int i = 0; i < BALANCE_PLACES_MAX && bpf_map_get_next_key(moving_fd, cursor, &key) == 0; i++) {
         struct place place;
         if (bpf_map_lookup_elem(places_fd, &key, &place) == 0 && place.state != PLACE_HERE) {
-            /* This VIP is leaving. Its entry stays in the map, so it can serve as the cursor. */
+            /*
+             * This VIP is leaving this node. Its entry stays in the map, so the iteration can continue from
+             * its key.
+             */
             leaving = key;
             cursor = &leaving;
             continue;

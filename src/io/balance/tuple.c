@@ -67,7 +67,7 @@ struct tuple make_reply_tuple(const struct tuple *key, const struct backend_valu
 
 void make_flow_copy(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret)
 {
-    /* A flow is closed by the same FINs as in flow_is_open(). */
+    /* These are the FIN flags that close a flow. They must be the same as in flow_is_open(). */
     uint32_t closing_fins = value->kind == FLOW_LINK ? FLOW_FIN_CLIENT : FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
     uint32_t flags = flow_get_flags(value);
     *ret = (struct flow_copy){

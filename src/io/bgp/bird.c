@@ -15,8 +15,11 @@
 #define LINE_BUFFER_BYTES 1024
 #define COMMAND_BUFFER_BYTES 64
 
-/* BIRD counts as unresponsive if it has not replied after this many further queries were due. A busy host may
- * delay BIRD, whose sessions survive that for at least three seconds. */
+/*
+ * BIRD counts as unresponsive if a query is still without a reply after this many further calls of
+ * bird_query_sessions(). A busy host may delay BIRD, and its BGP sessions survive such a delay for at least
+ * three seconds.
+ */
 #define UNANSWERED_QUERIES_MAX 6
 
 /* These reply codes end the reply to `show protocols`. The greeting (0001) and the reply to `configure`
@@ -53,7 +56,7 @@ static bool has_reply_code(const char *line, const char *code)
     return strncmp(line, code, strlen(code)) == 0;
 }
 
-static void handle_reply_line(struct bird_connection *connection, const char *line)
+static void parse_bird_reply_line(struct bird_connection *connection, const char *line)
 {
     struct bird_session session;
     int neighbor = bird_parse_session_line(line, &session);
@@ -88,7 +91,7 @@ static void on_bird_socket_readable(uv_poll_t *poll, int status, int events)
             return;
         }
         *newline = '\0';
-        handle_reply_line(connection, connection->buffer);
+        parse_bird_reply_line(connection, connection->buffer);
 
         const char *next_line = newline + 1;
         connection->buffered_bytes -= (size_t)(next_line - connection->buffer);

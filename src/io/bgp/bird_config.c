@@ -10,11 +10,14 @@
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 
-/* A route that is not urgent has its AS path prepended this many times. That exceeds the number of autonomous
- * systems between two racks, so an urgent route wins everywhere. */
+/*
+ * A route's AS path is prepended this many times, unless the route is urgent (its metric is below
+ * BGP_METRIC_URGENT, because a fenced previous owner may still announce the VIP). The count exceeds the
+ * number of autonomous systems between two racks, so routers everywhere prefer an urgent route.
+ */
 #define AS_PATH_PREPENDS 5
 
-static void print_kernel_protocol(struct buffer *file, const struct bird_config *config, unsigned family)
+static void print_kernel_protocol_block(struct buffer *file, const struct bird_config *config, unsigned family)
 {
     buffer_print(file, "protocol kernel vips%u { ", family);
     if (config->table != 0) {
@@ -34,7 +37,7 @@ static void print_export_filter(struct buffer *file, const struct bird_config *c
     buffer_print(file, " }\n  accept;\n}\n");
 }
 
-static void print_neighbor_protocol(struct buffer *file, const struct bird_config *config, unsigned index)
+static void print_bgp_neighbor_block(struct buffer *file, const struct bird_config *config, unsigned index)
 {
     const struct neighbor *neighbor = &config->neighbors[index];
 
@@ -75,11 +78,11 @@ size_t bird_format_config(const struct bird_config *config, char ret[BIRD_CONFIG
     if (config->bfd) {
         buffer_print(&file, "protocol bfd { interface \"*\" { interval 300 ms; multiplier 3; }; }\n");
     }
-    print_kernel_protocol(&file, config, 4);
-    print_kernel_protocol(&file, config, 6);
+    print_kernel_protocol_block(&file, config, 4);
+    print_kernel_protocol_block(&file, config, 6);
     print_export_filter(&file, config);
     for (unsigned i = 0; i < config->n; i++) {
-        print_neighbor_protocol(&file, config, i);
+        print_bgp_neighbor_block(&file, config, i);
     }
     return file.used;
 }

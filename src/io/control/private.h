@@ -57,7 +57,7 @@ struct control
     uint64_t idle_ms;         /* the timeout for a connection without a request */
     uint64_t stall_ms;        /* the timeout for receiving one request or sending one reply */
     gid_t admins;             /* the admin group, or (gid_t)-1 if there is none */
-    bool waiting;             /* A connection has yet to be accepted. libuv announces it only once. */
+    bool waiting;             /* A connection has yet to be accepted. libuv reports it only once. */
     unsigned taken;           /* connections accepted in the current rate-limit interval */
     uint64_t taken_ms;        /* loop time at which the current rate-limit interval began */
 };
@@ -69,14 +69,20 @@ NODISCARD int client_read_credentials(struct client *client);
  * it connected. */
 bool client_is_in_group(const struct client *client, gid_t group);
 
-/* Returns the total size of the user's requests above CONTROL_LARGE_BYTES that are being read
- * or processed. */
+/*
+ * Returns the total size of one Unix user's large requests (those above CONTROL_LARGE_BYTES) that are being
+ * read or processed.
+ */
 size_t control_sum_large_request_bytes(const struct control *control, uid_t uid);
 
-/* Applies the connection limits to a new client, and sets newcomer->favoured.
+/*
+ * Applies the connection limits to a new client, and sets newcomer->favoured if the client is root or a
+ * member of the admin group.
  *
- * Returns true if the client is admitted. *ret_victim is then an idle client that the caller must close in
- * exchange, or NULL. Returns false, with an error message in *ret_why, if no connection can be evicted. */
+ * Returns true if the client is admitted. *ret_victim is then an idle client that the caller must close to
+ * make room, or NULL. Returns false, with an error message in *ret_why, if a limit is reached and no
+ * connection can be evicted.
+ */
 bool control_admit_client(const struct control *control, struct client *newcomer, struct client **ret_victim,
                           const char **ret_why);
 

@@ -12,7 +12,8 @@
 #include "io/fence/verifier_log.h"
 
 static _Thread_local char error_text[512];
-static _Thread_local char libbpf_text[256]; /* libbpf's first warning, or the verifier's reason */
+/* libbpf's first warning, or why the verifier rejected a program */
+static _Thread_local char libbpf_text[256];
 static _Thread_local bool is_from_verifier;
 
 const char *fence_error(void)

@@ -14,8 +14,10 @@
 
 #define LO_IFINDEX 1 /* the index of `lo` in every network namespace */
 
-/* The kernel aborts the loading of a program if the thread is interrupted by the freezer, a debugger or a
- * suspend. */
+/*
+ * The maximum number of attempts to load an eBPF program. The kernel aborts the loading if the thread is
+ * interrupted by the freezer, a debugger or a suspend.
+ */
 #define LOAD_TRIES 50
 
 /* The descriptor of the BPF map `name` of a struct fence or a struct balance. */
@@ -59,8 +61,11 @@ NODISCARD int fence_filter_add(unsigned ifindex, enum fence_side side, const str
 /* Removes a tc filter. Returns 0, even if the filter does not exist, or a negative errno. */
 NODISCARD int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter);
 
-/* Chooses the first free handle from `handle` on, and the first priority from `priority` on that is empty or
- * has only filters of the same type as vipd's. Returns 0 or -ENOSPC. */
+/*
+ * Chooses the handle and priority for a new tc filter. It takes the first free handle from `handle` on, and
+ * the first priority from `priority` on that is empty or has only filters of the same type as vipd's.
+ * Returns 0 or -ENOSPC.
+ */
 NODISCARD int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle,
                                   unsigned priority, struct fence_filter *ret);
 

@@ -1,4 +1,7 @@
-/* Attaches and detaches programs at the tcx hook, and keeps the registry of vipd's programs. See tcx.h. */
+/*
+ * Attaches and detaches eBPF programs at the tcx hook, and keeps a registry with the descriptors of vipd's
+ * eBPF programs. See tcx.h.
+ */
 
 #include "io/fence/programs.h"
 
@@ -39,7 +42,7 @@ struct registered_program
 static struct registered_program registry[REGISTRY_SIZE];
 static unsigned n_registered;
 
-static enum bpf_attach_type get_attach_type(enum fence_side side)
+static enum bpf_attach_type get_tcx_attach_type(enum fence_side side)
 {
     return (enum bpf_attach_type)(side == FENCE_IN ? TCX_INGRESS : TCX_EGRESS);
 }
@@ -114,7 +117,7 @@ unsigned tcx_get_own_programs(int *ret_fds, unsigned max)
 int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret)
 {
     uint32_t n = TCX_MAX;
-    int err = bpf_prog_query(ifindex, get_attach_type(side), 0, NULL, ret->ids, &n);
+    int err = bpf_prog_query(ifindex, get_tcx_attach_type(side), 0, NULL, ret->ids, &n);
     ret->n = err == 0 ? n : 0;
     if (err == -ENOENT) {
         return 0;
@@ -137,7 +140,7 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
 {
     struct tcx_attach_args attachment = {.ifindex = (uint32_t)ifindex,
                                          .fd = (uint32_t)fd,
-                                         .type = get_attach_type(side),
+                                         .type = get_tcx_attach_type(side),
                                          .flags = TCX_FLAG_BEFORE};
     if (replaced) {
         attachment.flags = TCX_FLAG_REPLACE;
@@ -152,8 +155,10 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
     return 0;
 }
 
-/* Detaches the registered programs of a kind, except `kept_id`. Continues after an error, and returns the
- * first one. */
+/*
+ * Detaches vipd's registered eBPF programs of one kind (packet fence or load balancer), except the one with
+ * the id `kept_id`. Continues after an error, and returns the first error.
+ */
 static int detach_programs_of_kind(int ifindex, enum fence_side side, const struct tcx_list *list,
                                    enum tcx_kind kind, uint32_t kept_id)
 {
@@ -164,7 +169,7 @@ static int detach_programs_of_kind(int ifindex, enum fence_side side, const stru
         if (!program || list->ids[i] == kept_id) {
             continue;
         }
-        int err = bpf_prog_detach2(program->fd, ifindex, get_attach_type(side));
+        int err = bpf_prog_detach2(program->fd, ifindex, get_tcx_attach_type(side));
         if (!first_err && err != -ENOENT) {
             first_err = err;
         }
@@ -180,7 +185,10 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
     if (err) {
         return err;
     }
-    /* Each round reads the hook and makes one change, until the program is in its position. */
+    /*
+     * Each iteration lists the programs at the tcx hook and makes one change, until the program is in the
+     * requested position.
+     */
     for (unsigned i = 0; i < ATTACH_TRIES_MAX; i++) {
         struct tcx_list list;
         err = tcx_list_programs(ifindex, side, &list);
@@ -202,7 +210,7 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
         }
         if (position >= 0) {
             /* A program cannot be attached twice, so it has to leave the wrong position first. */
-            err = bpf_prog_detach2(own.fd, ifindex, get_attach_type(side));
+            err = bpf_prog_detach2(own.fd, ifindex, get_tcx_attach_type(side));
         } else {
             const struct registered_program *replaced = NULL;
             if ((unsigned)desired_position < list.n) {
@@ -254,5 +262,6 @@ static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud
 
 void tcx_register_attached_programs(void)
 {
-    (void)fence_each_link(register_programs_of_link, NULL); /* After an error there is nothing to inherit. */
+    /* An error is ignored: it only means that no programs of an earlier daemon process are found. */
+    (void)fence_each_link(register_programs_of_link, NULL);
 }

@@ -16,7 +16,10 @@
 
 #define TCX_MAX 64 /* the kernel's limit of programs on one side of an interface */
 
-/* The kinds of vipd's programs. The kind follows from a program's name. */
+/*
+ * The kinds of vipd's eBPF programs: the packet fence and the load balancer. A program's kind is derived
+ * from its name.
+ */
 enum tcx_kind
 {
     TCX_FENCE = 0,
@@ -42,16 +45,21 @@ NODISCARD int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint
 /* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
 NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);
 
-/* Registers a program of a previous run of the daemon. A program that is not vipd's is ignored. The caller
- * still owns `fd`. */
+/*
+ * Adds an eBPF program that an earlier daemon process attached to the registry, so that it can be replaced
+ * or detached. A program that is not vipd's is ignored. The caller still owns `fd`.
+ */
 void tcx_register_program(int fd);
 
 /* Registers all of vipd's programs at the tcx hooks of this network namespace. Without CAP_SYS_ADMIN it finds
  * none. */
 void tcx_register_attached_programs(void);
 
-/* Gets the descriptors of at most `max` programs that this daemon has attached, the newest first, so that
- * they can be kept for its next run. Returns their number. The registry still owns the descriptors. */
+/*
+ * Gets the descriptors of at most `max` eBPF programs that this daemon process has attached, the newest
+ * first, so that they can be kept across a restart of the daemon. Returns the number of descriptors. The
+ * registry still owns them.
+ */
 unsigned tcx_get_own_programs(int *ret_fds, unsigned max);
 
 /* Returns whether a program with this id and kind is registered. */
