@@ -7,7 +7,7 @@
 
 #include "base/addr.h"
 
-#define KERNEL_ERRORS_FORMAT 6 /* the first format that stores kernel errors */
+#define KERNEL_ERRORS_FORMAT 6 /* the first format version (table/format.h) that stores kernel errors */
 #define KERNEL_ERRORS_MAX 16   /* the number of errors that are kept for each node */
 #define KERNEL_ERROR_TEXT_SIZE 160
 
@@ -35,11 +35,13 @@ void kernel_error_replace_unprintable(char *text);
 const char *kernel_errors_find(const struct kernel_errors *errors, const struct addr *vip,
                                bool is_about_address);
 
-/* Stores an error as the newest one. Returns whether the list has changed.
+/*
+ * Stores an error as the newest one in the list. Returns whether the list has changed.
  *
- * In a full list, an error about a route or rule displaces the oldest error. An error about an address is
- * dropped instead: it recurs with every attempt, so the list would keep changing, and its errno is in the
- * table anyway. */
+ * If the list is full, a new error about a route or rule displaces the oldest error, but a new error about
+ * an address is not stored. An address error recurs with every attempt to add the address, so storing it
+ * would keep changing the list. The replicated table has its errno anyway.
+ */
 bool kernel_errors_put(struct kernel_errors *errors, const struct addr *vip, bool is_about_address,
                        const char *text);
 

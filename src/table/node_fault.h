@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#define NODE_FAULTS_FORMAT 6 /* the first format that stores node faults */
+#define NODE_FAULTS_FORMAT 6 /* the first format version (table/format.h) that stores node faults */
 #define NODE_FAULT_TEXT_SIZE 256
 
 /* Each member is the reason why an eBPF program could not be loaded, or an empty string if there is no
@@ -15,7 +15,10 @@ struct node_faults
 {
     /* Without the packet fence, the node still votes, but reports no interface as up and so holds no VIP. */
     char fence[NODE_FAULT_TEXT_SIZE];
-    /* Without the programs for services, the node is the last choice for a VIP that has a service. */
+    /*
+     * Without the load balancer's eBPF programs, the node is the last choice as the owner of a VIP that has
+     * a service.
+     */
     char services[NODE_FAULT_TEXT_SIZE];
 };
 
@@ -32,7 +35,7 @@ static inline bool node_faults_include_services(const struct node_faults *faults
 /* Copies a reason into a member of struct node_faults. Returns whether that member has changed. */
 bool node_fault_set(char fault[NODE_FAULT_TEXT_SIZE], const char *reason);
 
-/* Returns whether two nodes, or two reports, have the same faults with the same reasons. */
+/* Returns whether `a` and `b` have the same faults with the same reasons. */
 bool node_faults_equal(const struct node_faults *a, const struct node_faults *b);
 
 #endif

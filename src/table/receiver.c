@@ -106,8 +106,10 @@ static const char *skip_http_scheme(const char *url)
     return NULL;
 }
 
-/* Returns NULL if `url` is valid for a webhook, or else an error in the form that receiver_parse_attribute()
- * returns. */
+/*
+ * Returns NULL if `url` is valid for a webhook. Otherwise returns an error message of the kind that
+ * receiver.h describes for receiver_parse_attribute().
+ */
 static const char *validate_webhook_url(const char *url)
 {
     if (skip_http_scheme(url) == NULL || !has_only_safe_characters(url, "\"\\<>^`{|}")) {
@@ -116,7 +118,7 @@ static const char *validate_webhook_url(const char *url)
     return url_validate_authority(url);
 }
 
-static bool is_valid_program_name(const char *name)
+static bool is_valid_exec_program_name(const char *name)
 {
     return strlen(name) <= HOOK_PROGRAM_MAX_LEN && target_is_program(name);
 }
@@ -155,7 +157,9 @@ static bool is_valid_name_filter(const char *text)
     return true;
 }
 
-/* Returns NULL if the receiver's target suits its delivery method, or else a message for receiver_validate().
+/*
+ * Returns NULL if the receiver's target is valid for its delivery method. Otherwise returns an error message
+ * that continues "notification NAME ...".
  */
 static const char *validate_receiver_target(const struct receiver *receiver)
 {
@@ -175,7 +179,7 @@ static const char *validate_receiver_target(const struct receiver *receiver)
         }
         break;
     case RECEIVER_EXEC:
-        if (!is_valid_program_name(receiver->target)) {
+        if (!is_valid_exec_program_name(receiver->target)) {
             return "names a program with a path, or with characters that no program in hooks-dir has";
         }
         break;
@@ -282,7 +286,7 @@ static const char *set_program_name(struct receiver *receiver, const char *name)
 {
     _Static_assert(HOOK_PROGRAM_SIZE <= RECEIVER_TARGET_SIZE, "a valid program name fits");
 
-    if (!is_valid_program_name(name)) {
+    if (!is_valid_exec_program_name(name)) {
         return RECEIVER_ATTRIBUTES[RECEIVER_KEY_EXEC].expected;
     }
     select_delivery_method(receiver, RECEIVER_EXEC);
@@ -336,7 +340,7 @@ const char *receiver_parse_attribute(struct receiver *receiver, int key, const c
     case RECEIVER_KEYS_N:
         break;
     }
-    abort(); /* The caller has passed a number that is not a key. */
+    abort(); /* `key` is not a valid enum receiver_key. */
 }
 
 const char *receiver_get_attribute(const struct receiver *receiver, int key)

@@ -1,11 +1,13 @@
 #ifndef VIPD_TABLE_RECEIVER_H
 #define VIPD_TABLE_RECEIVER_H
 
-/* A receiver is a destination for notifications: a list of mail addresses, a webhook or a program.
+/*
+ * A receiver is a destination for notifications: a list of mail addresses, a webhook or a program.
  *
  * The replicated table stores each receiver's configuration and how far its notifications have been
- * delivered. The leader sends them. A notification reports a range of history entries, which are numbered
- * as table->n_history counts them. */
+ * delivered. The leader sends the notifications. Each one reports a range of entries of the cluster's event
+ * history. These entries are numbered consecutively; table->n_history is the number of the next one.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -32,7 +34,7 @@ enum severity
 #define SEVERITIES_N 3
 ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 
-/* The progress of one notification, as the leader records it in the log. */
+/* The steps in the delivery of one notification, which the leader records in the Raft log. */
 enum delivery
 {
     DELIVERY_NONE = 0,
@@ -61,7 +63,8 @@ struct receiver
      * notification is being sent, `end` is 0. */
     uint64_t end;
     uint64_t sender;             /* the id of the node that started to send the current notification */
-    uint32_t unheld;             /* the number of VIPs that no node held at the last notification */
+    /* the number of VIPs that no node held when the last notification was sent */
+    uint32_t unheld;
     int64_t begun_ms;            /* the Unix time at which sending of the current notification started */
     uint64_t sent, lost;         /* the numbers of delivered and abandoned notifications */
     int64_t sent_ms, lost_ms;    /* the Unix times of the last delivered and abandoned notification, or 0 */
@@ -72,7 +75,10 @@ struct receiver
 struct delivery_item
 {
     char name[NAME_SIZE]; /* the receiver's name */
-    /* The log index of the receiver's creation distinguishes it from an earlier one of the same name. */
+    /*
+     * The Raft log index at which the receiver was created. It distinguishes the receiver from a deleted one
+     * of the same name.
+     */
     uint64_t created;
     enum delivery what;
     uint64_t end;                /* the number of the first history entry after the notification */
@@ -80,8 +86,10 @@ struct delivery_item
     char why[RECEIVER_WHY_SIZE]; /* the reason for the failure, for DELIVERY_LOST */
 };
 
-/* These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The first ones have
- * the same values as enum receiver_method. */
+/*
+ * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The keys for mail,
+ * webhook and exec have the same values as their counterparts in enum receiver_method.
+ */
 enum receiver_key
 {
     RECEIVER_KEY_MAIL = 0,
@@ -102,11 +110,14 @@ const char *severity_text(enum severity severity);
 /* Initialises a receiver with the default value of every attribute. */
 void receiver_init_defaults(struct receiver *receiver);
 
-/* Parses `text` and sets the attribute `key` (enum receiver_key). Items of a list are appended; call
+/*
+ * Parses `text` and sets the attribute `key` (enum receiver_key). Items of a list are appended; call
  * receiver_reset_attribute() first to replace them.
  *
- * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
- * sentence about the text, such as "is too long". */
+ * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
+ * string, which describes the valid values, or a phrase such as "is too long", which is meant to follow the
+ * rejected text.
+ */
 const char *receiver_parse_attribute(struct receiver *receiver, int key, const char *text);
 
 /* Resets the attribute `key` (enum receiver_key) to its default value. */

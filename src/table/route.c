@@ -30,8 +30,10 @@ static const struct route_named_number SCOPES[] = {
     {"global", 0}, {"universe", 0}, {"site", 200}, {"link", 253}, {"host", 254}, {"nowhere", 255},
 };
 
-/* Parses the next word as a gateway or source address, which must have the route's IP version. The
- * destination "default" has no version of its own, so it takes that of the first such address. */
+/*
+ * Parses the next word as a gateway or source address, which must have the route's IP version. A route to
+ * "default" has no IP version at first, and gets the version of its first gateway or source address.
+ */
 static bool parse_route_address(struct route_words *words, struct vip_route *route, struct addr *ret)
 {
     if (!route_parse_next_address(words, route->to.addr.family, ret)) {
@@ -64,7 +66,7 @@ static bool parse_hop_weight(struct route_words *words, struct vip_hop *hop)
     return true;
 }
 
-static bool parse_metric_value(struct route_words *words, uint32_t *ret)
+static bool parse_route_metric_value(struct route_words *words, uint32_t *ret)
 {
     struct route_words lookahead = *words;
 
@@ -113,7 +115,7 @@ static bool parse_route_option(struct route_words *words, struct vip_route *rout
 
     int metric = route_word_find(words, METRIC_KEYWORDS, LENGTH(METRIC_KEYWORDS));
     if (metric >= 0) {
-        return parse_metric_value(words, &route->metrics[metric]);
+        return parse_route_metric_value(words, &route->metrics[metric]);
     }
     if (route_word_equals(words, "table") || route_word_equals(words, "vrf")) {
         return parse_table_or_vrf(words, route);
@@ -205,9 +207,11 @@ static bool parse_route(struct route_words *words, struct vip_route *route)
     return true;
 }
 
-/* Starts to tokenize the first item of a list. Returns false if the list is empty, or after recording an
- * error if the item is blank. */
-static bool begin_list_item(const char *list, struct route_error *error, struct route_words *ret)
+/*
+ * Initialises the tokenizer *ret for the first route or rule of a comma-separated list. Returns false if the
+ * list is empty. If the first item is blank, it records a syntax error and returns false.
+ */
+static bool begin_tokenizing_list_item(const char *list, struct route_error *error, struct route_words *ret)
 {
     *ret = route_words_begin(list);
     ret->error = error;
@@ -220,7 +224,10 @@ static bool begin_list_item(const char *list, struct route_error *error, struct 
     return true;
 }
 
-/* Returns the rest of the list, after the tokenizer's item and its comma. */
+/*
+ * Returns a pointer to the rest of the comma-separated list, after the route or rule that `words` tokenizes
+ * and after its comma.
+ */
 static const char *skip_list_item(const struct route_words *words)
 {
     return *words->end == ',' ? words->end + 1 : words->end;
@@ -230,7 +237,7 @@ bool vip_route_parse_next(const char **cursor, struct vip_route *ret, struct rou
 {
     struct route_words words;
 
-    if (!begin_list_item(*cursor, error, &words)) {
+    if (!begin_tokenizing_list_item(*cursor, error, &words)) {
         return false;
     }
     if (!parse_route(&words, ret)) {
@@ -244,7 +251,7 @@ bool vip_rule_parse_next(const char **cursor, struct vip_rule *ret, struct route
 {
     struct route_words words;
 
-    if (!begin_list_item(*cursor, error, &words)) {
+    if (!begin_tokenizing_list_item(*cursor, error, &words)) {
         return false;
     }
     if (!route_parse_rule(&words, ret)) {

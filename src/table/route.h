@@ -99,7 +99,9 @@ struct vip_rule
     uint8_t inverted; /* 1 if the rule has the keyword "not" */
 };
 
-/* The default priority of a rule places it before the lookup in the main table. */
+/*
+ * With this default priority, the kernel evaluates a rule before its own rule that looks up the main table.
+ */
 #define VIP_RULE_PRIORITY_DEFAULT 32000
 
 #define ROUTE_ERROR_WORD_SIZE 48

@@ -26,8 +26,11 @@ static bool parse_prefix_selector(struct route_words *words, struct vip_rule *ru
     return true;
 }
 
-/* Parses a part of a word as a number. Returns false, without recording an error, if it is invalid. */
-static bool parse_number_in_word(const char *begin, const char *end, uint32_t min, uint32_t max,
+/*
+ * Parses the characters from `begin` to before `end` as a number from `min` to `max`. If they are invalid,
+ * it returns false but records no syntax error.
+ */
+static bool parse_substring_as_number(const char *begin, const char *end, uint32_t min, uint32_t max,
                                  uint32_t *ret)
 {
     struct route_words part = {.at = begin, .end = end};
@@ -45,20 +48,22 @@ static bool parse_fwmark(struct route_words *words, struct vip_rule *rule)
     const char *mark_end = words->word + strcspn(words->word, "/");
 
     rule->mask = UINT32_MAX;
-    if (!parse_number_in_word(words->word, mark_end, 0, UINT32_MAX, &rule->mark)) {
+    if (!parse_substring_as_number(words->word, mark_end, 0, UINT32_MAX, &rule->mark)) {
         return route_set_error(words, EXPECTED);
     }
     if (mark_end == end) {
         return true;
     }
-    if (!parse_number_in_word(mark_end + 1, end, 1, UINT32_MAX, &rule->mask)) {
+    if (!parse_substring_as_number(mark_end + 1, end, 1, UINT32_MAX, &rule->mask)) {
         return route_set_error(words, EXPECTED);
     }
     return true;
 }
 
-/* Parses the next word as a number or a range, such as "80" or "8000-8999". Returns false without recording
- * an error. */
+/*
+ * Parses the next word as a number or a range, such as "80" or "8000-8999". If the word is invalid, it
+ * returns false but records no syntax error.
+ */
 static bool parse_number_range(struct route_words *words, uint32_t min, uint32_t max, uint32_t *ret_first,
                                uint32_t *ret_last)
 {
@@ -66,14 +71,14 @@ static bool parse_number_range(struct route_words *words, uint32_t min, uint32_t
     const char *end = words->word + strlen(words->word);
     const char *first_end = words->word + strcspn(words->word, "-");
 
-    if (!parse_number_in_word(words->word, first_end, min, max, ret_first)) {
+    if (!parse_substring_as_number(words->word, first_end, min, max, ret_first)) {
         return false;
     }
     *ret_last = *ret_first;
     if (first_end == end) {
         return true;
     }
-    return parse_number_in_word(first_end + 1, end, *ret_first, max, ret_last);
+    return parse_substring_as_number(first_end + 1, end, *ret_first, max, ret_last);
 }
 
 static bool parse_port_range(struct route_words *words, struct vip_ports *ret)
@@ -116,8 +121,11 @@ static bool parse_suppressed_prefix_length(struct route_words *words, struct vip
     return true;
 }
 
-/* Stores the current word in the rule if it is a keyword without an argument. Returns whether it is one. */
-static bool accept_rule_flag(const struct route_words *words, struct vip_rule *rule)
+/*
+ * If the current word is a keyword that takes no argument, this applies the keyword to the rule and returns
+ * true. Otherwise it returns false.
+ */
+static bool try_parse_rule_flag(const struct route_words *words, struct vip_rule *rule)
 {
     if (route_word_equals(words, "blackhole")) {
         rule->act = VIP_RULE_BLACKHOLE;
@@ -141,7 +149,7 @@ static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
     static const char *const PRIORITY[] = {"priority", "preference", "pref", "order"};
     static const char *const SUPPRESS[] = {"suppress_prefixlength", "suppress_prefixlen", "sup_pl"};
 
-    if (accept_rule_flag(words, rule)) {
+    if (try_parse_rule_flag(words, rule)) {
         return true;
     }
     if (route_word_equals(words, "goto")) {

@@ -33,7 +33,10 @@ bool route_word_equals(const struct route_words *words, const char *keyword);
 /* Returns the index of the current word in an array of `n` keywords, or -1 if it is not in the array. */
 int route_word_find(const struct route_words *words, const char *const keywords[], size_t n);
 
-/* Records a syntax error at the current word. Always returns false, so that a parser can return the call. */
+/*
+ * Records a syntax error at the current word. Always returns false, so that a parser can fail with `return
+ * route_set_error(...)`.
+ */
 bool route_set_error(struct route_words *words, const char *expected);
 
 /* A keyword that stands for a number, such as "tcp" for the IP protocol 6. */

@@ -57,7 +57,7 @@ uint32_t service_get_backends_of_family(const struct service *service, unsigned 
 }
 
 /* Returns the bitmap of the configured backends that are not draining. */
-static uint32_t get_undrained_backends(const struct service *service)
+static uint32_t get_non_draining_backends(const struct service *service)
 {
     uint32_t backends = 0;
 
@@ -72,13 +72,15 @@ static uint32_t get_undrained_backends(const struct service *service)
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family)
 {
-    uint32_t candidates = get_undrained_backends(service) & service_get_backends_of_family(service, family);
+    uint32_t candidates = get_non_draining_backends(service) & service_get_backends_of_family(service, family);
 
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
 
-/* Returns whether backend `i` passes its check. A backend that was created together with a fresh service is
- * assumed to be healthy until its first result. */
+/*
+ * Returns whether backend `i` passes its health check. A backend that has no result yet counts as healthy
+ * only if it was created together with the service, and this node was already running then (health->fresh).
+ */
 static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
 {
     if (has_bit(health->passing, i)) {
@@ -94,7 +96,7 @@ uint32_t service_select_backends_for_new_flows(const struct service *service,
                                                const struct service_health *health, bool *ret_all_failed)
 {
     static const unsigned FAMILIES[] = {4, 6};
-    uint32_t undrained = get_undrained_backends(service);
+    uint32_t undrained = get_non_draining_backends(service);
     uint32_t healthy = 0;
     uint32_t used = 0;
 
@@ -120,10 +122,13 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     if (service->keep) {
         return true;
     }
-    uint32_t undrained = get_undrained_backends(service);
+    uint32_t undrained = get_non_draining_backends(service);
     uint32_t same_family = service_get_backends_of_family(service, service->backends[i].at.addr.family);
 
-    /* A UDP client may never pause, so its flow leaves a draining backend if another backend can take it. */
+    /*
+     * A UDP flow may never become idle and expire. It is therefore moved off a draining backend, provided
+     * that another backend can take it.
+     */
     if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
         return false;
     }
@@ -146,7 +151,7 @@ uint32_t service_select_backends_keeping_flows(const struct service *service,
 }
 
 /* Returns the service's backend with this address, or NULL if there is none or more than one. */
-static const struct backend *find_only_backend_with_address(const struct service *service,
+static const struct backend *find_unique_backend_by_address(const struct service *service,
                                                             const struct addr *addr)
 {
     const struct backend *found = NULL;
@@ -169,8 +174,8 @@ static bool have_same_backend_addresses(const struct service *a, const struct se
         return false;
     }
     FOR_FIRST(backend, a->backends, a->n_backends) {
-        if (find_only_backend_with_address(a, &backend->at.addr) == NULL ||
-            find_only_backend_with_address(b, &backend->at.addr) == NULL) {
+        if (find_unique_backend_by_address(a, &backend->at.addr) == NULL ||
+            find_unique_backend_by_address(b, &backend->at.addr) == NULL) {
             return false;
         }
     }
@@ -196,7 +201,7 @@ const struct service *service_find_shared_hash_source(const struct table *table,
 
 uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend)
 {
-    const struct backend *same = find_only_backend_with_address(chooser, &backend->at.addr);
+    const struct backend *same = find_unique_backend_by_address(chooser, &backend->at.addr);
 
     return same != NULL ? same->place : backend->place;
 }

@@ -45,7 +45,7 @@ struct service_check
     enum service_check_kind kind;
     char target[SERVICE_TARGET_SIZE]; /* the HTTP path or the program's name; empty for other kinds */
     uint16_t port;                    /* the port to check, or 0 for the port that the backend serves */
-    uint32_t every_ms, timeout_ms;    /* the interval and timeout, with the limits of table/target.h */
+    uint32_t every_ms, timeout_ms;    /* the check's interval and timeout; table/target.h has their limits */
     uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
 };
 
@@ -58,8 +58,11 @@ struct backend
     struct endpoint at;
     uint16_t weight; /* the backend's relative share of the clients, from 1 to BACKEND_WEIGHT_MAX */
     bool draining;   /* A draining backend keeps its flows, but gets no new ones. */
-    /* The backend's position for hashing (placement/slots.h) is below BACKENDS_MAX and unique within its
-     * address family. It stays the same while the backend is in the service. */
+    /*
+     * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
+     * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
+     * the same while the backend is in the service.
+     */
     uint8_t place;
     uint64_t added; /* the index of the log entry that added the backend */
 };
@@ -72,12 +75,16 @@ struct service
     enum service_protocol protocol;
     enum service_mode mode;
     bool sticky; /* The backend is chosen by the client's address only, not by its port. */
-    bool keep;   /* Flows stay with a backend that has failed, and UDP flows with one that is draining. */
+    /*
+     * If this is set, existing flows stay with a backend that has failed, and UDP flows also stay with a
+     * backend that is draining.
+     */
+    bool keep;
     uint8_t n_vips;
     uint8_t n_ports;
     uint8_t n_allow;
     uint8_t n_backends;
-    uint16_t vips[SERVICE_VIPS_MAX]; /* the slots of the service's VIPs in the table */
+    uint16_t vips[SERVICE_VIPS_MAX]; /* the indexes of the service's VIPs in the VIP table */
     uint16_t ports[SERVICE_PORTS_MAX];
     /* Packets from clients outside these prefixes are dropped. An empty list allows every client. */
     struct prefix allow[SERVICE_ALLOW_MAX];
@@ -94,15 +101,20 @@ struct service_health
 {
     /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
-    /* This node was running when the service was created. It therefore uses the service's original backends
-     * before their first check. */
+    /*
+     * This is true if this node was running when the service was created. The node then treats the service's
+     * original backends as healthy until their first check result.
+     */
     bool fresh;
 };
 
-/* Returns the bitmap of the backends that get new flows, which is 0 if all are draining.
+/*
+ * Returns the bitmap of the backends that get new flows, which is 0 if all are draining.
  *
- * These are the healthy backends. If an address family has none, all of its backends that are not draining
- * are used. Unless `ret_all_failed` is NULL, it is set to whether all backends of a family fail. */
+ * New flows go to the healthy backends that are not draining. If an address family has no such backend, they
+ * go to all of its backends that are not draining. Unless `ret_all_failed` is NULL, it is set to whether
+ * service_all_backends_failed() is true for IPv4 or IPv6.
+ */
 uint32_t service_select_backends_for_new_flows(const struct service *service,
                                                const struct service_health *health, bool *ret_all_failed);
 

@@ -9,7 +9,7 @@
 #include "table/service_text.h"
 #include "table/target.h"
 
-static bool validate_list_lengths(const struct service *service, struct outcome *outcome)
+static bool validate_service_list_lengths(const struct service *service, struct outcome *outcome)
 {
     if (service->n_vips < 1) {
         return detail_say(outcome, OUTCOME_INVALID, "a service needs a VIP");
@@ -29,7 +29,7 @@ static bool validate_list_lengths(const struct service *service, struct outcome 
 }
 
 /* Validates that the VIPs and ports of a service are in strictly ascending order, and that no port is 0. */
-static bool validate_list_order(const struct service *service, struct outcome *outcome)
+static bool validate_vip_and_port_order(const struct service *service, struct outcome *outcome)
 {
     uint16_t previous_port = 0;
 
@@ -142,7 +142,7 @@ static bool is_duplicate_backend(const struct service *service, int index)
     return false;
 }
 
-/* Sets an error about a backend, whose endpoint is followed by `problem`. Always returns false. */
+/* Sets the error "backend ENDPOINT PROBLEM" in `outcome`. Always returns false. */
 static bool reject_backend(struct outcome *outcome, const struct backend *backend, const char *problem)
 {
     return detail_say(outcome, OUTCOME_INVALID, "backend %s %s", SERVICE_ENDPOINT_TEXT(&backend->at),
@@ -222,10 +222,10 @@ static bool validate_service_vip(const struct service *service, const struct ser
 
 bool service_validate(const struct service *service, const struct service_vip *vips, struct outcome *outcome)
 {
-    if (!validate_list_lengths(service, outcome)) {
+    if (!validate_service_list_lengths(service, outcome)) {
         return false;
     }
-    if (!validate_list_order(service, outcome)) {
+    if (!validate_vip_and_port_order(service, outcome)) {
         return false;
     }
     if (!validate_backend_check(&service->check, outcome)) {
@@ -296,7 +296,10 @@ uint16_t service_find_port_conflict(const struct service *a, const struct servic
     return 0;
 }
 
-/* Returns whether service `a` sends traffic to `backend` on a port that service `b` has. */
+/*
+ * Returns whether service `a` forwards to `backend` at a port number that is also one of the ports of
+ * service `b`.
+ */
 static bool forwards_to_service_port(const struct service *a, const struct backend *backend,
                                      const struct service *b)
 {

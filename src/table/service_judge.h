@@ -1,8 +1,10 @@
 #ifndef VIPD_TABLE_SERVICE_JUDGE_H
 #define VIPD_TABLE_SERVICE_JUDGE_H
 
-/* This module validates a service, both by itself and against other services. It is used for commands as
- * well as for documents. */
+/*
+ * This module validates a service, both by itself and against other services. It is used for commands that
+ * change one service, and for cluster documents (`vipctl apply`).
+ */
 
 #include "table/table.h"
 
@@ -21,8 +23,11 @@ bool service_validate(const struct service *service, const struct service_vip *v
  * conflict, sets *ret_vip to the index of that VIP in a->vips. */
 uint16_t service_find_port_conflict(const struct service *a, const struct service *b, int *ret_vip);
 
-/* Returns a backend of service `a` that is really a port of service `b` on the address `vip`, or NULL if
- * there is none. Such a backend would chain the services, and packets would loop if `b` led back to `a`. */
+/*
+ * Returns a backend of service `a` whose address is `vip` and whose port and protocol are served by service
+ * `b`, or NULL if there is none. Through such a backend `a` would forward to `b`, and packets would loop if
+ * `b` forwarded back to `a`.
+ */
 const struct backend *service_find_chained_backend(const struct service *a, const struct service *b,
                                                    const struct addr *vip);
 

@@ -6,11 +6,13 @@
 
 #include "table/service.h"
 
-/* Returns the number of entries in service->backends, including removed backends.
+/*
+ * Returns the number of entries in service->backends, including removed backends.
  *
- * Removed backends follow the n_backends configured ones, as far as the array has space. They are draining
- * and have weight 0. Their flows continue on any node until they end, but they get no new flows, and users
- * do not see them. */
+ * The array keeps removed backends after the n_backends configured ones, as far as it has space. They are
+ * marked as draining and have weight 0. Any node can keep forwarding their existing flows until those end,
+ * but they get no new flows, and users do not see them.
+ */
 int service_count_backends_including_removed(const struct service *service);
 
 /* Returns the bitmap of the backends that have the IP version `family`. Bit i stands for backends[i]. */
@@ -23,15 +25,20 @@ bool service_all_backends_failed(const struct service *service, const struct ser
 
 struct table;
 
-/* Returns the service whose seed and backend positions `service` uses for hashing.
+/*
+ * Returns the service whose seed and backend positions `service` uses for hashing.
  *
- * Sticky services with the same backend addresses send a client to the same server, whatever their ports.
- * They all hash like the oldest of them. For any other service, the result is `service` itself. */
+ * Sticky services with the same backend addresses must send a client to the same server, whatever their
+ * ports. They therefore all use the seed and positions of the oldest such service. For any other service,
+ * the result is `service` itself.
+ */
 const struct service *service_find_shared_hash_source(const struct table *table,
                                                       const struct service *service);
 
-/* Returns the position for hashing of a backend, given the result of service_find_shared_hash_source() for
- * its service. */
+/*
+ * Returns the position (backend.place) that the hash uses for a backend. `chooser` is the result of
+ * service_find_shared_hash_source() for the backend's service.
+ */
 uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend);
 
 #endif

@@ -17,8 +17,10 @@
 #define UDP_SUFFIX "/udp"
 #define UDP_SUFFIX_LEN (sizeof UDP_SUFFIX - 1)
 
-/* If the last group of an IPv6 address is below LIKELY_PORT_MIN, it is more likely a host number or a part of
- * an IPv4 address than a port. */
+/*
+ * This threshold helps to detect a backend that was written as IPV6:PORT without brackets. A last group
+ * below it is more likely a host number or a part of an IPv4 address than a port.
+ */
 #define LIKELY_PORT_MIN 256
 
 #define FIELD(member) offsetof(struct service, member), sizeof(((struct service *)0)->member)
@@ -346,7 +348,7 @@ static bool ends_with_udp_suffix(const char *text)
 
 /* Splits a list at its commas, and calls add_item() for each item. On an error, *ret_invalid_item points to
  * the item that caused it. */
-static const char *add_list_items(struct service *service, int attribute,
+static const char *parse_comma_separated_items(struct service *service, int attribute,
                                   const char *(*add_item)(struct service *, const char *), const char *text,
                                   const char **ret_invalid_item)
 {
@@ -383,7 +385,7 @@ static const char *add_allowed_networks(struct service *service, const char *tex
     if (service->n_allow == 0 && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0)) {
         return NULL;
     }
-    return add_list_items(service, SERVICE_ALLOW, add_allowed_network, text, ret_invalid_item);
+    return parse_comma_separated_items(service, SERVICE_ALLOW, add_allowed_network, text, ret_invalid_item);
 }
 
 static bool is_valid_http_path(const char *text)
@@ -395,7 +397,7 @@ static bool is_valid_http_path(const char *text)
 }
 
 /* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. */
-static const char *set_backend_check(struct service_check *check, enum service_check_kind kind,
+static const char *set_backend_health_check(struct service_check *check, enum service_check_kind kind,
                                      const char *text)
 {
     _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
@@ -428,7 +430,7 @@ static const char *set_backend_check(struct service_check *check, enum service_c
 }
 
 /* Stores a number in the attribute's field, if the number is within the attribute's range. */
-static const char *store_number_in_range(struct service *service, const struct attribute *row,
+static const char *store_number_if_in_range(struct service *service, const struct attribute *row,
                                          uint64_t number)
 {
     if (number < row->min || number > row->max) {
@@ -443,7 +445,7 @@ static const char *set_keyword_attribute(struct service *service, const struct a
 {
     for (size_t i = 0; i < LENGTH(row->words); i++) {
         if (strcasecmp(text, row->words[i]) == 0) {
-            return store_number_in_range(service, row, i);
+            return store_number_if_in_range(service, row, i);
         }
     }
     return row->expected;
@@ -457,7 +459,7 @@ static const char *set_duration_attribute(struct service *service, const struct 
     if (!parse_duration_ms(text, &ms)) {
         return row->expected;
     }
-    return store_number_in_range(service, row, ms);
+    return store_number_if_in_range(service, row, ms);
 }
 
 static const char *set_number_attribute(struct service *service, const struct attribute *row,
@@ -468,7 +470,7 @@ static const char *set_number_attribute(struct service *service, const struct at
     if (!parse_decimal_number(text, &number)) {
         return row->expected;
     }
-    return store_number_in_range(service, row, number);
+    return store_number_if_in_range(service, row, number);
 }
 
 const char *service_parse_attribute(struct service *service, int attribute, const char *text)
@@ -486,17 +488,17 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     *ret_invalid_item = text;
     switch ((enum service_attribute_index)attribute) {
     case SERVICE_PORTS:
-        return add_list_items(service, attribute, add_port_range, text, ret_invalid_item);
+        return parse_comma_separated_items(service, attribute, add_port_range, text, ret_invalid_item);
     case SERVICE_TO:
-        return add_list_items(service, attribute, add_backend, text, ret_invalid_item);
+        return parse_comma_separated_items(service, attribute, add_backend, text, ret_invalid_item);
     case SERVICE_ALLOW:
         return add_allowed_networks(service, text, ret_invalid_item);
     case SERVICE_HTTP:
-        return set_backend_check(&service->check, SERVICE_CHECK_HTTP, text);
+        return set_backend_health_check(&service->check, SERVICE_CHECK_HTTP, text);
     case SERVICE_CONNECT:
-        return set_backend_check(&service->check, SERVICE_CHECK_TCP, text);
+        return set_backend_health_check(&service->check, SERVICE_CHECK_TCP, text);
     case SERVICE_EXEC:
-        return set_backend_check(&service->check, SERVICE_CHECK_EXEC, text);
+        return set_backend_health_check(&service->check, SERVICE_CHECK_EXEC, text);
     case SERVICE_MODE:
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
@@ -507,13 +509,17 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     case SERVICE_PROBE_PORT:
     case SERVICE_FALL:
     case SERVICE_RISE:
-    case SERVICE_VIPS: /* This row and the next have no field, so a number that is accepted has no effect. */
+    /*
+     * SERVICE_VIPS and SERVICE_CHECK have no field in struct service, so a number that is accepted for them
+     * is not stored.
+     */
+    case SERVICE_VIPS:
     case SERVICE_CHECK:
         return set_number_attribute(service, row, text);
     case SERVICE_ATTRIBUTES_N:
         break;
     }
-    abort(); /* The caller has passed a number that is not an attribute. */
+    abort(); /* `attribute` is not a valid enum service_attribute_index. */
 }
 
 void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given)

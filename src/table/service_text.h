@@ -1,11 +1,13 @@
 #ifndef VIPD_TABLE_SERVICE_TEXT_H
 #define VIPD_TABLE_SERVICE_TEXT_H
 
-/* This module parses, formats and compares the attributes of a service. Documents, requests, responses and
- * the wire format all use its table of attributes.
+/*
+ * This module parses, formats and compares the attributes of a service. Cluster documents, control requests
+ * and responses, and the wire format all use its table SERVICE_ATTRIBUTES.
  *
  * The caller must parse and format the service's name and its VIPs, because the names of VIPs are stored
- * elsewhere in the replicated table. */
+ * elsewhere in the replicated table.
+ */
 
 #include "table/attribute.h"
 
@@ -20,7 +22,10 @@ enum service_attribute_index
     SERVICE_STICKY,
     SERVICE_ON_FAIL,
     SERVICE_ALLOW,
-    /* The section "check" contains all remaining attributes. A request puts them in the service's own map. */
+    /*
+     * In a cluster document, all following attributes are nested under the key "check". A control request
+     * has them directly in the service's map.
+     */
     SERVICE_CHECK,
     SERVICE_HTTP,
     SERVICE_CONNECT,
@@ -37,11 +42,14 @@ extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
 /* Initialises a service with the default value of every attribute. */
 void service_init_defaults(struct service *service);
 
-/* Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
+/*
+ * Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
  * existing ones; call service_clear_list() first to replace them.
  *
- * Returns NULL on success. On an error, returns either the attribute's `expected` string or the end of a
- * sentence about the text, such as "is no port ...". */
+ * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
+ * string, which describes the valid values, or a phrase such as "is no port ...", which is meant to follow
+ * the rejected text.
+ */
 const char *service_parse_attribute(struct service *service, int attribute, const char *text);
 
 /* Works like service_parse_attribute(), and also points *ret_invalid_item to the part of `text` that an error
@@ -52,8 +60,11 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
 /* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
 void service_clear_list(struct service *service, int attribute);
 
-/* Adjusts the health check's interval and timeout, unless the user gave them, after all attributes have been
- * parsed. The interval is raised to the minimum for programs, and the timeout is limited to the interval. */
+/*
+ * Adjusts the health check's interval and timeout where the user has not given them. Call it after all
+ * attributes have been parsed. A check that runs a program gets at least the minimum interval for such
+ * checks, and the timeout is limited to the interval.
+ */
 void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given);
 
 /* Parses a backend's address with an optional port, such as "10.0.0.11", "10.0.0.11:8443", "2001:db8::1" or

@@ -53,8 +53,11 @@ static void write_allowed_networks(const struct service *service, struct buffer 
     buffer_append(to, "]");
 }
 
-/* Writes the value of `attribute` if that is the attribute which selects the health check's kind. */
-static void write_check_target(const struct service_check *check, int attribute, struct buffer *to)
+/*
+ * Writes the value of the attribute "tcp", "http" or "exec": "true", the HTTP path or the program's name.
+ * Writes nothing if `attribute` does not match the health check's kind.
+ */
+static void write_check_kind_attribute(const struct service_check *check, int attribute, struct buffer *to)
 {
     switch (check->kind) {
     case SERVICE_CHECK_PORT:
@@ -106,7 +109,7 @@ void service_format_attribute(const struct service *service, int attribute, char
     case SERVICE_HTTP:
     case SERVICE_CONNECT:
     case SERVICE_EXEC:
-        write_check_target(&service->check, attribute, &to);
+        write_check_kind_attribute(&service->check, attribute, &to);
         break;
     case SERVICE_MODE:
     case SERVICE_STICKY:

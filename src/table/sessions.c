@@ -1,6 +1,8 @@
-/* This file implements the table of client sessions. The sessions form a list in least-recently-used
- * order, and are found through a hash index with linear probing. Both refer to a session by its slot + 1,
- * so that 0 means none. */
+/*
+ * This file implements the table of client sessions. The sessions form a list in least-recently-used order,
+ * and are found through a hash index with linear probing. A session's slot is its index in sessions->list.
+ * The LRU list and the hash index store slot + 1, so that 0 means no session.
+ */
 
 #include "table/sessions.h"
 
@@ -20,7 +22,7 @@ static uint32_t hash_session_id(uint64_t request)
 }
 
 /* Returns the position in the hash index of the request's session, or the free position where it belongs. */
-static uint32_t find_index_position(const struct sessions *sessions, uint64_t request)
+static uint32_t find_hash_index_position(const struct sessions *sessions, uint64_t request)
 {
     uint32_t at = hash_session_id(request);
 
@@ -37,9 +39,9 @@ static uint32_t find_index_position(const struct sessions *sessions, uint64_t re
 
 /* Removes a request's session from the hash index. Later entries are shifted back into the gap if a search
  * would otherwise stop before reaching them. */
-static void remove_from_index(struct sessions *sessions, uint64_t request)
+static void remove_from_hash_index(struct sessions *sessions, uint64_t request)
 {
-    uint32_t gap = find_index_position(sessions, request);
+    uint32_t gap = find_hash_index_position(sessions, request);
 
     for (uint32_t at = (gap + 1) & INDEX_MASK; sessions->by_id[at] != 0; at = (at + 1) & INDEX_MASK) {
         uint32_t home = hash_session_id(sessions->list[sessions->by_id[at] - 1].request);
@@ -93,7 +95,7 @@ static uint16_t allocate_session_slot(struct sessions *sessions)
         return (uint16_t)sessions->n;
     }
     sessions->forgotten = sessions->list[slot - 1].at;
-    remove_from_index(sessions, sessions->list[slot - 1].request);
+    remove_from_hash_index(sessions, sessions->list[slot - 1].request);
     remove_from_lru_list(sessions, slot);
     return slot;
 }
@@ -101,7 +103,7 @@ static uint16_t allocate_session_slot(struct sessions *sessions)
 enum session_state sessions_find_request(const struct sessions *sessions, uint64_t request,
                                          const struct session **ret_session)
 {
-    uint16_t slot = sessions->by_id[find_index_position(sessions, request)];
+    uint16_t slot = sessions->by_id[find_hash_index_position(sessions, request)];
 
     *ret_session = NULL;
     if (slot == 0) {
@@ -142,14 +144,14 @@ bool sessions_copy_response(const struct sessions *sessions, const struct sessio
 void sessions_record_result(struct sessions *sessions, uint64_t request, int code, uint64_t index,
                             uint64_t at, const void *answer, uint32_t answer_size)
 {
-    uint16_t slot = sessions->by_id[find_index_position(sessions, request)];
+    uint16_t slot = sessions->by_id[find_hash_index_position(sessions, request)];
     const uint8_t *bytes = answer;
 
     if (slot != 0) {
         remove_from_lru_list(sessions, slot);
     } else {
         slot = allocate_session_slot(sessions);
-        sessions->by_id[find_index_position(sessions, request)] = slot;
+        sessions->by_id[find_hash_index_position(sessions, request)] = slot;
     }
     if (answer_size > RESPONSE_MAX_BYTES) {
         answer_size = 0;
@@ -169,7 +171,7 @@ void sessions_record_result(struct sessions *sessions, uint64_t request, int cod
 
 bool sessions_restore_from_snapshot(struct sessions *sessions, const struct session *session)
 {
-    uint32_t at = find_index_position(sessions, session->request);
+    uint32_t at = find_hash_index_position(sessions, session->request);
 
     if (sessions->by_id[at] != 0 || sessions->n == SESSIONS_MAX) {
         return false;

@@ -1,13 +1,16 @@
 #ifndef VIPD_TABLE_SESSIONS_H
 #define VIPD_TABLE_SESSIONS_H
 
-/* Client sessions remember the result of each client's last change, so that a retried request is executed
+/*
+ * Client sessions remember the result of each client's last change, so that a retried request is executed
  * only once and gets the same response. See docs/design/answers.md.
  *
  * A request id has the client's session id in its upper 48 bits and a sequence number in its lower 16 bits,
- * so a client needs one slot however many changes it makes. With more than SESSIONS_MAX clients, the session
- * that has been idle longest is evicted. A request that is not found, and was first sent before the log index
- * `forgotten`, may therefore have been executed. */
+ * so a client needs one session however many changes it makes. With more than SESSIONS_MAX clients, the
+ * session that has been idle longest is evicted, and `forgotten` records the log index of its request. If a
+ * request is not found but was first sent before that index, its session may have been evicted, so it may
+ * already have been executed.
+ */
 
 #include "base/base.h"
 #include "table/limits.h"
@@ -20,9 +23,10 @@ enum outcome_code;
 struct session
 {
     uint64_t request;      /* the id of the client's last request, which is never 0 */
-    uint64_t index;        /* the log index that the request's struct outcome contained */
-    uint64_t at;           /* the index of the log entry that decided the request */
-    uint64_t answer_at;    /* the response's offset in the ring `answers`, before wrapping */
+    uint64_t index;        /* outcome.index of the request: its log index, or 0 if it changed nothing */
+    uint64_t at;           /* the index of the log entry at which the request was executed or rejected */
+    /* The response starts in the ring buffer `answers` at this offset modulo the buffer's size. */
+    uint64_t answer_at;
     uint32_t answer_size;  /* the response's size in bytes */
     uint16_t older, newer; /* the neighbours in the LRU list, as slot + 1, or 0 for none */
     uint8_t code;          /* the request's result, a value of enum outcome_code */
@@ -42,12 +46,15 @@ struct sessions
 enum session_state
 {
     SESSION_NEW = 0,    /* The request has not been seen before, as far as is known. */
-    SESSION_DUPLICATE,  /* This very request was decided before. */
+    SESSION_DUPLICATE,  /* This request has already been executed or rejected. */
     SESSION_SUPERSEDED, /* The client has sent a later request and no longer waits for this one. */
 };
 
-/* Looks up a request, and returns whether it or a later one of its client was decided before. Sets
- * *ret_session to the client's session, or to NULL if the result is SESSION_NEW. */
+/*
+ * Looks up a request id, and returns whether the request is new, a duplicate, or superseded by a later
+ * request of the same client. Sets *ret_session to the client's session, or to NULL if the result is
+ * SESSION_NEW.
+ */
 enum session_state sessions_find_request(const struct sessions *sessions, uint64_t request,
                                          const struct session **ret_session);
 

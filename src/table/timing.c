@@ -1,4 +1,7 @@
-/* This file defines the predefined timings, and validates, compares and combines timings. */
+/*
+ * This file defines the predefined timings (sets of heartbeat, lease and election durations), and validates,
+ * compares and combines timings.
+ */
 
 #include "table/timing.h"
 
@@ -11,8 +14,10 @@
 #define STEP_DEFAULT 4
 #define STEP_WAN 6
 
-/* A lease lasts promise * 0.99 / 1.01 - margin. That is about 120 ms with the profile "fast", 500 ms with
- * "default" and 2.9 s with "wan". */
+/*
+ * A lease lasts promise_ms * 0.99 / 1.01 - margin_ms. That is about 120 ms with the profile "fast", 500 ms
+ * with "default" and 2.9 s with "wan".
+ */
 static const struct timing STEPS[TIMING_STEPS_N] = {
     {.interval_ms = 5, .suspect_ms = 20, .promise_ms = 32, .margin_ms = 1, .election_ms = 40},
     {.interval_ms = 10, .suspect_ms = 40, .promise_ms = 63, .margin_ms = 2, .election_ms = 75},
@@ -67,7 +72,7 @@ struct timing_range timing_range_default(void)
     return (struct timing_range){STEPS[STEP_FAST].interval_ms, STEPS[STEP_WAN].interval_ms};
 }
 
-static bool is_predefined_interval(uint32_t interval_ms)
+static bool is_predefined_heartbeat_interval(uint32_t interval_ms)
 {
     return STEPS[timing_find_step_for_interval(interval_ms)].interval_ms == interval_ms;
 }
@@ -78,7 +83,7 @@ bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING
     if (range->fastest_ms == 0 && range->slowest_ms == 0) {
         return true;
     }
-    if (!is_predefined_interval(range->fastest_ms) || !is_predefined_interval(range->slowest_ms)) {
+    if (!is_predefined_heartbeat_interval(range->fastest_ms) || !is_predefined_heartbeat_interval(range->slowest_ms)) {
         snprintf(ret_why, TIMING_ERROR_SIZE, "fastest and slowest are expected to be " TIMING_STEP_NAMES);
         return false;
     }
@@ -93,7 +98,10 @@ bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING
 
 uint32_t timing_get_max_delay_ms(const struct timing *timing)
 {
-    /* A node is suspected after suspect_ms of silence, of which one heartbeat interval passes in any case. */
+    /*
+     * A node is suspected after suspect_ms without a heartbeat. Even without any delay, heartbeats are
+     * interval_ms apart, so only the rest is left for delays.
+     */
     return timing->suspect_ms - timing->interval_ms;
 }
 
@@ -182,7 +190,7 @@ bool settings_equal(const struct settings *a, const struct settings *b)
     if (a->range.fastest_ms != b->range.fastest_ms || a->range.slowest_ms != b->range.slowest_ms) {
         return false;
     }
-    /* With `timing: auto`, the current timing is the leader's choice and not a setting. */
+    /* With `timing: auto`, the leader chooses the current timing, so that timing is not compared. */
     if (!timing_is_auto(a) && !timing_equal(&a->timing, &b->timing)) {
         return false;
     }

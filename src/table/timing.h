@@ -1,20 +1,24 @@
 #ifndef VIPD_TABLE_TIMING_H
 #define VIPD_TABLE_TIMING_H
 
-/* This module has the predefined timings of heartbeats and leases, and validates and combines timings. See
- * docs/design/leases.md and docs/design/auto-timing.md. */
+/*
+ * A timing (struct timing) is the set of durations for heartbeats, failure detection, leases and elections.
+ * This module has the predefined timings, and validates and combines timings. See docs/design/leases.md and
+ * docs/design/auto-timing.md.
+ */
 
 #include "table/table.h"
 
 #define TIMING_INTERVAL_MIN_MS 5u
 #define TIMING_INTERVAL_MAX_MS 60000u
 #define TIMING_MAX_MS 600000u   /* A lease of more than ten minutes would be useless for failover. */
-#define TIMING_RESTART_MS 2000u /* the time for which a daemon may be silent after announcing its restart */
+/* A daemon that has announced its restart may send no heartbeats for this long. */
+#define TIMING_RESTART_MS 2000u
 
 #define TIMING_TEXT_SIZE NAME_SIZE
 #define TIMING_ERROR_SIZE 192
 
-/* A profile is a timing that users can select by name. */
+/* A profile is a predefined timing that users can select by name: "fast", "default" or "wan". */
 #define TIMING_PROFILES_N 3
 extern const char *const TIMING_PROFILES[TIMING_PROFILES_N];
 
@@ -67,12 +71,18 @@ bool timing_is_valid(const struct timing *timing, char ret_why[TIMING_ERROR_SIZE
 /* Returns whether two timings have the same value in every field. */
 bool timing_equal(const struct timing *a, const struct timing *b);
 
-/* Combines two timings into the shorter heartbeat interval and the longer of each other duration. A node that
- * uses the result does not time out too early for nodes that use either of the two. */
+/*
+ * Returns a timing that has the shorter of the two heartbeat intervals, and the longer value of every other
+ * duration. A node that uses the result does not time out too early, whichever of the two timings its peers
+ * use.
+ */
 struct timing timing_merge_conservatively(const struct timing *a, const struct timing *b);
 
-/* Returns the timing that nodes must use now. This is the table's timing or, during a timing change, the
- * timing_merge_conservatively() combination of all timings that may still be in use. */
+/*
+ * Returns the timing that nodes must use now. Normally this is the timing in the table's settings. While the
+ * cluster changes its timing, it is the timing_merge_conservatively() combination of all timings that may
+ * still be in use.
+ */
 struct timing timing_get_effective(const struct table *table);
 
 #endif

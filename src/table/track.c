@@ -1,4 +1,7 @@
-/* This file parses the lists of interfaces that VIPs track, and evaluates them against the nodes' reports. */
+/*
+ * This file parses the lists of interfaces that VIPs track, and checks them against the link states that the
+ * nodes report.
+ */
 
 #include "table/track.h"
 

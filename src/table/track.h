@@ -13,7 +13,7 @@ bool track_parse_next_interface(const char **cursor, char ret[DEV_SIZE]);
 /* Returns whether a string is a comma-separated list of interface names, without duplicates or spaces. */
 bool track_is_valid_interface_list(const char *track);
 
-/* Returns whether two reports list the same tracked interfaces, in the same order and the same states. */
+/* Returns whether two lists of tracked interfaces have the same names and link states, in the same order. */
 bool tracked_links_equal(const struct tracked_link *a, unsigned n_a, const struct tracked_link *b,
                          unsigned n_b);
 

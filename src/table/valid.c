@@ -1,4 +1,4 @@
-/* This file validates a whole table, with the same functions that validate commands. */
+/* This file validates a whole replicated table, with the same functions that validate commands. */
 
 #include "table/valid.h"
 

@@ -7,8 +7,11 @@
 
 #define TABLE_ERROR_SIZE 192
 
-/* Returns whether commands could have produced the table's names, interfaces, hooks, health checks, timing
- * and settings. Writes an error message to `ret_why`, or an empty string if the table is valid. */
+/*
+ * Returns whether the table's names, interfaces, user hooks, health checks, timing and settings pass the
+ * validation that applies to commands. Writes an error message to `ret_why`, or an empty string if the table
+ * is valid.
+ */
 bool table_validate(const struct table *table, char ret_why[TABLE_ERROR_SIZE]);
 
 #endif

@@ -1,16 +1,20 @@
-/* This file packs the string attributes of all VIPs into one buffer, with one record for each VIP that has
+/*
+ * This file packs the string attributes of all VIPs into one buffer, with one record for each VIP that has
  * any.
  *
- * A record begins with the VIP's slot. Each string follows as one tag byte (its row in VIP_ATTRIBUTES plus
- * 1), its characters and a NUL. A zero tag ends the record. New records are appended. Replaced records
- * stay in the buffer until they take more space than the live ones, and then the buffer is compacted. */
+ * A record begins with the VIP's slot, which is its index in the VIP table. Each string follows as one tag
+ * byte (its row in VIP_ATTRIBUTES plus 1), its characters and a NUL. A zero tag ends the record. New records
+ * are appended. Replaced records stay in the buffer until they take more space than the live ones, and then
+ * the buffer is compacted.
+ */
 
 #include "table/vip_texts.h"
 
 #include <string.h>
 
 #define FIRST_RECORD_OFFSET 1u        /* Offset 0 is reserved to mean that a VIP has no record. */
-#define TOLERATED_GARBAGE_BYTES 4096u /* This much garbage is never worth a compaction. */
+/* Replaced records of up to this total size never cause a compaction. */
+#define TOLERATED_GARBAGE_BYTES 4096u
 
 _Static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's tag fits into a byte");
 
@@ -34,7 +38,7 @@ static int get_record_vip_slot(const struct text_store *store, uint32_t offset)
 }
 
 /* Moves the live records to the start of the buffer, and discards the replaced ones. */
-static void compact_records(struct text_store *store)
+static void compact_string_buffer(struct text_store *store)
 {
     uint32_t to = FIRST_RECORD_OFFSET;
     uint32_t offset = FIRST_RECORD_OFFSET;
@@ -100,9 +104,11 @@ struct vip_texts table_get_vip_strings(const struct table *table, int slot)
     return ret;
 }
 
-/* Builds a VIP's new record from the strings that `set` selects in `texts`, and its other current strings.
- * Returns the record's size, or 0 if all strings are empty and the VIP needs no record. */
-static uint32_t build_record(const struct text_store *store, int slot, const struct vip_texts *texts,
+/*
+ * Builds a VIP's new record. The attributes in the bitmap `set` come from `texts`, and the others keep their
+ * current strings. Returns the record's size, or 0 if all strings are empty and the VIP needs no record.
+ */
+static uint32_t build_vip_strings_record(const struct text_store *store, int slot, const struct vip_texts *texts,
                              uint32_t set, char ret[VIP_TEXTS_RECORD])
 {
     const uint16_t header = (uint16_t)slot;
@@ -140,7 +146,7 @@ bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts
 {
     struct text_store *store = &table->texts;
     char record[VIP_TEXTS_RECORD];
-    uint32_t size = build_record(store, slot, texts, set, record);
+    uint32_t size = build_vip_strings_record(store, slot, texts, set, record);
     uint32_t old_offset = store->at[slot];
     uint32_t old_size = 0;
 
@@ -157,7 +163,7 @@ bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts
     store->replaced += old_size;
     if (store->replaced > TOLERATED_GARBAGE_BYTES + store->end / 2 ||
         size > sizeof store->bytes - store->end) {
-        compact_records(store);
+        compact_string_buffer(store);
     }
     if (size > 0) {
         memcpy(&store->bytes[store->end], record, size);
@@ -170,7 +176,11 @@ bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts
 void table_copy_vip_strings(struct table *to, const struct table *from)
 {
     if (from->texts.end == 0 && to->texts.end == 0) {
-        return; /* Both stores are empty, and memory that is never written takes no space. */
+        /*
+         * Neither table has strings. Skipping the copy leaves the pages of `to` untouched, so they take no
+         * physical memory.
+         */
+        return;
     }
     to->texts.end = from->texts.end;
     to->texts.replaced = from->texts.replaced;

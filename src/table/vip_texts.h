@@ -16,8 +16,10 @@ const char *table_get_vip_string(const struct table *table, const struct vip *vi
 /* Returns a copy of all string attributes of the VIP in `slot`. */
 struct vip_texts table_get_vip_strings(const struct table *table, int slot);
 
-/* Sets the string attributes of a VIP that `set`, a bitmap of enum vip_set, selects. Returns whether any
- * of them has changed. */
+/*
+ * Sets some string attributes of a VIP. `set` is a bitmap of enum vip_set that selects the attributes.
+ * Returns whether any of them has changed.
+ */
 bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts *texts, uint32_t set);
 
 /* Replaces the string attributes of all VIPs in `to` by those in `from`. */

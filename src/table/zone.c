@@ -1,4 +1,7 @@
-/* This file derives the zones of link-local VIPs, validates their settings, and finds them by address. */
+/*
+ * This file derives the IPv6 zone ids of link-local VIPs, validates the settings of such VIPs, and finds
+ * them by address.
+ */
 
 #include "table/zone.h"
 
@@ -94,8 +97,11 @@ static bool parse_zoned_address(const char *text, struct addr *ret_addr, char re
     return true;
 }
 
-/* Returns the slot of the VIP that has the address in any zone, or SLOT_NONE. A VIP that is not deleted
- * takes precedence. If several such VIPs match, sets *ret_ambiguous and returns SLOT_NONE. */
+/*
+ * Returns the index in the VIP table of the VIP that has the address in any zone, or SLOT_NONE. A VIP that
+ * is not deleted takes precedence over a deleted one. If several VIPs that are not deleted match, sets
+ * *ret_ambiguous and returns SLOT_NONE.
+ */
 static int find_vip_in_any_zone(const struct table *table, const struct addr *addr, bool *ret_ambiguous)
 {
     int found = SLOT_NONE;

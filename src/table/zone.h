@@ -7,9 +7,12 @@
 
 #include "table/table.h"
 
-#define ZONE_FORMAT 6 /* the first format that has link-local VIPs */
+#define ZONE_FORMAT 6 /* the first format version (table/format.h) that has link-local VIPs */
 
-/* Returns the zone of an interface name, which is never 0. Stored tables depend on this function. */
+/*
+ * Returns the zone id for an interface name. It is a hash of the name, and never 0. Zone ids are stored on
+ * disk, so the hash must not change.
+ */
 uint32_t zone_of_interface(const char *name);
 
 /* Returns whether the prefix is a host's address in fe80::/64, and so can be a VIP once it has a zone. */

@@ -124,9 +124,11 @@ unsigned users_parse_file(const char *text, struct users *ret)
     return users.n > 0 ? 0 : line_number + 1;
 }
 
-/* Returns the slot that records the client's last login failure. If the client has no slot, it returns the
- * slot with the oldest failure, which is the next to be reused. */
-static struct login_failure *find_login_failure_slot(struct users *users, uint64_t client)
+/*
+ * Returns the entry that records the client's last login failure. If the client has no entry, it returns the
+ * entry with the oldest failure, which is the next to be reused.
+ */
+static struct login_failure *find_login_failure_entry(struct users *users, uint64_t client)
 {
     struct login_failure *oldest = &users->failures[0];
 
@@ -176,7 +178,7 @@ enum access_result users_authenticate(struct users *users, uint64_t client, cons
     if (name == NULL || password == NULL) {
         return ACCESS_DENIED;
     }
-    struct login_failure *failure = find_login_failure_slot(users, client);
+    struct login_failure *failure = find_login_failure_entry(users, client);
     if (failure->at_us != 0 && now_us < failure->at_us + ACCESS_LOCKOUT_US) {
         return ACCESS_LOCKED_OUT;
     }

@@ -16,8 +16,10 @@
 /* After a wrong password, further passwords of the same client are not checked for this long. */
 #define ACCESS_LOCKOUT_US 250000u
 
-/* This many clients can be locked out at a time. While all slots are in use, every client whose Authorization
- * header is not cached is locked out as well. */
+/*
+ * This many clients can be locked out individually at a time. While that many are locked out, so is every
+ * other client whose Authorization header is not cached.
+ */
 #define ACCESS_LOCKOUT_SLOTS 4
 
 /* One line of the password file. */

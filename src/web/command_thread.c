@@ -1,8 +1,11 @@
-/* Implements the thread that runs vipctl commands for the web server.
+/*
+ * Implements the thread that runs vipctl commands for the web server.
  *
  * A command writes its output to cli->out, which is a memory stream here. It also prints errors to `stderr`.
- * Those are redundant, because the JSON output contains the error, so glibc's variable `stderr` is redirected
- * to /dev/null. No other code in this process can therefore use `stderr` once the thread has started. */
+ * Those messages are redundant, because the JSON output contains the error too. This module therefore points
+ * glibc's variable `stderr` to /dev/null, and no other code in this process can use `stderr` once the thread
+ * has started.
+ */
 
 #include <errno.h>
 #include <pthread.h>
@@ -53,15 +56,17 @@ static const struct command *find_read_only_command(const char *name)
 
 /* Fills in *cli as the parser of the command line would. The parser itself is bypassed, so that no string
  * from an HTTP request can be interpreted as an option. `args` provides the storage for cli->args. */
-static void prepare_cli_for_route(struct cli *cli, const struct route *route,
+static void prepare_cli_for_http_route(struct cli *cli, const struct route *route,
                                   const char *args[ROUTE_ARGS_MAX + 1])
 {
     bool is_prometheus_format = streq(route->command, "metrics") && streq(route->options, ROUTE_PLAIN_TEXT);
 
     cli->command = find_read_only_command(route->command);
     cli->format = is_prometheus_format ? FORMAT_TABLE : FORMAT_JSON;
-    /* With dry_run, visitors change nothing and see no more than a read-only user, even if root runs this
-     * server. */
+    /*
+     * dry_run ensures that HTTP clients change nothing and see no more than a read-only user, even if root
+     * runs this server.
+     */
     cli->options = (struct vipd_options){.timeout_ms = COMMAND_TIMEOUT_MS, .dry_run = true};
     cli->local = false;
     cli->quiet = false;
@@ -86,13 +91,13 @@ static void prepare_cli_for_route(struct cli *cli, const struct route *route,
     }
 }
 
-/* Runs the command for a route, with its output going to cli->out. Returns the exit code. */
+/* Runs the vipctl command of an HTTP route, with its output going to cli->out. Returns the exit code. */
 static int run_route_command(struct cli *cli, const struct route *route)
 {
     const char *args[ROUTE_ARGS_MAX + 1] = {NULL};
     int exit_code;
 
-    prepare_cli_for_route(cli, route, args);
+    prepare_cli_for_http_route(cli, route, args);
     if (streq(route->command, HEALTH_COMMAND)) {
         exit_code = health_print_summary(cli);
     } else if (cli->command == NULL) {

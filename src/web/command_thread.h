@@ -31,7 +31,10 @@ int command_thread_open(const char *socket, struct command_thread **ret);
 /* Returns a descriptor that becomes readable when the result of a command is ready. */
 int command_thread_get_fd(const struct command_thread *thread);
 
-/* Starts the command for a route. The result of the previous command must have been collected. */
+/*
+ * Starts the vipctl command of an HTTP route (web/route.h). The result of the previous command must have
+ * been collected.
+ */
 void command_thread_submit_command(struct command_thread *thread, const struct route *route);
 
 /* Moves the result of the submitted command to *ret. Returns false if the command has not finished yet. */

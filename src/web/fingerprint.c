@@ -1,8 +1,10 @@
-/* Computes the fingerprint of the cluster's status.
+/*
+ * Computes the fingerprint of the cluster's status.
  *
- * Times change even when the cluster does not. They appear as the values of JSON keys that end with "_ms",
- * and as digits in messages such as "not heard for 5s". The hash skips both, and it stops at the key
- * "counters". */
+ * The status contains times, which change even when the cluster does not. They appear as the values of JSON
+ * keys that end with "_ms", and as digits in messages such as "not heard for 5s". The hash skips both, and
+ * it ignores everything from the key "counters" onwards.
+ */
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -1,9 +1,12 @@
-/* Derives the response of /healthz from the findings of `vipctl doctor`. */
+/* Derives the response of /healthz from the results of the checks of `vipctl doctor`. */
 
 #include "web/health.h"
 
-/* If one of these doctor checks fails, VIPs are not held or are at risk, or this node serves no clients.
- * Other findings, such as a drained node, mixed versions or a lost standby, do not affect /healthz. */
+/*
+ * If one of these doctor checks fails, VIPs are not held or are at risk, or this node serves no clients.
+ * Other problems that doctor reports, such as a drained node, mixed versions or a lost standby node, do not
+ * affect /healthz.
+ */
 static const char *const CRITICAL_CHECKS[] = {"founding", "quorum", "leader", "address",
                                               "disk",     "held",   "foreign"};
 
@@ -19,7 +22,7 @@ static bool is_critical_doctor_check(const char *check)
 
 /* Returns the first failed critical check that concerns this node or the whole cluster, or NULL if there is
  * none. */
-static const struct vipd_value *find_critical_finding(const struct vipd_value *doctor_result)
+static const struct vipd_value *find_failed_critical_check(const struct vipd_value *doctor_result)
 {
     const char *local_node = get_text(doctor_result, "node");
 
@@ -48,7 +51,7 @@ int health_print_summary(struct cli *cli)
         say(cli, "%s\n", error);
         return VIPD_FAILED;
     }
-    const struct vipd_value *finding = find_critical_finding(vipd_reply_result(reply));
+    const struct vipd_value *finding = find_failed_critical_check(vipd_reply_result(reply));
     if (finding != NULL) {
         say(cli, "%s\n", CLEAN(get_text_or(finding, "text", "?")));
         return VIPD_FAILED;

@@ -68,7 +68,10 @@ static int open_listening_socket(const struct endpoint *endpoint, int *ret_fd)
     if (fd < 0) {
         return -errno;
     }
-    /* The server works without these options, and an IPv4 socket always rejects IPV6_V6ONLY. */
+    /*
+     * Errors are ignored: the server works without these options, and an IPv4 socket always rejects
+     * IPV6_V6ONLY.
+     */
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     if (bind(fd, (const struct sockaddr *)&address, len) < 0) {
@@ -125,7 +128,7 @@ static int load_password_file(const char *path, struct users **ret)
 
 /* Does everything that may need root: reads the password file, the certificate and the key, and opens the
  * port. Returns 0, or an exit code after printing the error. */
-static int acquire_server_resources(const struct web_settings *settings, struct server_resources *resources)
+static int load_files_and_open_port(const struct web_settings *settings, struct server_resources *resources)
 {
     if (settings->passwords != NULL) {
         int err = load_password_file(settings->passwords, &resources->users);
@@ -160,7 +163,7 @@ static int start_web_server(const struct web_settings *settings)
     if (!settings_validate(settings, &settings_error)) {
         return print_startup_error(VIPD_UNSAFE, settings_error.error, settings_error.hint);
     }
-    int err = acquire_server_resources(settings, &resources);
+    int err = load_files_and_open_port(settings, &resources);
     if (err != 0) {
         return err;
     }
@@ -180,7 +183,10 @@ static int start_web_server(const struct web_settings *settings)
            ENDPOINT_TEXT(&settings->listen));
     fflush(stdout);
 
-    /* The command thread redirects the stream `stderr`, so the final error is written to a descriptor. */
+    /*
+     * The command thread has redirected the stream `stderr` to /dev/null, so the final error is written
+     * directly to a file descriptor.
+     */
     int error_fd = dup(STDERR_FILENO);
     err = server_run(&resources);
     const char *reason =

@@ -1,8 +1,10 @@
-/* Implements the cache of HTTP responses.
+/*
+ * Implements the cache of HTTP responses.
  *
- * A request attaches to the entry for its route, and its connection is suspended. The command thread runs the
- * command, and the result resumes all connections that wait on that entry. If the daemon hangs, all waiting
- * requests get the first timeout error, whatever their route, so that they do not wait for one timeout each.
+ * A request attaches to the cache entry for its route (web/route.h), and its connection is suspended. The
+ * command thread runs the route's vipctl command, and the result resumes all connections that wait on that
+ * entry. If the daemon hangs, the first command that times out fails all waiting requests, whatever their
+ * route. Otherwise they would wait for one timeout per route.
  */
 
 #include "base/base.h"
@@ -17,7 +19,7 @@
 /* An entry is dropped when no request has used it for this long. */
 #define IDLE_ENTRY_LIFETIME_US 10000000u
 #define DAEMON_HUNG_US 2000000u /* A command that fails after this long shows that the daemon hangs. */
-/* After an output of this size, free memory is returned to the kernel. */
+/* After a command output of at least this size, malloc_trim() returns free memory to the kernel. */
 #define LARGE_OUTPUT_BYTES 262144u
 
 struct cache_entry
@@ -28,7 +30,7 @@ struct cache_entry
     unsigned http_status;
     uint64_t command_started_us; /* start time of the command that produced the response */
     uint64_t last_used_us;
-    uint64_t scheduled_us; /* time since when the entry needs a new response; 0 if it needs none */
+    uint64_t scheduled_us; /* time at which the entry's command was scheduled; 0 if it is not scheduled */
     int n_requests;        /* number of attached requests */
     struct http_request *waiters;
     bool is_watched; /* The results for this route are also passed to the watcher callback. */
@@ -85,7 +87,7 @@ static void clear_cache_entry(struct cache_entry *entry)
     *entry = (struct cache_entry){.is_allocated = false};
 }
 
-static bool is_entry_idle(const struct cache_entry *entry)
+static bool is_cache_entry_unused(const struct cache_entry *entry)
 {
     return entry->n_requests == 0 && entry->scheduled_us == 0;
 }
@@ -96,7 +98,7 @@ static struct cache_entry *choose_entry_to_reuse(struct response_cache *cache)
     struct cache_entry *oldest = NULL;
 
     FOR_ALL(entry, cache->entries) {
-        if (!is_entry_idle(entry) || entry == cache->running) {
+        if (!is_cache_entry_unused(entry) || entry == cache->running) {
             continue;
         }
         if (!entry->is_allocated) {
@@ -110,7 +112,7 @@ static struct cache_entry *choose_entry_to_reuse(struct response_cache *cache)
 }
 
 /* Returns the entry for a route, and allocates one if necessary. Returns NULL if all entries are in use. */
-static struct cache_entry *find_or_allocate_entry(struct response_cache *cache, const struct route *route)
+static struct cache_entry *find_or_allocate_cache_entry(struct response_cache *cache, const struct route *route)
 {
     FOR_ALL(entry, cache->entries) {
         if (entry->is_allocated && route_equal(&entry->route, route)) {
@@ -137,7 +139,7 @@ static void schedule_entry_refresh(struct cache_entry *entry, uint64_t now_us)
 bool response_cache_attach(struct response_cache *cache, struct http_request *request,
                            const struct route *route)
 {
-    struct cache_entry *entry = find_or_allocate_entry(cache, route);
+    struct cache_entry *entry = find_or_allocate_cache_entry(cache, route);
 
     if (entry == NULL) {
         return false;
@@ -173,7 +175,7 @@ void response_cache_detach(struct http_request *request)
 
 void response_cache_refresh_watched(struct response_cache *cache, const struct route *route)
 {
-    struct cache_entry *entry = find_or_allocate_entry(cache, route);
+    struct cache_entry *entry = find_or_allocate_cache_entry(cache, route);
 
     if (entry == NULL || entry == cache->running) {
         return;
@@ -229,8 +231,10 @@ static struct MHD_Response *create_command_response(char *body, size_t len, cons
     return response;
 }
 
-/* Resumes the waiting requests for which the entry's response is fresh enough, or all of them with
- * resume_all. */
+/*
+ * Resumes the waiting requests for which the entry's response is recent enough. If `resume_all` is true, it
+ * resumes all waiting requests.
+ */
 static void resume_waiting_requests(struct cache_entry *entry, bool resume_all)
 {
     struct http_request **link = &entry->waiters;
@@ -250,7 +254,10 @@ static void resume_waiting_requests(struct cache_entry *entry, bool resume_all)
     }
 }
 
-/* Sends the error of a command that timed out to the requests that wait for all other routes. */
+/*
+ * After the command of the entry `failed` has timed out, this sends its error to the requests that wait on
+ * any other entry.
+ */
 static void fail_other_waiting_requests(struct response_cache *cache, const struct cache_entry *failed,
                                         const struct command_result *error)
 {
@@ -307,10 +314,10 @@ void response_cache_collect_result(struct response_cache *cache)
     }
 }
 
-static void drop_expired_entries(struct response_cache *cache, uint64_t now_us)
+static void drop_expired_cache_entries(struct response_cache *cache, uint64_t now_us)
 {
     FOR_ALL(entry, cache->entries) {
-        if (entry->is_allocated && is_entry_idle(entry) &&
+        if (entry->is_allocated && is_cache_entry_unused(entry) &&
             entry->last_used_us + IDLE_ENTRY_LIFETIME_US < now_us) {
             clear_cache_entry(entry);
         }
@@ -336,7 +343,7 @@ int response_cache_start_next_command(struct response_cache *cache)
     if (cache->running != NULL) {
         return -1;
     }
-    drop_expired_entries(cache, now_us);
+    drop_expired_cache_entries(cache, now_us);
     struct cache_entry *next = find_longest_waiting_entry(cache);
     if (next == NULL) {
         return -1;

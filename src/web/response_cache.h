@@ -1,8 +1,10 @@
 #ifndef VIPD_WEB_RESPONSE_CACHE_H
 #define VIPD_WEB_RESPONSE_CACHE_H
 
-/* A cache of HTTP responses, with one entry per route. Clients that request the same route at the same time
- * share one response, and so cause only one request to the daemon. All functions run on the server's thread.
+/*
+ * A cache of HTTP responses, with one entry per route. A route is a vipctl command with its arguments
+ * (web/route.h). Clients that request the same route at the same time share one response, and so cause only
+ * one request to the daemon. All functions run on the server's thread.
  */
 
 #include <microhttpd.h>
@@ -25,8 +27,10 @@ struct http_request
     struct http_request *next_waiter;
 };
 
-/* This callback receives each result for a watched route, before the requests that wait for the result are
- * resumed. */
+/*
+ * This callback receives each command result for a route that was passed to
+ * response_cache_refresh_watched(). It is called before the requests that wait for the result are resumed.
+ */
 typedef void (*response_cache_watcher)(void *context, const struct command_result *result);
 
 /* Creates the cache, and starts the command thread that connects to the daemon at `socket`. Returns 0 or a
@@ -49,7 +53,10 @@ enum MHD_Result response_cache_queue_response(struct http_request *request);
 /* Detaches a finished request from its cache entry, if it has one. */
 void response_cache_detach(struct http_request *request);
 
-/* Schedules the command for `route`, unless that command is running, and marks the route as watched. */
+/*
+ * Schedules the command for `route`, and marks the route so that its results go to the watcher callback.
+ * Does nothing if that command is already running.
+ */
 void response_cache_refresh_watched(struct response_cache *cache, const struct route *route);
 
 /* Stores the result of the command thread, if one is ready, and resumes the connections that wait for it. The

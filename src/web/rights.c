@@ -16,8 +16,10 @@
 #define NOBODY_ID 65534 /* the user id and the group id of nobody */
 #define CONTROL_GROUP_NAME "vipd"
 
-/* Returns the group that owns the daemon's socket. If the socket does not exist yet, it returns the expected
- * group. */
+/*
+ * Returns the group that owns the daemon's socket. If the socket does not exist yet, it returns the group
+ * CONTROL_GROUP_NAME, or NOBODY_ID if there is no such group.
+ */
 static gid_t get_socket_group(const char *socket)
 {
     struct stat status;
@@ -40,7 +42,7 @@ static bool set_effective_ids_to_nobody(gid_t group)
 /* Returns whether the user nobody, as a member of `group`, may use the socket. If the socket does not exist
  * yet, it is enough that the user may search its directory. The test switches the effective ids temporarily.
  */
-static bool is_socket_accessible_unprivileged(const char *socket, gid_t group)
+static bool can_user_nobody_access_socket(const char *socket, gid_t group)
 {
     bool is_accessible = false;
 
@@ -72,9 +74,11 @@ int rights_drop_privileges(const char *socket)
     if (setgroups(0, NULL) < 0) {
         return -errno;
     }
-    /* The socket belongs to group 0 if the daemon's control group does not exist; only root is meant to use
-     * it then. */
-    bool can_become_nobody = group != 0 && is_socket_accessible_unprivileged(path, group);
+    /*
+     * If the group that should own the control socket does not exist, the socket belongs to group 0. Only
+     * root is meant to use it then, so the process stays root.
+     */
+    bool can_become_nobody = group != 0 && can_user_nobody_access_socket(path, group);
     if (can_become_nobody) {
         if (setresgid(group, group, group) < 0) {
             return -errno;

@@ -46,8 +46,10 @@ static const struct api_path
     {"/api/version", "version", ""},
 };
 
-/* Appends an argument to the route. An argument that is too long becomes "", which is not the name of any
- * object. */
+/*
+ * Appends an argument to the route's command. An argument that is too long becomes "", which names no VIP,
+ * node or other item of the cluster.
+ */
 static void append_route_argument(struct route *route, const char *text, size_t len)
 {
     (void)text_copy_padded(route->args[route->n_args], ROUTE_TEXT_SIZE, text, len);

@@ -21,7 +21,7 @@
 #include "web/stream.h"
 
 #define US_PER_SECOND 1000000u
-#define STATUS_INTERVAL_US 1000000u /* interval of the status events while a page is open */
+#define STATUS_INTERVAL_US 1000000u /* interval of the status events while a browser has the page open */
 #define SLOW_CLIENT_SCAN_INTERVAL_US 1000000u
 #define POLL_TIMEOUT_MAX_MS 1000 /* longest sleep of the server's loop while it has connections */
 #define NO_TIMEOUT (-1)
@@ -49,8 +49,10 @@ struct http_server
     uint64_t last_status_request_us;
     uint64_t last_slow_client_scan_us;
     char fingerprint[FINGERPRINT_SIZE]; /* fingerprint of the latest status */
-    /* This is the start time of the status command that first returned the current fingerprint. It is 0 while
-     * no page is open, because the status is not polled then. */
+    /*
+     * This is the start time of the status command that first returned the current fingerprint. It is 0
+     * while no browser has the page open, because the status is not polled then.
+     */
     uint64_t last_change_us;
 };
 
@@ -168,12 +170,12 @@ static enum MHD_Result start_event_stream(struct http_server *server, struct MHD
     enum MHD_Result result = queue_and_release_response(connection, MHD_HTTP_OK, response);
     client->is_event_stream = result == MHD_YES;
     if (is_first_stream) {
-        server->last_status_request_us = 0; /* The first page gets a status without delay. */
+        server->last_status_request_us = 0; /* Request the status at once for the first event stream. */
     }
     return result;
 }
 
-/* The state of copying the query parameters of a request to its route. */
+/* The context of on_query_parameter(), which copies the query parameters of a request to its route. */
 struct query_parser
 {
     struct route *route;
@@ -188,7 +190,10 @@ static enum MHD_Result on_query_parameter(void *context, enum MHD_ValueKind kind
     if (route_add_option(parser->route, name, value != NULL ? value : "")) {
         return MHD_YES;
     }
-    /* The name appears unescaped in a JSON string, so only its harmless prefix is kept. */
+    /*
+     * The name appears unescaped in a JSON string, so only its leading letters, digits, '-' and '_' are
+     * kept.
+     */
     size_t safe_len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_");
     if (safe_len == 0) {
         TEXT_COPY(parser->rejected_name, "that");
@@ -206,7 +211,7 @@ static const char *get_request_header(struct MHD_Connection *connection, const c
 /* Returns the earliest start time of a command whose cached output may be sent for this request. With the
  * header "Cache-Control: max-age=N", the output may be N seconds old, provided that the cluster has not
  * changed since then. */
-static uint64_t compute_oldest_acceptable_time(const struct http_server *server,
+static uint64_t compute_oldest_acceptable_cache_time(const struct http_server *server,
                                                struct MHD_Connection *connection, uint64_t now_us)
 {
     const char *cache_control = get_request_header(connection, MHD_HTTP_HEADER_CACHE_CONTROL);
@@ -239,7 +244,7 @@ static enum MHD_Result respond_with_command_output(struct http_server *server, s
         .header_value = "1",
     };
 
-    request->not_before_us = compute_oldest_acceptable_time(server, request->connection, command_now_us());
+    request->not_before_us = compute_oldest_acceptable_cache_time(server, request->connection, command_now_us());
     if (!response_cache_attach(server->cache, request, route)) {
         return send_error_response(request->connection, &CACHE_FULL);
     }
@@ -507,9 +512,11 @@ static void disconnect_slow_clients(struct http_server *server, uint64_t now_us)
     }
 }
 
-/* Sends a new status to all open pages. The event's id is the fingerprint; a page reloads its other data when
- * the id changes. */
-static void broadcast_status_result(void *context, const struct command_result *result)
+/*
+ * Sends a new cluster status to all event streams. The event's id is the status fingerprint; the page in the
+ * browser reloads its other data when the id changes.
+ */
+static void broadcast_status_to_event_streams(void *context, const struct command_result *result)
 {
     struct http_server *server = context;
     const char *status = result->output != NULL ? result->output : "";
@@ -527,8 +534,10 @@ static void broadcast_status_result(void *context, const struct command_result *
     }
 }
 
-/* Requests the status once per STATUS_INTERVAL_US while a page is open. Returns the milliseconds until the
- * next request is due, or NO_TIMEOUT if no page is open. */
+/*
+ * Requests the cluster status from the daemon once per STATUS_INTERVAL_US while an event stream is open.
+ * Returns the milliseconds until the next request is due, or NO_TIMEOUT if no stream is open.
+ */
 static int request_status_if_due(struct http_server *server, uint64_t now_us)
 {
     if (streams_count(server->streams) == 0) {
@@ -595,7 +604,7 @@ static struct MHD_Daemon *start_libmicrohttpd(struct http_server *server)
     const struct server_resources *resources = server->resources;
     bool uses_tls = resources->certificate_pem != NULL;
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (uses_tls ? MHD_USE_TLS : 0);
-    /* Behind a proxy, all connections come from the proxy's address. */
+    /* Behind a proxy, all connections come from the proxy's address, so only the total limit applies. */
     unsigned per_address_limit =
         resources->settings->behind_proxy ? CONNECTIONS_WEB_MAX : CONNECTIONS_CLIENT_MAX;
     struct MHD_OptionItem tls_options[] = {
@@ -629,7 +638,7 @@ int server_run(const struct server_resources *resources)
     }
     (void)route_find("/api/status", &server.status_route); /* The table of paths always has this path. */
     int err =
-        response_cache_open(resources->settings->socket, broadcast_status_result, &server, &server.cache);
+        response_cache_open(resources->settings->socket, broadcast_status_to_event_streams, &server, &server.cache);
     if (err < 0) {
         return err;
     }

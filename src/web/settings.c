@@ -103,8 +103,10 @@ static void set_settings_error(struct settings_error *ret, const char *error, co
     TEXT_COPY(ret->hint, hint);
 }
 
-/* Returns what a server lacks to be safe for other hosts, as a phrase for an error message, or NULL if it
- * lacks nothing. */
+/*
+ * Returns a phrase for an error message that names the missing protection (TLS, passwords or both) of a
+ * server that other hosts can reach. Returns NULL if none is missing.
+ */
 static const char *describe_missing_protection(const struct web_settings *settings)
 {
     if (settings->certificate == NULL && settings->passwords == NULL) {

@@ -1,9 +1,11 @@
 #ifndef VIPD_WEB_STREAM_H
 #define VIPD_WEB_STREAM_H
 
-/* The streams of server-sent events, through which open pages receive the status. Only the latest event is
- * kept, so a slow client skips events instead of building up a backlog. All functions run on the server's
- * thread. */
+/*
+ * The streams of server-sent events, through which the web page in each browser receives the cluster's
+ * status. Only the latest event is kept, so a slow client skips events instead of building up a backlog. All
+ * functions run on the server's thread.
+ */
 
 #include <stdbool.h>
 #include <stddef.h>

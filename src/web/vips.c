@@ -1,4 +1,6 @@
-/* Prints the list of VIPs page by page, so that the parsed rows of a large cluster are never all in memory.
+/*
+ * Fetches the list of VIPs from the daemon in batches ("pages") and prints each at once, so that the parsed
+ * rows of a large cluster are never all in memory.
  */
 
 #include "web/vips.h"
@@ -33,7 +35,7 @@ int vips_print_list_in_pages(struct cli *cli)
         int err = cli_ask(cli, "vip.list", build_page_request_args(cli, cursor), &reply);
         vipd_reply_free(page);
         if (err < 0 || vipd_reply_code(reply) != VIPD_DONE) {
-            /* The error object replaces the rows that are already written. */
+            /* Rewind the output, so that the JSON error replaces the rows that are already written. */
             (void)fseek(cli->out, 0, SEEK_SET);
             cli->depth = 0;
             return cli_failed(cli, err, reply);

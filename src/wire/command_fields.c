@@ -5,7 +5,10 @@
 #include "wire/table_fields.h"
 
 /* clang-format off */
-/* Moves are encoded without an array header each, to save space: a command may have a move for every VIP. */
+/*
+ * The VIP moves in a command are encoded without an array header each, to save space: a command may move
+ * every VIP.
+ */
 static FIELDS(MOVE,
     VIP(move, vip),
     NODE_OR_NONE(move, to),
@@ -198,8 +201,10 @@ static FIELDS(DELIVERY,
     LIST(command, delivery.items, delivery.n_items, RECEIVERS_MAX, DELIVERY_ITEM));
 /* clang-format on */
 
-/* Writes the nodes of a maintenance as one array in which each node's slot is followed by its id. The
- * struct has slots and ids in two separate arrays. */
+/*
+ * Writes the nodes of a maintenance command as one array, in which each node's index in the node table is
+ * followed by its id. struct maintenance_command has indexes and ids in two separate arrays.
+ */
 static void pack_maintenance_nodes(struct packer *packer, const void *from)
 {
     const struct maintenance_command *m = from;
@@ -280,7 +285,7 @@ static FIELDS(APPLY_RECEIVER,
     STRUCT(receiver_item, spec, RECEIVER_FIELDS));
 /* clang-format on */
 
-static void pack_kept_document(struct packer *packer, const void *from)
+static void pack_previous_revision_document(struct packer *packer, const void *from)
 {
     const struct apply_command *apply = from;
 
@@ -289,9 +294,11 @@ static void pack_kept_document(struct packer *packer, const void *from)
     }
 }
 
-/* Reads the document that COMMAND_APPLY keeps. The bytes are not copied: the command points into the
- * input. */
-static void unpack_kept_document(struct unpacker *unpacker, void *ret)
+/*
+ * Reads the cluster document of the previous revision, which COMMAND_APPLY carries so that the change can be
+ * rolled back. The bytes are not copied: the command points into the input.
+ */
+static void unpack_previous_revision_document(struct unpacker *unpacker, void *ret)
 {
     struct apply_command *apply = ret;
 
@@ -309,7 +316,7 @@ static FIELDS(APPLY_FIELDS,
     POINTER(apply_command, deletes, n_deletes, VIPS_MAX, MOVE),
     POINTER(apply_command, groups, n_groups, GROUPS_MAX, GROUP_FIELDS),
     POINTER(apply_command, nodes, n_nodes, NODES_MAX, APPLY_NODE),
-    ITEM_OTHER(kept_document),
+    ITEM_OTHER(previous_revision_document),
     POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
     POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
 

@@ -75,8 +75,11 @@ static void pack_list_items(struct packer *packer, const struct field *field, co
     }
 }
 
-/* Writes a byte array or a list at `at`, whose length is in another member of the struct `from`. */
-static void pack_counted_field(struct packer *packer, const struct field *field, const void *from,
+/*
+ * Encodes the byte array or list that is stored at `at`. Its length is in another member of the struct
+ * `from`.
+ */
+static void pack_variable_length_field(struct packer *packer, const struct field *field, const void *from,
                                const char *at)
 {
     uint64_t n = field_load((const char *)from + field->n_offset, field->n_size);
@@ -138,7 +141,7 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
         case FIELD_BYTES:
         case FIELD_LIST:
         case FIELD_POINTER:
-            pack_counted_field(packer, field, from, at);
+            pack_variable_length_field(packer, field, from, at);
             break;
         case FIELD_END:
             break;
@@ -170,8 +173,10 @@ void field_store(void *at, size_t size, uint64_t value)
     }
 }
 
-/* Returns zeroed scratch memory for `n` items of `size` bytes, or NULL if too little is left. If the items
- * are only validated, the memory is for one item. */
+/*
+ * Returns zeroed scratch memory for `n` items of `size` bytes, or NULL if too little is left. With
+ * scratch->only_check, the memory is for one item only.
+ */
 static void *allocate_scratch_items(struct scratch *scratch, size_t n, size_t size)
 {
     size_t start = scratch->only_check ? 0 : (scratch->used + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT;
@@ -294,6 +299,6 @@ void unpack_struct(struct unpacker *unpacker, const struct field *fields, void *
 {
     uint32_t n = fields_count_values(fields, unpacker->format);
 
-    (void)unpack_array(unpacker, n, n); /* Any other length fails the unpacker. */
+    (void)unpack_array(unpacker, n, n); /* Any other length puts the unpacker in its error state. */
     unpack_fields(unpacker, fields, ret);
 }

@@ -38,14 +38,14 @@ enum field_type
 struct field
 {
     enum field_type type;
-    uint32_t since;  /* the format that introduced the member; 0 for the first format */
+    uint32_t since;  /* the format version that introduced the member; 0 for the first version */
     size_t offset;   /* the offset of the member in its struct */
     size_t size;     /* the size of the member, or of one item of a list */
     size_t n_offset; /* the offset of the member that counts the items or bytes */
     size_t n_size;
     int64_t min;                /* the smallest value of a FIELD_INT */
     uint64_t max;               /* the largest value, or the largest number of items or bytes */
-    uint32_t max_since;         /* the format from which `max` applies, if the limit was raised */
+    uint32_t max_since;         /* the format version from which `max` applies, if the limit was raised */
     uint32_t earlier_max;       /* the limit of the list in formats before max_since */
     const struct field *fields; /* the field table of a nested struct or of an item */
     void (*pack)(struct packer *packer, const void *from);
@@ -89,11 +89,13 @@ struct field
 #define OPTIONAL(tag, member, has, rows) \
     {FIELD_LIST, MEMBER(tag, member), COUNTED(tag, has), .max = 1, .fields = (rows)}
 
-/* A row for a node's list of interfaces ends with this macro, because format 6 raised the limit of that
- * list. */
+/*
+ * Format version 6 raised the limit on the number of a node's interfaces. The row for such a list takes this
+ * macro as its last argument, so that earlier formats keep the old limit.
+ */
 #define LINKS_LIMIT_RAISED .max_since = 6, .earlier_max = LINKS_MAX_FORMAT_5
 
-/* These macros make rows for members that hold the slot of a VIP or a node in the replicated table. */
+/* These macros make rows for members that hold the index of a VIP or a node in the replicated table. */
 #define VIP(tag, member) UINT_UPTO(tag, member, VIPS_MAX - 1)
 #define NODE(tag, member) INT_FROM(tag, member, 0, NODES_MAX - 1)
 #define NODE_OR_NONE(tag, member) INT_FROM(tag, member, SLOT_NONE, NODES_MAX - 1)
@@ -125,20 +127,26 @@ uint64_t field_load(const void *at, size_t size);
 /* Stores `value` in the unsigned integer at `at`, whose size is 1, 2, 4 or 8 bytes. */
 void field_store(void *at, size_t size, uint64_t value);
 
-/* Returns the number of MessagePack values that a field table produces in the given format. */
+/* Returns the number of MessagePack values that a field table produces in the given format version. */
 uint32_t fields_count_values(const struct field *fields, uint32_t format);
 
 /* Writes the members of the struct `from` as fields_count_values() values, without an array header. The
  * packer fails if a list exceeds its limit. */
 void pack_fields(struct packer *packer, const struct field *fields, const void *from);
 
-/* Reads the values that pack_fields() writes into the struct `ret`. An invalid value fails the unpacker. */
+/*
+ * Decodes the output of pack_fields() into the struct `ret`. An invalid value puts the unpacker in its error
+ * state.
+ */
 void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *ret);
 
 /* Writes the members of the struct `from` as one array. */
 void pack_struct(struct packer *packer, const struct field *fields, const void *from);
 
-/* Reads an array that pack_struct() writes into the struct `ret`. An invalid array fails the unpacker. */
+/*
+ * Decodes the output of pack_struct() into the struct `ret`. An invalid array puts the unpacker in its error
+ * state.
+ */
 void unpack_struct(struct unpacker *unpacker, const struct field *fields, void *ret);
 
 #endif

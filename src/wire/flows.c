@@ -49,7 +49,7 @@ static bool is_same_connection(const struct flow_copy *a, const struct flow_copy
 }
 
 /* Returns the index of the newest entry for the same connection as `flow`, or `n` if there is none. */
-static size_t find_newest_entry(const struct flow_copy *flows, size_t n, const struct flow_copy *flow)
+static size_t find_newest_entry_for_connection(const struct flow_copy *flows, size_t n, const struct flow_copy *flow)
 {
     for (size_t i = n; i > 0; i--) {
         if (is_same_connection(&flows[i - 1], flow)) {
@@ -63,7 +63,7 @@ size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_c
 {
     size_t i = n;
     if (!flow->begins) {
-        i = find_newest_entry(flows, n, flow);
+        i = find_newest_entry_for_connection(flows, n, flow);
     }
     if (i == n) {
         flows[n] = *flow;
@@ -71,7 +71,10 @@ size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_c
     }
     bool is_unsent = flows[i].begins;
     if (is_unsent && flow->ended) {
-        /* The other entries keep their order, because a connection may end and then begin again. */
+        /*
+         * Remove the entry without reordering the others. Their order matters, because the queue may have
+         * both the end of a connection and a new start of the same connection.
+         */
         memmove(&flows[i], &flows[i + 1], (n - i - 1) * sizeof *flows);
         return n - 1;
     }

@@ -25,7 +25,7 @@ struct flow_copy
     bool udp;
     bool seen;        /* whether the backend sees the client's own address */
     bool ended;       /* whether the connection is closed */
-    bool begins;      /* whether no node has been sent this flow yet; not encoded */
+    bool begins;      /* whether the flow is new and not yet sent to any node; not encoded */
     uint64_t backend; /* the backend's id from slots_compute_backend_id() */
 };
 
@@ -41,8 +41,10 @@ size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_c
 size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
                     size_t *ret_taken);
 
-/* A request or reply that counts the datagrams of one flow synchronisation, to detect losses. The first
- * request with a new id starts a synchronisation. */
+/*
+ * A mark is a request or reply that detects lost datagrams, by comparing how many were sent and received in
+ * one flow synchronisation. The first request with a new id in `copy` starts a new synchronisation.
+ */
 struct flows_mark
 {
     bool answer;   /* true in a reply, false in a request */

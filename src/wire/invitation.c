@@ -172,8 +172,11 @@ int invitation_parse(const char *text, struct invitation *ret)
     return 0;
 }
 
-/* Reassembles a token that other characters have split. `text` starts after the token's prefix. Runs of
- * base64url digits are joined until the checksum shows that the token is complete. Returns 0 or -EBADMSG. */
+/*
+ * Reassembles a token that is interrupted by other characters, such as line breaks or quotes. `text` starts
+ * after the token's prefix. Runs of base64url digits are joined until the checksum shows that the token is
+ * complete. Returns 0 or -EBADMSG.
+ */
 static int parse_fragmented_token(const char *text, struct invitation *ret)
 {
     char token[INVITATION_TEXT_MAX] = INVITATION_PREFIX;

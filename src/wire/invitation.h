@@ -43,9 +43,12 @@ struct invitation
     uint8_t secret[INVITATION_SECRET_SIZE];
     unsigned n;                                      /* number of members, 1 to INVITATION_MEMBERS_MAX */
     struct endpoint members[INVITATION_MEMBERS_MAX]; /* members that the joining host contacts */
-    /* If `proves` is true, `prints` is valid, and a member must authenticate with its own credential. */
+    /*
+     * If `proves` is true, `prints` is valid, and a contacted member must authenticate with the key that
+     * matches its fingerprint.
+     */
     bool proves;
-    /* Each member's fingerprint is taken from the first coordinate of its public key. */
+    /* Each member's fingerprint is the first bytes of the x coordinate of its elliptic curve public key. */
     uint8_t prints[INVITATION_MEMBERS_MAX][INVITATION_FINGERPRINT_SIZE];
     uint64_t by; /* id of the member that issued the invitation, or 0 if the token names none */
     /* The issuer's signature prevents a host that has only the cluster key from creating invitations. */

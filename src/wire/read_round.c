@@ -4,10 +4,16 @@
 
 #include <errno.h>
 
-/* The first byte is 1 in the messages of the Raft library, and this value in a read round message. */
+/*
+ * This is the first byte of a read index message. It distinguishes them from the messages of the Raft
+ * library, whose first byte is 1.
+ */
 #define READ_ROUND_FORMAT 2
 
-/* A message begins with one of these little-endian numbers: the format, the type, and six zero bytes. */
+/*
+ * A message begins with one of these 64-bit little-endian numbers. Their bytes are READ_ROUND_FORMAT, the
+ * type (1 for a request, 2 for a reply), and six zeros.
+ */
 #define REQUEST_HEADER (READ_ROUND_FORMAT | 1 << 8)
 #define REPLY_HEADER (READ_ROUND_FORMAT | 2 << 8)
 

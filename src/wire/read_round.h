@@ -18,7 +18,7 @@ struct read_round
     uint64_t round; /* the number of the leader's request, counted from 1 */
 };
 
-/* Returns whether a frame is a read round message. All other frames belong to the Raft library. */
+/* Returns whether a frame is a read index request or reply. All other frames belong to the Raft library. */
 bool read_round_matches_frame(const void *frame, size_t len);
 
 /* Writes the READ_ROUND_SIZE bytes of a request or reply. */

@@ -31,7 +31,7 @@ static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
 {
     uint32_t n = count_numeric_attributes();
 
-    (void)unpack_array(unpacker, n, n); /* Any other length fails the unpacker. */
+    (void)unpack_array(unpacker, n, n); /* Any other length puts the unpacker in its error state. */
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
         if (attribute->size > 0) {
             uint32_t value = (uint32_t)unpack_uint(unpacker, attribute->max);

@@ -14,8 +14,10 @@ extern const struct field SNAPSHOT_CHECK[];
  * SNAPSHOT_VIP_STATE. */
 extern const struct field SNAPSHOT_VIP[];
 extern const struct field SNAPSHOT_VIP_STATE[];
-/* A history entry is encoded as SNAPSHOT_HISTORY, then the string of table_history_was(), then
- * SNAPSHOT_HISTORY_NAMES. */
+/*
+ * A history entry is encoded as SNAPSHOT_HISTORY, then the string that table_history_was() returns (a VIP's
+ * previous name or a drained backend), then SNAPSHOT_HISTORY_NAMES.
+ */
 extern const struct field SNAPSHOT_HISTORY[];
 extern const struct field SNAPSHOT_HISTORY_NAMES[];
 extern const struct field SNAPSHOT_DEDUP[];

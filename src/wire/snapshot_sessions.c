@@ -3,7 +3,10 @@
 
 #include "wire/snapshot_parts.h"
 
-/* The encoded array begins with two counters and the two parts of the ring buffer of replies. */
+/*
+ * The encoded array begins with the fields `forgotten` and `answered` of struct sessions, and the two parts
+ * of the ring buffer of replies.
+ */
 #define HEADER_VALUES 4
 
 /* clang-format off */
@@ -20,7 +23,10 @@ static FIELDS(SESSION,
  * buffer, and the part that has wrapped around to its start. */
 static void pack_reply_ring(struct packer *packer, const struct sessions *sessions)
 {
-    /* These positions count all bytes that were ever written to the ring buffer. */
+    /*
+     * These positions are offsets into all bytes that were ever written to the ring buffer, so they do not
+     * wrap around.
+     */
     uint64_t end = sessions->answered;
     uint64_t start = end > SESSIONS_ANSWERS_BYTES ? end - SESSIONS_ANSWERS_BYTES : 0;
     uint64_t last_wrap = end / SESSIONS_ANSWERS_BYTES * SESSIONS_ANSWERS_BYTES;

@@ -1,8 +1,10 @@
-/* Field tables for the structs of the replicated table that commands, snapshots and reports have in
+/*
+ * Field tables for the structs of the replicated table that commands, snapshots and node reports have in
  * common.
  *
- * The VIP attributes of the first format have rows in field tables, here and in snapshot_fields.c. Later
- * attributes follow those rows, in the order of VIP_ATTRIBUTES. */
+ * The VIP attributes of format version 1 have rows in field tables, here and in snapshot_fields.c.
+ * Attributes that later versions added are encoded after those rows, in the order of VIP_ATTRIBUTES.
+ */
 
 #include "wire/table_fields.h"
 
@@ -193,7 +195,10 @@ void unpack_credential(struct unpacker *unpacker, void *ret)
 }
 
 /* clang-format off */
-/* A user hook is encoded as HOOK_VALUES values: its hook point, and then these fields. */
+/*
+ * A user hook is encoded as HOOK_VALUES values: the point at which it runs (such as before-take), and then
+ * these fields.
+ */
 static FIELDS(HOOK_FIELDS,
     TEXT(hook, program),
     UINT(hook, timeout_ms));
@@ -257,8 +262,8 @@ void unpack_attribute_set(struct unpacker *unpacker, void *ret)
     *(uint32_t *)ret = set;
 }
 
-/* Returns whether the VIP attribute was introduced after the first format, and exists in `format`. */
-static bool is_later_attribute(const struct attribute *attribute, uint32_t format)
+/* Returns whether the VIP attribute was added after format version 1, and exists in version `format`. */
+static bool is_attribute_added_after_format_1(const struct attribute *attribute, uint32_t format)
 {
     return attribute->since > 1 && attribute->since <= format;
 }
@@ -268,7 +273,7 @@ uint32_t count_later_attributes(uint32_t format)
     uint32_t n = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        if (is_later_attribute(attribute, format)) {
+        if (is_attribute_added_after_format_1(attribute, format)) {
             n++;
         }
     }
@@ -287,7 +292,7 @@ void pack_later_attributes(struct packer *packer, const struct vip_settings *set
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         const void *container = attribute_is_vip_string(attribute) ? (const void *)texts : settings;
 
-        if (!is_later_attribute(attribute, packer->format)) {
+        if (!is_attribute_added_after_format_1(attribute, packer->format)) {
             continue;
         }
         if (attribute_get_string(attribute, container) != NULL) {
@@ -305,7 +310,7 @@ void unpack_later_attributes(struct unpacker *unpacker, struct vip_settings *ret
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         void *container = attribute_is_vip_string(attribute) ? (void *)ret_texts : ret;
 
-        if (!is_later_attribute(attribute, unpacker->format)) {
+        if (!is_attribute_added_after_format_1(attribute, unpacker->format)) {
             continue;
         }
         if (attribute_get_string(attribute, container) != NULL) {
@@ -353,7 +358,7 @@ void unpack_vip_spec(struct unpacker *unpacker, void *ret)
         fields_count_values(SPEC_FIELDS, unpacker->format) + count_later_attributes(unpacker->format);
     struct vip_spec *spec = ret;
 
-    (void)unpack_array(unpacker, values, values); /* Any other length fails the unpacker. */
+    (void)unpack_array(unpacker, values, values); /* Any other length puts the unpacker in its error state. */
     unpack_fields(unpacker, SPEC_FIELDS, spec);
     unpack_later_attributes(unpacker, &spec->settings, &spec->texts);
 }

@@ -19,7 +19,7 @@ extern const struct field CONFLICT_FIELDS[]; /* the field table of struct confli
 
 /* Each of these field tables describes one item of a list. */
 extern const struct field PREFER_FIELDS[];
-extern const struct field VIP_SLOT_FIELDS[]; /* a VIP's slot as a uint16_t */
+extern const struct field VIP_SLOT_FIELDS[]; /* a VIP's index in the VIP table, as a uint16_t */
 extern const struct field HOP_FIELDS[];
 extern const struct field PREFIX_FIELDS[];
 extern const struct field LINK_ITEM_FIELDS[];
@@ -53,11 +53,13 @@ void unpack_attribute_set(struct unpacker *unpacker, void *ret);
 void pack_vip_spec(struct packer *packer, const void *from);
 void unpack_vip_spec(struct unpacker *unpacker, void *ret);
 
-/* Returns the number of VIP attributes that were introduced after the first format, up to `format`. Each
- * of them is encoded as one value. */
+/*
+ * Returns the number of VIP attributes that were added after format version 1, up to and including version
+ * `format`. Each of them is encoded as one value.
+ */
 uint32_t count_later_attributes(uint32_t format);
 
-/* Writes the VIP attributes that were introduced after the first format, in the order of VIP_ATTRIBUTES. */
+/* Writes the VIP attributes that were added after format version 1, in the order of VIP_ATTRIBUTES. */
 void pack_later_attributes(struct packer *packer, const struct vip_settings *settings,
                            const struct vip_texts *texts);
 

@@ -13,7 +13,7 @@ import guest
 import services
 from programs import clusters, program, run_in
 
-N_PER_KIND = 40  # number of connections of each of the five kinds
+N_PER_KIND = 40  # number of connections of each kind in services.KINDS
 DIRECTOR, ALONE = "10.77.0.110", "10.77.9.1"  # the separate host that runs only IPVS, and its VIP
 OPERATIONS = {"connect": 50, "request": 500, "stream": 40}  # number of operations in one measurement; for a stream, megabytes
 
@@ -42,8 +42,9 @@ class IpvsBench(services.ServiceBench):
 
 
 def measure_instruction_costs(bed):
-    """Measures the cost of each forwarding method in instructions. The guest's clock counts instructions and the guest has one
-    processor, so the elapsed time covers all work of an operation."""
+    """Measures the cost of each forwarding method in instructions. The guest's clock advances by one
+    nanosecond per instruction, and the guest has one processor. The elapsed time therefore counts all
+    instructions of an operation."""
     ways = {**bed.ways, "IPVS": (ALONE, services.NFT_PORT)}
     rows = []
     for (what, count), target in zip(OPERATIONS.items(), ("1.30", "1.15", "1.20")):

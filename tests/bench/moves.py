@@ -18,16 +18,16 @@ def measure_move(cluster, vips, *command):
     """Runs a vipctl command that moves VIPs. Returns the highest number of lost pings of any VIP, and the milliseconds during which two
     nodes answered."""
 
-    def wait_owners_answer():
+    def wait_until_owners_answer_pings():
         found = [node.name for node in cluster.wait_held(*vips, timeout=DEADLINE_S)]
         clusters.wait_until(lambda: all(node_answered_last_pings(witness, *pair) for pair in zip(vips, found)), DEADLINE_S,
                             "the owners answer")
         return found
 
     with cluster.witness(*vips, ping_ms=1) as witness:
-        before, since = wait_owners_answer(), time.monotonic_ns() - PINGS * 1000000
+        before, since = wait_until_owners_answer_pings(), time.monotonic_ns() - PINGS * 1000000
         cluster.any().vipctl(*command, "--wait")
-        clusters.wait_until(lambda: wait_owners_answer() != before, DEADLINE_S, f"{command} moves a VIP")
+        clusters.wait_until(lambda: wait_until_owners_answer_pings() != before, DEADLINE_S, f"{command} moves a VIP")
         found = max(witness.of(vip).lost_pings(since) for vip in vips), witness.double_ms()
     cluster.witnesses.remove(witness)
     return found

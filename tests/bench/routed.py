@@ -26,7 +26,8 @@ RACKS = {"a": (1, "10.1.1.10"), "b": (2, "10.1.2.10"), "c": (1, "10.1.1.12")}
 ROUTERS = {"tor1": "10.1.1.1", "tor2": "10.1.2.1"}
 EXAMPLE = TOP / "cluster-examples" / "bgp"
 FRR = pathlib.Path("/usr/lib/frr")
-WATCH_S = 14  # This is longer than the BGP hold time, so an outage that outlasts it counts as permanent.
+# longest wait for an outage to end; it exceeds the BGP hold time, so a longer outage counts as permanent
+WATCH_S = 14
 LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
 
@@ -173,8 +174,9 @@ class Client:
         heard = {self.answers.get(n) for n in recent}
         return self.sent[0] < now - seconds and None not in heard and by in (None, *heard) and (by is None or len(heard) == 1)
 
-    def measure_since(self, fault, owner):
-        """Returns the outage and the time during which the VIP was held twice, both in milliseconds, after the time `fault`."""
+    def measure_outage_since(self, fault, owner):
+        """Returns the length of the outage, and the time during which both `owner` and another node
+        replied, in milliseconds. Only datagrams that were sent after the time `fault` count."""
         after = [n for n in range(len(self.sent)) if fault < self.sent[n] < self.sent[-1] - 0.2]
         lost = [self.sent[n] for n in after if n not in self.answers]
         old = [self.sent[n] for n in after if self.answers.get(n) == owner]
@@ -201,10 +203,10 @@ class Vipd:
             config = node.data / "bgp" / "bird.conf"
             clusters.wait_until(config.exists, DEADLINE_S, "the file for BIRD")
             self.cluster.start_bird(node, config)
-        clusters.wait_until(self.all_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
+        clusters.wait_until(self.all_bgp_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
         any_node.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--wait")
 
-    def all_sessions_are_up(self):
+    def all_bgp_sessions_are_up(self):
         return [row["state"] for row in self.cluster.any().vipctl("bgp")["rows"]] == ["up"] * len(RACKS)
 
     def owner(self):
@@ -232,7 +234,7 @@ class Vipd:
         for node in self.cluster:
             self.cluster.any().vipctl("undrain", node.name)
         self.cluster.wait_formed(timeout=DEADLINE_S)
-        clusters.wait_until(self.all_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
+        clusters.wait_until(self.all_bgp_sessions_are_up, DEADLINE_S, "the sessions", every=0.2)
 
     def close(self):
         self.cluster.close()
@@ -292,7 +294,7 @@ class Keepalived:
         self.cluster.close()
 
 
-def measure_one_fault(system, fault):
+def measure_failover_after_fault(system, fault):
     owner = system.owner()
     client = Client(system.cluster)
     try:
@@ -302,7 +304,7 @@ def measure_one_fault(system, fault):
         while time.monotonic() < struck + WATCH_S and not (time.monotonic() > struck + 2 * LOSS_FREE_S and client.is_loss_free()):
             time.sleep(0.05)
         over = client.is_loss_free()
-        outage, twice = client.measure_since(struck, owner.name)
+        outage, twice = client.measure_outage_since(struck, owner.name)
     finally:
         client.close()
     system.heal()
@@ -310,7 +312,8 @@ def measure_one_fault(system, fault):
 
 
 def measure(rounds, seconds):
-    """Measures vipd and then keepalived. The faults alternate, so that each has had about as many rounds when the time is over."""
+    """Measures the failover of vipd and then of keepalived. Each round injects every kind of fault once,
+    so that all kinds have been measured about equally often if the time runs out."""
     if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None or rival.PROGRAM is None:
         print("  left out: FRR, BIRD or keepalived is not there (tests/install installs them)", flush=True)
         return []
@@ -322,7 +325,7 @@ def measure(rounds, seconds):
             for n in range(rounds):
                 for fault, rows_of in found.items():
                     if n == 0 or time.monotonic() < end:
-                        rows_of.append(measure_one_fault(system, fault))
+                        rows_of.append(measure_failover_after_fault(system, fault))
                         print(f"  {system.name}: {fault}: {rows_of[-1][0]:.0f} ms, held twice {rows_of[-1][1]:.0f} ms", flush=True)
         for fault, rows_of in found.items():
             outages, twice = zip(*rows_of)
@@ -331,7 +334,7 @@ def measure(rounds, seconds):
     return rows
 
 
-def serve_node_name(name):
+def run_node_name_udp_server(name):
     """Runs the UDP service of a node, which replies to each datagram with the node's name."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as at:
         at.setsockopt(socket.IPPROTO_IP, 15, 1)  # IP_FREEBIND allows binding to the VIP while the node does not have it.
@@ -343,4 +346,4 @@ def serve_node_name(name):
 
 
 if __name__ == "__main__":
-    serve_node_name(sys.argv[1])
+    run_node_name_udp_server(sys.argv[1])

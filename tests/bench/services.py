@@ -18,13 +18,15 @@ from statistics import median
 from programs import clusters, program, run_in, start_in
 
 PORT = 9000  # port of the servers; the forwarding methods use the following ports
-# nftables needs servers on a separate port, because a service claims all packets that its backend sends from its port to the VIP.
+# The nftables NAT needs servers on a separate port. vipd's service would otherwise intercept their replies,
+# because it handles every packet that goes from a backend's port to the VIP.
 NFT_PORT = 9100
-N_PER_KIND = 200  # number of connections of each of the five kinds
+N_PER_KIND = 200  # number of connections of each kind in KINDS
 SOURCES = ["10.77.0.240", "10.77.0.241", "10.77.0.242", "10.77.0.243"]
 HOSTS = ["10.77.0.101", "10.77.0.102"]
 KINDS = ["ping_pong", "idle", "download", "upload", "slow_answer"]
-# The additional methods "server" and "node" are direct connections without forwarding.
+# Besides these forwarding methods there are two baselines, "server" and "node", which are direct connections
+# to a backend host and to a node.
 WAYS = ["nat", "direct", "nodes", "nftables", "HAProxy"]
 VIPD_WAYS = WAYS[:3]
 ROUTED = ["routed", "one way"]  # These methods pass through a plain router, either in both directions or only towards the server.
@@ -101,7 +103,7 @@ class ServiceBench:
         for vip, name in ((self.web, "web"), (self.films, "films")):
             a.vipctl("vip", "add", f"{vip}/16", "--name", name, "--group", "front", "--wait")
         self._add_router()
-        self.first = self.owner()  # The other nodes serve as backends.
+        self.first = self.owner()  # The nodes other than this first owner serve as backends.
         others = [node.ip4 for node in self.cluster if node is not self.first]
         self.ways = {"server": (HOSTS[0], PORT), "node": (others[0], PORT), "direct": (self.films, PORT)}
         self.ways.update({way: (address, PORT) for way, address in zip(ROUTED, ROUTED_ADDRESSES)})
@@ -200,7 +202,7 @@ class ServiceBench:
         self.cluster.close()
 
 
-def signal_event_to_clients(clients):
+def notify_clients_of_fault_or_move(clients):
     """Signals to the clients that the fault or move takes place now."""
     for client in clients.values():
         client.stdin.write("now\n")
@@ -225,12 +227,13 @@ def make_result_row(what, target, values, limit=""):
 
 
 def measure_power_loss(bed, each):
-    """Cuts the owner's link while all five kinds of connections are active over every forwarding method, and counts the survivors."""
+    """Imitates a power loss by cutting the owner's link, while connections of all KINDS are active over
+    every forwarding method. Counts the connections that survive."""
     bed.move_vips(bed.first)
     clients = bed.start_clients("live", bed.WAYS, each)
     time.sleep(1.5)  # Flow synchronisation may take this long to send a change to the other nodes.
     bed.first.carry(False)
-    signal_event_to_clients(clients)
+    notify_clients_of_fault_or_move(clients)
     found = collect_client_reports(clients)
     bed.first.carry(True)
     bed.cluster.wait_formed().wait_held("web", "films")
@@ -242,15 +245,15 @@ def measure_power_loss(bed, each):
 
 
 def measure_one_move(bed, way, each):
-    """Moves the VIP under request-reply connections. Returns the client's report, and the milliseconds during which the VIP did not
-    answer pings."""
+    """Moves the VIP while connections exchange requests and replies through it. Returns the client's
+    report, and the milliseconds during which the VIP did not answer pings."""
     clients = bed.start_clients("asking", [way], each)
     to = next(node for node in bed.cluster if node is not bed.owner())
     with bed.cluster.witness(bed.ways[way][0], ping_ms=1) as witness:
         seen = witness.of(bed.ways[way][0])
         clusters.wait_until(lambda: len(seen.pings) > 500, 20, "the VIP answers", every=0.05)
         since = time.monotonic_ns()
-        signal_event_to_clients(clients)
+        notify_clients_of_fault_or_move(clients)
         bed.move_vips(to)
         found = collect_client_reports(clients)[way]
         seen.unseen = ()
@@ -300,7 +303,7 @@ def find_flow_map_id(node):
     return next((number for number, one in tables if one["max_entries"] >= 131072 and one["value_size"] == 40), None)
 
 
-def wait_map_entries(table, wanted):
+def wait_for_bpf_map_entry_count(table, wanted):
     """Waits until an eBPF map has `wanted` entries. Returns the number of entries, and the monotonic time at which it was reached, or 0
     after a timeout."""
     return [int(word) for word in clusters.run(program("entries"), table, wanted, 30).stdout.split()]
@@ -309,19 +312,19 @@ def wait_map_entries(table, wanted):
 def measure_flow_sync_after_restart(bed, count):
     """Measures how long a restarted node takes to receive `count` flows from the owner."""
     cluster = bed.cluster
-    # Each backend provides 64,000 NAT ports for the VIP.
+    # Each backend provides 64,000 NAT ports for the VIP, so several backends are needed for this many flows.
     to = ",".join(f"{address}:{port}" for address in HOSTS for port in (PORT, NFT_PORT))
     cluster.any().vipctl("service", "add", "many", "--vip", "web", "--port", f"{PORT}/udp", "--to", to, "--tcp", "--wait")
     run_in(cluster.client, program("traffic"), "flows", PORT, count, bed.web, *SOURCES)
     # A few datagrams may be lost, and the map also contains closed connections.
-    open_flows = min(count, wait_map_entries(find_flow_map_id(bed.owner()), 0)[0])
+    open_flows = min(count, wait_for_bpf_map_entry_count(find_flow_map_id(bed.owner()), 0)[0])
     node = next(node for node in cluster if node is not bed.owner())
     node.terminate()
     began = time.monotonic_ns()
     node.start()
     table = clusters.wait_until(lambda: find_flow_map_id(node), 20, "a table of flows")
-    first = wait_map_entries(table, 1)[1]
-    known, at = wait_map_entries(table, open_flows * 99 // 100)
+    first = wait_for_bpf_map_entry_count(table, 1)[1]
+    known, at = wait_for_bpf_map_entry_count(table, open_flows * 99 // 100)
     memory = sum(one["memlock"] for one in list_bpf_maps(node.process).values()) / 1e6
     cluster.any().vipctl("service", "del", "many")
     since = [(when - began) / 1e6 for when in (first, at)]
@@ -341,7 +344,9 @@ def measure_idle_cpu_share(bed):
 
 
 def measure_operation_cost(bed, way, what, count, rest):
-    """Returns the processor time and the 10th percentile of the latency of one operation, in µs. The idle load `rest` is subtracted."""
+    """Returns the processor time and the 10th percentile of the latency of one operation, in µs. `rest`
+    is the share of a processor that is used without traffic, and is subtracted from the processor
+    time."""
     address, port = bed.ways[way]
     if way == "nftables":
         bed.set_nftables_rules(True)

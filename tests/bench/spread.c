@@ -19,7 +19,7 @@ enum
 
 static uint8_t slots[SLOTS_N], rest[SLOTS_N];
 
-static double measure_overload_percent(const struct slots_backend *backends, unsigned n)
+static double compute_fullest_backend_excess_percent(const struct slots_backend *backends, unsigned n)
 {
     unsigned counts[SLOTS_BACKENDS_MAX] = {0}, most = 0;
     slots_assign_all(backends, n, slots);
@@ -29,8 +29,11 @@ static double measure_overload_percent(const struct slots_backend *backends, uns
     return 100.0 * most * n / SLOTS_N - 100;
 }
 
-/* Returns how many slots of other backends change their backend when backend `gone` is removed. Raises *worst
- * to the overload of the remaining backends if that is higher. */
+/*
+ * Returns how many slots of the service's hash table move between the remaining backends when backend `gone`
+ * is removed. Also computes by how many percent the fullest remaining backend exceeds its share, and stores
+ * that in *worst if it is higher.
+ */
 static unsigned count_slots_moved_by_removal(const struct slots_backend *backends, unsigned n, unsigned gone,
                                              double *worst)
 {
@@ -39,7 +42,7 @@ static unsigned count_slots_moved_by_removal(const struct slots_backend *backend
     for (unsigned i = 0; i + 1 < n; i++) {
         left[i] = backends[i + (i >= gone)];
     }
-    double above = measure_overload_percent(left, n - 1);
+    double above = compute_fullest_backend_excess_percent(left, n - 1);
     *worst = above > *worst ? above : *worst;
     slots_assign_all(backends, n, slots);
     slots_assign_all(left, n - 1, rest);
@@ -49,7 +52,7 @@ static unsigned count_slots_moved_by_removal(const struct slots_backend *backend
     return moved;
 }
 
-static double find_worst_overload_of_random_pools(unsigned n)
+static double find_worst_excess_of_random_pools(unsigned n)
 {
     struct slots_backend all[SLOTS_BACKENDS_MAX];
     double worst = 0;
@@ -64,7 +67,7 @@ static double find_worst_overload_of_random_pools(unsigned n)
             all[i] = all[other];
             all[other] = here;
         }
-        double above = measure_overload_percent(all, n);
+        double above = compute_fullest_backend_excess_percent(all, n);
         worst = above > worst ? above : worst;
     }
     return worst;
@@ -86,6 +89,6 @@ int main(int argc, char **argv)
         moved += count_slots_moved_by_removal(backends, n, gone, &without);
     }
     printf("{\"percent\": %.2f, \"without_one\": %.2f, \"left\": %.2f, \"others_moved\": %u}\n",
-           measure_overload_percent(backends, n), without, find_worst_overload_of_random_pools(n), moved);
+           compute_fullest_backend_excess_percent(backends, n), without, find_worst_excess_of_random_pools(n), moved);
     return 0;
 }

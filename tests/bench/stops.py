@@ -22,7 +22,7 @@ def sleep():
             print(time.time(), late, flush=True)
 threading.Thread(target=sleep, daemon=True).start()
 sys.stdin.read()"""
-EDGE_S = 0.01  # tolerance between a real pause and the times that the sleeper reports for it
+EDGE_S = 0.01  # tolerance between a real pause and the times that the sleeping program above reports for it
 
 
 class Stops:
@@ -41,7 +41,8 @@ class Stops:
                          for took, begin, cpu in each[:n])  # fmt: skip
 
     def within_ms(self, begin, end):
-        """Returns the longest time for which a program that ran on one processor from `begin` to `end` can have been paused."""
+        """Returns how many milliseconds a program can have lost to pauses between `begin` and `end`. This
+        is the total pause time of the processor that was paused most in that period."""
         return max(sum(max(0.0, min(end + EDGE_S, e) - max(begin - EDGE_S, b)) for b, e in stops) for stops in self.by_processor) * 1000
 
 

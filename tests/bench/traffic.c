@@ -125,23 +125,25 @@ static void close_connection(int fd)
     (void)close(fd);
 }
 
-/* Drops data that does not fit into the socket buffer. Such a connection is stalled, and counts as lost
- * anyway. */
+/*
+ * Sends data, and drops what does not fit into the socket buffer. A connection with a full buffer is
+ * stalled, and counts as lost anyway.
+ */
 static void send_without_blocking(int fd, const void *bytes, size_t size)
 {
     (void)!send(fd, bytes, size, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-/* The server follows. */
+/* The following functions implement the server. */
 
-static void stream_until_closed(int fd)
+static void send_stream_until_peer_closes(int fd)
 {
     while (send(fd, buffer, sizeof buffer, MSG_NOSIGNAL) > 0) {
     }
     close_connection(fd);
 }
 
-static void handle_client_data(int fd, const char *bytes, size_t size)
+static void process_data_from_client(int fd, const char *bytes, size_t size)
 {
     struct connection *c = &connections[fd];
     if (!c->kind) {
@@ -151,7 +153,7 @@ static void handle_client_data(int fd, const char *bytes, size_t size)
     }
     c->bytes += size;
     if (c->kind == STREAMING) {
-        stream_until_closed(fd);
+        send_stream_until_peer_closes(fd);
     } else if (size && (c->kind == PING || c->kind == IDLE)) {
         send_without_blocking(fd, bytes, size);
     } else if (size && c->kind == SLOW) {
@@ -198,7 +200,7 @@ static void run_server(const char *port)
             }
             ssize_t size = recv(fd, buffer, sizeof buffer, MSG_DONTWAIT);
             if (size > 0) {
-                handle_client_data(fd, buffer, (size_t)size);
+                process_data_from_client(fd, buffer, (size_t)size);
                 ticks = ticks || connections[fd].due_ms;
             } else if (size == 0 || errno != EAGAIN) {
                 close_connection(fd);
@@ -214,10 +216,12 @@ static void run_server(const char *port)
     }
 }
 
-/* The clients of the modes "live" and "asking" follow. */
+/* The following functions implement the clients of the modes "live" and "asking". */
 
-/* These variables record the latency of ping-pong connections: the maximum after and before the event, and
- * the number of replies after the event that took longer than LATE_MS. */
+/*
+ * These variables record the latency of ping-pong connections: the maximum after and before the fault or
+ * move, and the number of replies after it that took longer than LATE_MS.
+ */
 static int64_t slowest_ms, slowest_before_ms;
 static int n_late, ping_ms = PING_MS;
 
@@ -255,7 +259,7 @@ static void start_client_connection(int fd, char kind, int number)
     }
 }
 
-static void handle_server_data(int fd, const char *bytes, size_t size, int64_t event_ms)
+static void process_data_from_server(int fd, const char *bytes, size_t size, int64_t event_ms)
 {
     struct connection *c = &connections[fd];
     int64_t now = now_ms();
@@ -297,7 +301,7 @@ static void send_scheduled_client_data(int fd, int64_t now, int64_t event_ms)
     c->due_ms = last ? 0 : now + CHUNK_INTERVAL_MS;
 }
 
-static void send_due_client_data(int64_t now, int64_t event_ms)
+static void send_on_all_due_client_connections(int64_t now, int64_t event_ms)
 {
     for (int fd = 0; fd < fds_end; fd++) {
         struct connection *c = &connections[fd];
@@ -307,8 +311,11 @@ static void send_due_client_data(int64_t now, int64_t event_ms)
     }
 }
 
-/* Handles the connections until the time `until`, and then returns 0. A line on standard input marks the
- * event and makes it return the current time. It returns -1 at the end of standard input. */
+/*
+ * Runs the clients' connections until the time `until`, and then returns 0. If a line on standard input
+ * signals the fault or move first, it returns the current time at once. It returns -1 at the end of standard
+ * input.
+ */
 static int64_t run_client_loop(int64_t until, int64_t event_ms)
 {
     struct epoll_event events[EVENTS_MAX];
@@ -322,12 +329,12 @@ static int64_t run_client_loop(int64_t until, int64_t event_ms)
                 return size > 0 ? now_ms() : -1;
             }
             if (size > 0) {
-                handle_server_data(fd, buffer, (size_t)size, event_ms);
+                process_data_from_server(fd, buffer, (size_t)size, event_ms);
             } else if (size == 0 || errno != EAGAIN) {
                 close_connection(fd);
             }
         }
-        send_due_client_data(now_ms(), event_ms);
+        send_on_all_due_client_connections(now_ms(), event_ms);
     }
     return 0;
 }
@@ -353,7 +360,7 @@ static void print_surviving_connections(int each)
     printf("}\n");
 }
 
-static void run_survival_test(const char *address, const char *port, int each, char **sources, int n_sources)
+static void run_connection_survival_test(const char *address, const char *port, int each, char **sources, int n_sources)
 {
     struct sockaddr_in to = parse_socket_address(address, port);
     add_to_epoll(0);
@@ -380,7 +387,7 @@ static void run_survival_test(const char *address, const char *port, int each, c
     }
 }
 
-/* The client of the mode "cost" follows. */
+/* The following functions implement the client of the mode "cost". */
 
 static void receive_exactly(int fd, size_t size)
 {
@@ -474,11 +481,11 @@ int main(int argc, char **argv)
     if (strcmp(what, "serve") == 0 && argc == 3) {
         run_server(argv[2]);
     } else if (strcmp(what, "live") == 0 && argc > 5) {
-        run_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
+        run_connection_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "asking") == 0 && argc > 5) {
         memset(kinds, PING, sizeof kinds);
         ping_ms = ASKING_MS;
-        run_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
+        run_connection_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "cost") == 0 && argc == 6) {
         struct sockaddr_in to = parse_socket_address(argv[2], argv[3]);
         measure_operation_cost(&to, argv[4], (int)strtol(argv[5], NULL, 10));

@@ -1,8 +1,8 @@
-"""Measures host problems that should cause little or no outage: slow disks, restarts, memory pressure and pauses.
+"""Measures how a VIP is affected by host problems that should cause little or no outage: slow disks,
+restarts, memory pressure and pauses.
 
-Each trial uses a new cluster with one VIP, which a client pings once per millisecond. A trial's function returns its figures in the
-order of its measures in TRIALS.
-"""
+Each trial uses a new cluster with one VIP, which a client pings once per millisecond. A trial's
+function returns a list of figures, in the order in which its row in TRIALS names them."""
 
 import contextlib
 import os
@@ -44,17 +44,18 @@ def wait_seconds(seconds):
 
 
 class Client:
-    """Measures the client's view of a VIP, starting when only the owner answers."""
+    """Measures outages of a VIP as a pinging client sees them. The measurement starts as soon as only the
+    owner answers."""
 
     def __init__(self, witness, vip, owner):
         self.witness, self.vip, self.owner = witness, vip, owner
-        self.wait_only_node_answers(owner)
+        self.wait_until_only_this_node_answers(owner)
         self.since = time.monotonic_ns()
 
-    def wait_only_node_answers(self, node):
+    def wait_until_only_this_node_answers(self, node):
         clusters.wait_until(lambda: outage.alone(self.witness, self.vip, node), DEADLINE_S, f"{node.name} alone answers", every=0.05)
 
-    def wait_taken_over(self):
+    def wait_until_another_node_answers(self):
         clusters.wait_until(lambda: outage.taken_over(self.witness, self.vip, self.owner, self.since), DEADLINE_S, "another node answers",
                             every=0.05)  # fmt: skip
         wait_seconds(0.3)
@@ -93,7 +94,8 @@ def pick_follower(cluster):
 
 @contextlib.contextmanager
 def observe_vipd_vip(cluster, owner):
-    """Places a VIP on `owner` and yields its client. Afterwards it asserts that two nodes never answered at once."""
+    """Places a VIP on `owner`, and yields a Client that pings it. Afterwards it asserts that two nodes
+    never answered at once."""
     with observe_vip(cluster, place_vip(cluster, owner), owner) as client:
         yield client
         client.witness.assert_single()
@@ -107,10 +109,10 @@ def observe_keepalived_vip():
             yield client, system.all[0]
 
 
-# Trials with slow disks.
+# These trials measure failover, drains and configuration changes while the nodes' disks are slow.
 
 
-def measure_owner_failure(sync_ms, leads):
+def measure_failover_with_slow_disks(sync_ms, leads):
     with clusters.Cluster(3, profile="fast") as cluster:
         all_disks = disks.start_with_disks(cluster)
         owner = cluster.leader() if leads else pick_follower(cluster)
@@ -118,15 +120,15 @@ def measure_owner_failure(sync_ms, leads):
             for disk in all_disks.values():
                 disk.set(sync_ms=sync_ms)
             owner.carry(False)
-            client.wait_taken_over()
+            client.wait_until_another_node_answers()
             return [client.gap_ms()]
 
 
-def measure_keepalived_failure():
+def measure_keepalived_failover():
     """Measures keepalived's failover. One trial suffices, because keepalived neither writes to disk nor has a leader."""
     with observe_keepalived_vip() as (client, first):
         first.node.carry(False)
-        client.wait_taken_over()
+        client.wait_until_another_node_answers()
         return [client.gap_ms()]
 
 
@@ -139,11 +141,11 @@ def measure_drain_with_slow_disks(sync_ms):
             for node in cluster:
                 all_disks[node].set(sync_ms=0 if node is owner else sync_ms)
             owner.vipctl("drain", owner.name)
-            client.wait_taken_over()
+            client.wait_until_another_node_answers()
             return [client.lost_pings()]
 
 
-def change_members_and_services():
+def measure_config_changes_with_slow_disks():
     with clusters.Cluster(3, profile="fast") as cluster:
         all_disks = disks.start_with_disks(cluster)
         owner = pick_follower(cluster)
@@ -156,10 +158,10 @@ def change_members_and_services():
             return [client.count_moves(), client.lost_pings()]
 
 
-# Trials with restarts.
+# These trials restart the daemon on the VIP's owner.
 
 
-def measure_restarts():
+def measure_owner_daemon_restarts():
     with clusters.Cluster(3, profile="fast") as cluster:
         owner = pick_follower(cluster.start().wait_formed())
         with observe_vipd_vip(cluster, owner) as client:
@@ -176,11 +178,11 @@ def measure_keepalived_restarts():
         for _ in range(RESTARTS_N):
             first.terminate()
             first.start()
-            client.wait_only_node_answers(first.node)
+            client.wait_until_only_this_node_answers(first.node)
         return [client.count_moves(), client.lost_pings(), client.gap_ms()]
 
 
-# Trials with memory pressure.
+# These trials put the daemon under memory pressure.
 
 
 @contextlib.contextmanager
@@ -199,9 +201,10 @@ def create_low_memory_cgroup(name):
         folder.rmdir()
 
 
-def copy_daemon(procs, folder):
-    """Copies vipd and its libraries from within the cgroup, and returns the copy of vipd. Their pages are then charged to that cgroup,
-    so its memory pressure can evict them."""
+def copy_daemon_within_cgroup(procs, folder):
+    """Copies vipd and its libraries with a process that runs in the cgroup, and returns the path of the
+    copied vipd. The page cache of the copies is then charged to that cgroup, so its memory pressure
+    can evict them."""
     libraries = [line.split()[2] for line in clusters.run("ldd", clusters.VIPD).stdout.splitlines() if "=> /" in line]
     folder.mkdir()
     clusters.run("sh", "-c", f'echo 0 >{procs} && exec cp -L "$@"', "sh", clusters.VIPD, *libraries, folder)
@@ -219,7 +222,7 @@ def run_memory_leaks_until_killed(procs):
 def measure_memory_pressure():
     with clusters.Cluster(3, profile="fast") as cluster, create_low_memory_cgroup(cluster.prefix) as procs:
         owner = cluster["a"]
-        vipd = copy_daemon(procs, cluster.folder / "programs")
+        vipd = copy_daemon_within_cgroup(procs, cluster.folder / "programs")
         owner.start(before=("env", f"LD_LIBRARY_PATH={vipd.parent}"), vipd=vipd)
         procs.write_text(str(owner.pid))
         cluster.start().wait_formed()
@@ -236,7 +239,7 @@ def measure_keepalived_memory_pressure():
         return [client.count_moves(), client.lost_pings()]
 
 
-# Trials with pauses of the daemon.
+# These trials pause the daemon on the VIP's owner.
 
 
 def pause_and_resume(stop, resume):
@@ -246,8 +249,9 @@ def pause_and_resume(stop, resume):
     wait_seconds(3)
 
 
-def measure_pauses():
-    """Pauses the owner repeatedly. An initial pause lets the cluster adapt its timing, and is not counted."""
+def measure_owner_daemon_pauses():
+    """Pauses the owner's daemon repeatedly. An initial pause lets the cluster adapt its heartbeat and
+    lease times, and is not counted."""
     with clusters.Cluster(3, profile="auto") as cluster:
         first = pick_follower(chosen(cluster.start().wait_formed()))
         pause_and_resume(first.stop, first.cont)
@@ -269,20 +273,20 @@ NO_DISRUPTION = [("moves", 0), ("lost pings", 0)]
 
 # Each row has the trial's name, a list of (measure, target), the function for vipd, and the function for keepalived or None.
 TRIALS = [
-    ("owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 200)], lambda: measure_owner_failure(200, leads=False),
-     measure_keepalived_failure),
-    ("owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 1000)], lambda: measure_owner_failure(1000, leads=False),
-     measure_keepalived_failure),
+    ("owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 200)], lambda: measure_failover_with_slow_disks(200, leads=False),
+     measure_keepalived_failover),
+    ("owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 1000)], lambda: measure_failover_with_slow_disks(1000, leads=False),
+     measure_keepalived_failover),
     ("leading owner dies, syncs of 200 ms", [("outage, ms", LEASE_MS + 5 * 200)],
-     lambda: measure_owner_failure(200, leads=True), measure_keepalived_failure),
+     lambda: measure_failover_with_slow_disks(200, leads=True), measure_keepalived_failover),
     ("leading owner dies, syncs of 1 s", [("outage, ms", LEASE_MS + 5 * 1000)],
-     lambda: measure_owner_failure(1000, leads=True), measure_keepalived_failure),
+     lambda: measure_failover_with_slow_disks(1000, leads=True), measure_keepalived_failover),
     ("drain, syncs of 400 ms", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(400), None),
     ("drain, syncs of 2 s", [("lost pings", 3)], lambda: measure_drain_with_slow_disks(2000), None),
-    ("service add and node add, syncs of 200 ms", NO_DISRUPTION, change_members_and_services, None),
-    ("ten restarts", [*NO_DISRUPTION, ("longest gap, ms", None)], measure_restarts, measure_keepalived_restarts),
+    ("service add and node add, syncs of 200 ms", NO_DISRUPTION, measure_config_changes_with_slow_disks, None),
+    ("ten restarts", [*NO_DISRUPTION, ("longest gap, ms", None)], measure_owner_daemon_restarts, measure_keepalived_restarts),
     ("three leaks", NO_DISRUPTION, measure_memory_pressure, measure_keepalived_memory_pressure),
-    ("three pauses of 1.5 s after the first", NO_DISRUPTION, measure_pauses, measure_keepalived_pauses),
+    ("three pauses of 1.5 s after the first", NO_DISRUPTION, measure_owner_daemon_pauses, measure_keepalived_pauses),
 ]
 
 

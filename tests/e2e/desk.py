@@ -1,5 +1,5 @@
-"""Helpers for tests of rolling maintenance. vipctl runs in the background, and its maintenance command waits on each node until the test
-releases it."""
+"""Helpers for tests of rolling maintenance. vipctl runs in the background. The command that it runs for
+each node blocks until the test lets it exit."""
 
 import contextlib
 import json
@@ -14,7 +14,8 @@ SETTLE = ("--settle", "300ms")
 
 @contextlib.contextmanager
 def maintained(scene, say):
-    """Provides the shared scene to one test, and aborts any maintenance before and after that test."""
+    """Provides the cluster that several tests share (`scene`) to one test, and aborts any rolling
+    maintenance before and after that test."""
     with contextlib.suppress(Exception):
         scene.cluster.any().vipctl_raw("maintenance", "abort")
     with watched(scene, say):
@@ -23,8 +24,9 @@ def maintained(scene, say):
 
 
 class Desk:
-    """Controls a maintenance command from a test. The script `command` blocks for the node in VIPD_NODE until let_go() gives it an exit
-    code."""
+    """Lets a test control the command that a rolling maintenance runs for each node. The script
+    `self.command` blocks until the test calls let_go() with the name of the node (VIPD_NODE) and an
+    exit code."""
 
     def __init__(self, folder):
         self.folder = folder

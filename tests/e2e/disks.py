@@ -8,7 +8,8 @@ from cluster import TOP
 
 
 class Disk:
-    """Controls the syncs of one node (steady_disk.c)."""
+    """Controls the duration and the result of fsync() and fdatasync() in one node's daemon
+    (steady_disk.c)."""
 
     def __init__(self, node):
         self.node = node

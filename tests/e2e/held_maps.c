@@ -1,7 +1,9 @@
-/* Keeps a worker of the daemon busy, preloaded by test_reset_deadline.py.
+/*
+ * This library blocks a worker thread of the daemon. test_reset_deadline.py loads it with LD_PRELOAD.
  *
- * While the file that HELD_MAPS names exists, no thread but the first can create an eBPF map. A thread that
- * waits writes a byte to the file. */
+ * While the file named by the environment variable HELD_MAPS exists, every thread except the main thread
+ * blocks when it creates an eBPF map. A thread that blocks writes a byte to the file.
+ */
 
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -14,7 +16,7 @@
 #define SYSCALL_ARGS_N 6
 #define POLL_US 10000
 
-static void wait_while_held(void)
+static void wait_while_hold_file_exists(void)
 {
     const char *path = getenv("HELD_MAPS");
 
@@ -46,7 +48,7 @@ long syscall(long number, ...)
     }
     va_end(list);
     if (number == SYS_bpf && (int)args[0] == BPF_MAP_CREATE && gettid() != getpid()) {
-        wait_while_held();
+        wait_while_hold_file_exists();
     }
     return next(number, args[0], args[1], args[2], args[3], args[4], args[5]);
 }

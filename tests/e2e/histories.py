@@ -26,7 +26,8 @@ def is_linearizable(operations, state):
     operations = sorted(operations, key=lambda o: o.begin)
     everything = (1 << len(operations)) - 1
     certain = sum(1 << i for i, o in enumerate(operations) if o.end != UNKNOWN)
-    # A search state has the bit set of applied operations, an index below which all are applied, and the register's value.
+    # A search state is a tuple: the bit set of the operations that are applied, an index below which all
+    # operations are applied, and the register's value.
     tried, left = set(), [(0, 0, state)]
     while left:
         done, first, state = left.pop()

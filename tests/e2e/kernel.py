@@ -81,7 +81,7 @@ def _request_dump(asked, kind, size):
     return answers
 
 
-def _dump_consistently(netns, kind, new, size):
+def _dump_until_uninterrupted(netns, kind, new, size):
     """Returns (header of `size` bytes, attributes) of every object in a netlink dump. A dump that a concurrent change has interrupted
     may be incomplete, so it is repeated."""
     with inside(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)) as asked:
@@ -97,7 +97,7 @@ def _dump_consistently(netns, kind, new, size):
 def links(netns):
     """Returns a dictionary that maps each interface's name to its Link."""
     found = {}
-    for fixed, attributes in _dump_consistently(netns, RTM_GETLINK, RTM_NEWLINK, 16):
+    for fixed, attributes in _dump_until_uninterrupted(netns, RTM_GETLINK, RTM_NEWLINK, 16):
         index, flags = struct.unpack_from("=4xiI", fixed)
         name = attributes[IFLA_IFNAME].rstrip(b"\0").decode()
         carrier = attributes[IFLA_OPERSTATE][0] == IF_OPER_UP
@@ -108,7 +108,7 @@ def links(netns):
 def addresses(netns):
     """Returns the addresses of all interfaces in the namespace."""
     found = []
-    for fixed, attributes in _dump_consistently(netns, RTM_GETADDR, RTM_NEWADDR, 8):
+    for fixed, attributes in _dump_until_uninterrupted(netns, RTM_GETADDR, RTM_NEWADDR, 8):
         family, length, flags, _, index = struct.unpack("=BBBBI", fixed)
         packed = attributes.get(IFA_LOCAL) or attributes[IFA_ADDRESS]
         found.append(Address(socket.inet_ntop(family, packed), length, index, bool(flags & IFA_F_TENTATIVE)))
@@ -116,7 +116,8 @@ def addresses(netns):
 
 
 class AddressEvents:
-    """Records the IPv4 addresses that are added to and removed from a namespace's interfaces after its creation."""
+    """Records the IPv4 addresses that are added to and removed from a namespace's interfaces, from the
+    moment this object is created."""
 
     def __init__(self, netns):
         self.told = inside(netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE))

@@ -29,7 +29,9 @@ user() { grep -q "^$1:" /etc/passwd || { echo "$1:x:$2:$2::/:/usr/sbin/nologin" 
 user ops 64201
 touch /etc/aliases
 """
-# The shell of each script stays the namespace's first process, because the kernel clears the parent-death signal of a set-uid program.
+# Each script keeps its shell as the first process of the pid namespace, instead of replacing it with the
+# server. The kernel clears the parent-death signal of a set-uid program, so the server alone would outlive a
+# test that dies.
 START = {
     # Exim is configured as its package does for the choice "internet site".
     "exim4": """
@@ -74,7 +76,7 @@ def run_mail_server(kind, netns, folder):
         words = ["ip", "netns", "exec", netns, "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "bash", "-c", script]
         server = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
 
-    def server_greets():
+    def server_sends_smtp_greeting():
         assert server.poll() is None, log.read_text()
         ask = "exec 3<>/dev/tcp/127.0.0.1/25; read -r line <&3; echo $line"
         greeted = run("ip", "netns", "exec", netns, "bash", "-c", ask, check=False)
@@ -85,7 +87,7 @@ def run_mail_server(kind, netns, folder):
         return [email.message_from_bytes(bytes(mail), policy=email.policy.default) for mail in mailbox.mbox(path)] if path.exists() else []
 
     try:
-        wait_until(server_greets, 60, f"{kind} listens", every=0.2)
+        wait_until(server_sends_smtp_greeting, 60, f"{kind} listens", every=0.2)
         yield read_delivered_mails
     finally:
         server.send_signal(signal.SIGKILL)  # This also kills all other processes in its pid namespace.

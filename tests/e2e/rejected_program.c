@@ -1,7 +1,10 @@
-/* Makes the kernel's verifier reject eBPF programs of the daemon, preloaded by test_survival.py.
+/*
+ * This library makes the kernel's verifier reject eBPF programs of the daemon. test_survival.py loads it
+ * with LD_PRELOAD.
  *
- * In each program whose name begins with REJECTED_PROGRAM, the first instruction is replaced by one that
- * reads a register without a value. */
+ * In each program whose name begins with the value of REJECTED_PROGRAM, the first instruction is replaced by
+ * one that reads an uninitialised register.
+ */
 
 #include <dlfcn.h>
 #include <linux/bpf.h>

@@ -1,8 +1,12 @@
-/* A disk whose syncs a test controls, preloaded by test_slow_disks.py.
+/*
+ * This library lets a test control the daemon's fsync() and fdatasync(). test_slow_disks.py loads it with
+ * LD_PRELOAD.
  *
- * The file that STEADY_DISK names has two 32-bit numbers: how many milliseconds each sync takes, and the
- * errno with which it fails, or 0. Syncs of the database never fail, because any entry that happened to come
- * would end the daemon. Nothing is really synced, so that the speed of the machine's disk does not matter. */
+ * The file named by the environment variable STEADY_DISK has two 32-bit numbers: how many milliseconds each
+ * sync takes, and the errno with which it fails, or 0. Syncs of the database never fail, because the daemon
+ * would then exit as soon as any Raft log entry happened to arrive. Nothing is really synced, so that the
+ * speed of the machine's disk does not matter.
+ */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +25,7 @@ struct behaviour
     uint32_t error;
 };
 
-static struct behaviour read_behaviour(void)
+static struct behaviour read_sync_delay_and_errno(void)
 {
     struct behaviour behaviour = {0};
     const char *path = getenv("STEADY_DISK");
@@ -37,7 +41,7 @@ static struct behaviour read_behaviour(void)
     return behaviour;
 }
 
-static bool is_database(int fd)
+static bool is_database_fd(int fd)
 {
     char link[PATH_MAX];
     char path[PATH_MAX] = "";
@@ -48,13 +52,13 @@ static bool is_database(int fd)
 
 int fsync(int fd)
 {
-    struct behaviour behaviour = read_behaviour();
+    struct behaviour behaviour = read_sync_delay_and_errno();
     struct timespec left = {.tv_sec = behaviour.sync_ms / 1000,
                             .tv_nsec = behaviour.sync_ms % 1000 * 1000000L};
 
     while (nanosleep(&left, &left) < 0 && errno == EINTR) {
     }
-    if (behaviour.error != 0 && !is_database(fd)) {
+    if (behaviour.error != 0 && !is_database_fd(fd)) {
         errno = (int)behaviour.error;
         return -1;
     }

@@ -33,7 +33,8 @@ ACCEPT = _encode_instruction(0xB7) + EXIT  # This program returns TCX_PASS, whic
 
 
 def _build_redirect_program(side):
-    """Returns a program that redirects each packet through the same direction once more, and then accepts it."""
+    """Returns an eBPF program that redirects each packet once to the same interface and direction, and
+    accepts the packet when it arrives the second time."""
     return b"".join(
         [
             _encode_instruction(0x61, 2, 1, 8),  # Load skb->mark into r2.

@@ -1,4 +1,5 @@
-"""Tests that a VIP's prefix length on its interface follows the host's own addresses, and changes without a move."""
+"""Tests that the prefix length with which a VIP is added to its interface depends on the host's own
+addresses, and that it changes without moving the VIP."""
 
 import json
 import signal
@@ -46,7 +47,7 @@ def get_source_address(node, destination):
     return json.loads(ip("-j", "-n", node.netns, "route", "get", destination).stdout)[0]["prefsrc"]
 
 
-def test_the_hosts_address_is_first_also_when_it_is_added_again(cluster):
+def test_host_address_is_listed_before_the_vip_even_when_added_again(cluster):
     node = cluster["a"]
     own = f"{node.ip4}/16"
     node.vipctl("vip", "add", "10.77.1.1/16", "--wait")
@@ -57,7 +58,7 @@ def test_the_hosts_address_is_first_also_when_it_is_added_again(cluster):
     assert get_source_address(node, "10.77.0.250") == node.ip4
 
 
-def test_vips_alone_in_their_subnet_have_its_prefix_length(cluster):
+def test_vips_get_the_subnet_prefix_length_if_the_host_has_no_address_there(cluster):
     node = cluster["a"]
     vips = [f"203.0.113.{number}/24" for number in (10, 11, 12)]
     node.vipctl("vip", "add", *vips, "2001:db8:1::10/64", "--dev", "wan0", "--wait")
@@ -66,7 +67,8 @@ def test_vips_alone_in_their_subnet_have_its_prefix_length(cluster):
     assert f"{get_source_address(node, '203.0.113.1')}/24" in vips
     wait_until(lambda: get_source_address(node, "2001:db8:1::1") == "2001:db8:1::10", WAIT_S, "IPv6 traffic on wan0 comes from the VIP")
 
-    # The kernel deletes this route if its source is gone even for a moment.
+    # The route added below detects a gap: the kernel deletes it if its source address is gone even for a
+    # moment.
     primary, *others = list_addresses(node, "wan0")
     ip("-n", node.netns, "route", "add", "192.0.2.0/24", "dev", "wan0", "src", others[-1].split("/")[0])
     node.vipctl("vip", "del", primary, "--wait")
@@ -88,8 +90,9 @@ def test_vip_prefix_length_follows_added_and_removed_host_addresses(cluster):
     assert cluster.vip("wan")["moved"] == moved
 
 
-def add_as_release_0_5_did(node, dev, text):
-    """Adds a marked host prefix that is deprecated and expires, with the scope of the host for IPv4."""
+def add_address_as_vipd_0_5_did(node, dev, text):
+    """Adds a VIP's address as vipd 0.5 did: as a deprecated /32 or /128 with a limited lifetime and
+    vipd's IFA_PROTO mark. An IPv4 address has scope host."""
     family = socket.AF_INET6 if ":" in text else socket.AF_INET
     packed = socket.inet_pton(family, text)
     is_ipv4 = family == socket.AF_INET
@@ -111,7 +114,7 @@ def add_as_release_0_5_did(node, dev, text):
     kernel.inside(node.netns, send_new_address_request)
 
 
-def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(cluster):
+def test_restart_updates_addresses_left_by_vipd_0_5_without_moving_vips(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.1/16", "--name", "lan", "--wait")
     node.vipctl("vip", "add", "203.0.113.10/24", "--name", "wan", "--dev", "wan0", "--wait")
@@ -122,8 +125,8 @@ def test_a_restart_after_an_upgrade_converts_held_addresses_without_a_move(clust
     node.process.wait(WAIT_S)
     for dev, address in (("eth0", "10.77.1.1"), ("wan0", "203.0.113.10"), ("wan0", "2001:db8:1::10")):
         ip("-n", node.netns, "addr", "flush", "dev", dev, "to", address)
-        add_as_release_0_5_did(node, dev, address)
-    # The kernel deletes this route if its source is gone even for a moment.
+        add_address_as_vipd_0_5_did(node, dev, address)
+    # This route detects a gap: the kernel deletes it if its source address is gone even for a moment.
     ip("-n", node.netns, "route", "add", "192.0.2.0/24", "dev", "eth0", "src", "10.77.1.1")
 
     node.start()

@@ -1,5 +1,6 @@
-"""Tests that replies are truthful. A read reflects every change acknowledged before it, or is marked as local. A change is applied once.
-An unknown outcome is reported as unknown."""
+"""Tests the consistency of the daemon's replies. A read reflects every change that was acknowledged
+before it, or is marked as coming from the node's local state. A retried change is applied only once.
+If the outcome of a change is unknown, the reply says so."""
 
 import contextlib
 import json
@@ -19,7 +20,7 @@ from cluster import CALM, DONE, NO_QUORUM, TIMED_OUT, UNSAFE, VIPCTL, Cluster, w
 POLL = "7 "  # /proc/PID/syscall begins like this while the process is in poll().
 
 
-def start_with_vip(cluster):
+def start_cluster_with_vip(cluster):
     cluster.start().wait_formed()
     cluster.any().vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--hook", "after-take=there-is-none", "--wait")
     return cluster
@@ -27,16 +28,18 @@ def start_with_vip(cluster):
 
 @pytest.fixture(scope="module")
 def fast_cluster():
-    """Starts a cluster with the default timing, which quickly replaces a leader that stops responding."""
+    """Starts a cluster with the default heartbeat and lease times, which quickly replaces a leader that
+    stops responding."""
     with Cluster(5) as cluster:
-        yield start_with_vip(cluster)
+        yield start_cluster_with_vip(cluster)
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    """Starts a cluster with slow timing, whose leader changes only if a test causes that."""
+    """Starts a cluster with long heartbeat and lease times, whose leader changes only if a test causes
+    that."""
     with Cluster(3, profile=CALM) as cluster:
-        yield start_with_vip(cluster)
+        yield start_cluster_with_vip(cluster)
 
 
 def start_vipctl(node, *args):
@@ -55,7 +58,8 @@ def is_waiting_for_reply(client):
 
 @pytest.mark.parametrize("seconds", [4, 2.5])
 def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
-    """The leader is stopped until the other nodes have closed their connections, so no pending message reveals its successor to it."""
+    """The leader stays stopped until the other nodes have closed their connections to it. When it
+    resumes, it therefore finds no queued message that would inform it of the new leader."""
     old, since = fast_cluster.leader(), time.monotonic()
     other = next(node for node in fast_cluster if node is not old)
     old.stop()
@@ -156,8 +160,8 @@ def write_large_document(folder, cluster, **numbers):
 
 
 def test_retried_apply_returns_its_original_result(cluster, tmp_path):
-    """A follower forwards the request and then receives nothing. The change is applied, but the reply arrives only after many other
-    changes."""
+    """A follower forwards the request to the leader, and then its incoming traffic is dropped. The change
+    is applied, but the reply arrives only after many other changes."""
     other = cluster.leader()
     deaf = next(node for node in cluster if node is not other)
     revision = other.vipctl("export")["revision"]
@@ -207,8 +211,8 @@ def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
 
 
 def test_follower_reports_why_a_change_has_not_taken_effect(cluster, tmp_path):
-    """Even with a very short timeout, the reason must come from the leader. The follower's own view has no leader once it has stopped
-    waiting."""
+    """Even with a very short timeout, the reason must come from the leader. Once the follower has stopped
+    waiting for the leader, its local state would wrongly give "no leader" as the reason."""
     asked = cluster.any(but=[cluster.leader().name])
     asked.vipctl("vip", "add", cluster.vip4(31), "--name", "lost", "--dev", "eth9", "--force")
     path = tmp_path / "cluster.yaml"
@@ -280,14 +284,15 @@ def test_large_pending_requests_take_little_memory(cluster):
 
 
 def test_new_vip_gets_its_owner_in_the_same_log_entry():
-    """This needs a new cluster. In one whose nodes other tests have stopped, VIPs may move again when a node's hold-down ends."""
+    """This test needs a new cluster. In the shared one, other tests have stopped nodes, and VIPs may move
+    again when the hold-down of such a node ends."""
     with Cluster(3, profile=CALM) as cluster:
-        node = start_with_vip(cluster).any()
+        node = start_cluster_with_vip(cluster).any()
 
-        def all_nodes_confirmed_their_subnet():
+        def all_nodes_got_a_reply_from_their_subnet():
             return not any("has answered" in row["because"] for row in node.vipctl("explain", "vip", "web")["nodes"])
 
-        wait_until(all_nodes_confirmed_their_subnet, 30, "every node has reported that its subnet answers it")
+        wait_until(all_nodes_got_a_reply_from_their_subnet, 30, "every node has reported that its subnet answers it")
         added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
         names = [row["name"] for row in added["vips"]]
         for name in names:
@@ -297,13 +302,14 @@ def test_new_vip_gets_its_owner_in_the_same_log_entry():
 
 
 def test_wait_option_returns_before_the_next_heartbeat():
-    """--wait should add one round trip to a change, not a heartbeat interval. There are many repetitions because a new cluster wakes up
-    more often."""
+    """--wait should add one round trip to a change, not a heartbeat interval. The measurement is repeated
+    many times, because the daemons of a new cluster wake up more often at first, which could hide a
+    wait for the heartbeat."""
 
     def measure_median_command_s(*words):
         return statistics.median(timeit.repeat(lambda: node.vipctl("vip", "enable", "web", *words), number=1, repeat=41))
 
     with Cluster(3, profile="wan") as slow:
-        node = start_with_vip(slow).leader()
+        node = start_cluster_with_vip(slow).leader()
         interval_s = node.vipctl("settings")["timing"]["interval_ms"] / 1000
         assert measure_median_command_s("--wait") < measure_median_command_s() + interval_s / 5

@@ -54,7 +54,7 @@ def run_concurrently(nodes, words):
     return told
 
 
-def test_the_same_command_on_every_node_is_done_once(cluster, tmp_path):
+def test_same_command_sent_to_every_node_is_applied_once(cluster, tmp_path):
     document = tmp_path / "cluster.yaml"
     document.write_text("vips:\n  web: {address: 10.77.1.1/16}\n  more: {address: 10.77.1.2/16}\n")
     for line in COMMANDS.strip().splitlines():
@@ -67,9 +67,9 @@ def test_the_same_command_on_every_node_is_done_once(cluster, tmp_path):
         assert events.count(event) == 1, (command, events)
 
 
-def test_partly_rejected_command_lists_what_was_done(cluster):
-    """An exit code that means "nothing was changed" must hold for all VIPs of the command. Otherwise the code is 1, and the changed VIPs
-    are listed."""
+def test_partly_rejected_command_lists_the_changed_vips(cluster):
+    """A command may use an exit code that means "nothing was changed" only if it changed none of its
+    VIPs. If it fails after changing some, it exits with 1 and lists the changed VIPs."""
     a = cluster["a"]
     a.vipctl("vip", "add", "10.77.9.1/16", "--name", "bound", "--nodes", "a,b")
     a.vipctl("vip", "add", "10.77.9.2/16", "--name", "free", "--wait")
@@ -86,7 +86,8 @@ def test_partly_rejected_command_lists_what_was_done(cluster):
 
 
 def test_enabling_many_vips_waits_for_them_in_parallel(cluster):
-    """Each VIP that is enabled is probed for 210 ms, and these probes must overlap."""
+    """Before an enabled VIP is added, its address is probed for conflicts for 210 ms. The probes of
+    different VIPs must overlap."""
     a = cluster["a"]
     names = [f"10.77.8.{number}" for number in range(1, 41)]
     a.vipctl("vip", "add", "10.77.8.100/16", *(f"{name}/16" for name in names), "--disabled")
@@ -145,7 +146,8 @@ def test_moving_many_vips_is_one_log_entry(cluster):
 
 
 def test_long_listing_is_complete_while_the_leader_changes(tmp_path):
-    """The pages of a listing come from several leaders, or from a node without a leader, which marks them as local."""
+    """Successive pages of one listing may come from different leaders. They may also come from a node
+    that has no leader, which marks them as local."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         names = sorted(f"v{number}" for number in range(VIPS))

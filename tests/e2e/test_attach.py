@@ -1,5 +1,6 @@
-"""Tests provider addresses, for which a program notifies the cloud provider where a VIP is. The fake provider is an HTTP server in the
-namespace of the nodes' gateway, and routes the VIP to the node that was named to it."""
+"""Tests VIPs with --attach, for which a program notifies the cloud provider of the node that owns the
+VIP. The fake provider is an HTTP server in the namespace of the nodes' gateway, and routes the VIP to
+the node that the program has named."""
 
 import http.server
 import json
@@ -97,8 +98,9 @@ class Cloud(Cluster):
         path.with_name(f"{name}.conf").write_text(settings)
 
     def route_to_node(self, address, name):
-        """Routes the address to the node, and records any other running daemon that still has the address, which would be a fault. A
-        killed daemon does not count, because the packet fence blocks its leftover address."""
+        """Routes the address to the node. If another node with a running daemon still has the address,
+        this records it as a fault. A node whose daemon was killed does not count, because the packet
+        fence blocks its leftover address."""
         self.had += [node.name for node in self.nodes if node.name != name and node.running and node.has(address)]
         self.sent.append((address, name))
         self.at[address] = name
@@ -160,7 +162,7 @@ def test_wrong_attachment_at_the_provider_is_repaired(empty_cloud):
     assert empty_cloud.wait_held("web")[0].name == owner
 
 
-def test_vip_moves_on_after_three_failed_attachments(empty_cloud):
+def test_vip_moves_to_another_node_after_three_failed_attachments(empty_cloud):
     for node in empty_cloud:
         empty_cloud.install_program(node, "picky", SUCCEEDS_ONLY_ON_C % node.folder)
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")

@@ -158,7 +158,8 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         cluster.wait_held("web")
         wait_all_connections_work(client, whole)
 
-        # After the pool changes, hashing can no longer find the backends of open connections. A removed backend keeps its connections.
+        # After the set of backends changes, the hash no longer leads to the backends of open connections, so
+        # those depend on the recorded flows. A removed backend keeps its connections.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080")
         a.vipctl("service", "set", "shop", "--to", ",".join(f"{server}:8080" for server in SERVERS[1:]))
         wait_until(lambda: "leaving" in a.vipctl("service", "show", "shop"), 10, "its connections are shown")
@@ -180,7 +181,8 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
 
 
 def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
-    """Services need neither IP forwarding nor the packet filter, and their eBPF programs are reinstalled. Clients may be anywhere."""
+    """Services need neither IP forwarding nor netfilter, and their eBPF programs are reinstalled if they
+    are removed. A client may even be in a container on the owner."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
@@ -217,7 +219,8 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         for netns in (container, owner.netns, cluster.client):
             wait_until(lambda netns=netns: service_answers(netns), 10, f"{netns} is a client")
 
-        # Closed connections are not counted forever, so a drain does not wait for them.
+        # Closed connections must drop out of the backend's connection count, or a drain would wait for them
+        # forever.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080", "--wait")
         owner.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")  # This removes all tc programs of the interface.
         wait_until(service_answers, 10, "they are back")

@@ -36,7 +36,8 @@ def cluster():
 
 
 def displace_fence_and_wait_for_repair(node):
-    """Attaches a program before all others, and waits until the packet fence is first again."""
+    """Attaches a third-party tcx program in front of all others, and waits until vipd has put the packet
+    fence first again."""
     for side in programs.SIDES:
         wait_until(lambda side=side: programs.list_program_ids(node, side=side), PATIENCE_S, "the fence is there")
     before = [programs.list_program_ids(node, side=side)[0] for side in programs.SIDES]
@@ -58,7 +59,8 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
             programs.attach_program(owner, what)
         if when == "first":
             displace_fence_and_wait_for_repair(owner)
-        owner.make_eternal(vip)  # The address no longer expires, so only the packet fence can silence it.
+        # The address no longer expires, so only the packet fence can stop the node from answering for it.
+        owner.make_eternal(vip)
         owner.stop()
         if when == "while it hangs":
             programs.attach_program(owner, what)
@@ -70,7 +72,7 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
 
 
 @pytest.mark.parametrize("what", ["accepts", "redirects"])
-def test_services_keep_working_beside_other_tcx_programs(what):
+def test_services_keep_working_with_third_party_tcx_programs(what):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         ip("-n", cluster.client, "addr", "add", f"{SERVER_AT}/16", "dev", "eth0")
         stack.enter_context(start_script(cluster.client, SERVER, SERVER_AT, 8080))

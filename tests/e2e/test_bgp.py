@@ -91,7 +91,7 @@ def test_clients_behind_the_router_reach_a_bgp_vip(fabric):
     wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
 
 
-def test_a_node_can_have_routers_of_its_own(fabric):
+def test_node_can_have_its_own_bgp_peers(fabric):
     """Node c also has its own AS number, password and routing table, and must work like the other nodes."""
     fabric["a"].vipctl("vip", "move", "web", "--to", "c", "--wait")
     wait_until(lambda: fabric.answers_ping(VIP), 30, "the client gets answers")
@@ -102,8 +102,9 @@ def test_a_node_can_have_routers_of_its_own(fabric):
     assert "neighbor 10.77.0.3 remote-as 65101" in lines and "neighbor 10.77.0.1 remote-as 65100" in lines and "10.77.0.1 bfd" in lines
 
 
-def test_late_packets_are_not_routed_back_after_a_move(fabric):
-    """A node that forwards IP packets drops those for a VIP until two seconds after it has lost the VIP."""
+def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
+    """A node that has released a VIP must not forward packets for it back to the router. A blackhole rule
+    drops them until two seconds after the release."""
 
     def has_blackhole_rule(name):
         return f"to {VIP} iif eth0 blackhole" in fabric[name].exec("ip", "rule").stdout
@@ -176,8 +177,10 @@ def test_route_follows_the_vip_after_drain_and_bird_failure(fabric, address, nam
     say("; ".join(said))
 
 
-def routes_have_long_path(fabric, address):
-    """Returns, for each of the owner's routes to the address, whether its metric selects the normal, long AS path."""
+def routes_select_long_as_path(fabric, address):
+    """Returns a list with one bool for each of the owner's routes to the address: whether its metric
+    makes BIRD announce the long AS path. That is the normal state, which lets the next owner win with
+    a shorter path after a failure."""
     shown = fabric[fabric.vip("web")["owner"]].exec("ip", "-j", "route", "show", "table", "all", "proto", "120", address).stdout
     return [route["metric"] >= 1 << 22 for route in json.loads(shown)]
 
@@ -191,7 +194,7 @@ def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
         fabric[owner].cont()
     say(f"{gap:.0f} ms")
     fabric.wait_formed()
-    wait_until(lambda: routes_have_long_path(fabric, VIP) == [True], 30, "the path is long again: the next failure needs a shorter one")
+    wait_until(lambda: routes_select_long_as_path(fabric, VIP) == [True], 30, "the path is long again: the next failure needs a shorter one")
 
 
 def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
@@ -205,7 +208,7 @@ def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
     assert fabric.vip("web")["moved"] == before["moved"]
 
 
-def test_bgp_vip_in_a_node_subnet_or_foreign_vip_without_bgp_is_rejected(fabric):
+def test_bgp_vip_inside_and_plain_vip_outside_node_subnets_are_rejected(fabric):
     done = fabric["a"].vipctl_raw("vip", "add", "10.77.3.9", "--bgp")
     assert done.returncode == UNSAFE and "is in the subnet of node" in done.stderr
     done = fabric["a"].vipctl_raw("vip", "add", "10.9.0.99")
@@ -234,8 +237,9 @@ def place_vip_unpinned(fabric, name, node):
 
 
 @pytest.mark.parametrize("address,name,node", [(VIP, "web", "10.77.0.2"), (VIP6, "six", "fd77::2")])
-def test_a_vip_leaves_a_node_whose_route_is_refused(fabric, address, name, node):
-    """The BGP session stays up, and BGP does not report that a filter has rejected a route."""
+def test_vip_leaves_a_node_whose_route_the_router_rejects(fabric, address, name, node):
+    """The router's import filter rejects the node's route. BGP does not report that, and the session
+    stays up."""
     place_vip_unpinned(fabric, name, "b")
     with reconfigure_router(fabric, ROUTER.replace("import all", f"import where from != {node}")):
         wait_until(lambda: fabric.vip(name)["reached"] is False, 30, "the VIP is not reached")
@@ -316,13 +320,14 @@ def test_bgp_vip_in_the_subnet_of_another_node_is_reported(fabric):
         fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
 
 
-def test_vip_is_unheld_while_no_router_has_a_session(fabric):
-    """When the router of all nodes is gone, no node holds the VIP, and the reason is reported."""
+def test_no_node_holds_the_vip_while_all_bgp_sessions_are_down(fabric):
+    """When the only router of the nodes is gone, no node holds the VIP, and the reason is reported."""
     fabric.kill_bird(fabric.client)
 
     def get_status_if_all_sessions_down():
-        """The nodes lose their sessions one after another, and the VIP moves to those that still have one. This returns the final BGP
-        status, or False."""
+        """Returns the output of `vipctl bgp` once all sessions are down and no node holds the VIP, and
+        False until then. The nodes lose their sessions one after another, and meanwhile the VIP moves
+        to those that still have one."""
         web, shown = fabric.vip("web"), fabric["a"].vipctl("bgp")
         return web["state"] == "unheld" and "no router" in web["why"] and {row["state"] for row in shown["rows"]} == {"down"} and shown
 
@@ -338,7 +343,7 @@ def test_vip_is_unheld_while_no_router_has_a_session(fabric):
     wait_until(lambda: fabric.answers_ping(VIP), 60, "the client gets answers")
 
 
-def test_each_gateway_of_the_default_route_is_a_router():
+def test_each_gateway_of_the_default_route_becomes_a_bgp_peer():
     with Cluster(1) as alone:
         node = alone["a"]
         ip_batch(["route add default nexthop via 10.77.0.250 nexthop via 10.77.0.251"], node.netns)

@@ -51,8 +51,9 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
 
 
 @pytest.mark.slow
-def test_a_conflict_is_over_when_the_other_host_is_gone(empty_cluster):
-    """A conflict does not end just because the other host is silent, or because the owner's daemon restarts."""
+def test_address_conflict_ends_only_when_the_other_host_is_gone(empty_cluster):
+    """An address conflict must not count as ended just because the other host sends no announcements, or
+    because the owner's daemon restarts."""
     address = empty_cluster.vip4(61)
     owner = empty_cluster.add_vip(address, "--name", "web")
     with empty_cluster.rogue.has(address):
@@ -107,14 +108,15 @@ def test_clients_learn_the_new_owner_when_announcements_are_filtered(filtering_c
 
 
 def add_default_route(cluster, nodes, gateway):
-    """Gives the nodes a default route, and waits until the cluster knows of it."""
+    """Gives the nodes a default route, and waits until they have reported its gateway to the cluster."""
     for node in nodes:
         ip("-n", node.netns, "route", "add", "default", "via", gateway)
         wait_until(lambda: gateway in cluster.leader().vipctl("node", "show", node.name)["links"][0]["gateways"], 30, "the cluster knows")
 
 
 def host_has_address(netns, address):
-    """Returns whether a host has the address: it refuses a connection to a closed port."""
+    """Returns whether any host has the address. The test connects to a closed port, and expects the
+    connection to be refused."""
 
     def probe_closed_port():
         try:
@@ -127,7 +129,7 @@ def host_has_address(netns, address):
 
 
 @pytest.mark.parametrize("address", ["10.77.0.250/16", "fd77::c/64"])
-def test_the_address_of_a_real_gateway_is_not_taken(empty_cluster, address):
+def test_vip_does_not_take_over_the_address_of_a_real_gateway(empty_cluster, address):
     gateway = address.split("/")[0]
     document = empty_cluster.folder / "gate.yaml"
     try:
@@ -152,7 +154,7 @@ def test_the_address_of_a_real_gateway_is_not_taken(empty_cluster, address):
         ip("-n", empty_cluster["b"].netns, "route", "del", "default", "via", gateway)
 
 
-def test_the_gateway_of_all_nodes_needs_force():
+def test_adding_the_gateway_of_all_nodes_as_a_vip_needs_force():
     with Cluster(3, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
         add_default_route(cluster, cluster, "10.77.0.250")
@@ -163,7 +165,7 @@ def test_the_gateway_of_all_nodes_needs_force():
 
 @pytest.mark.parametrize("how", ["add", "apply"])
 def test_nodes_may_use_a_vip_as_their_gateway(how):
-    """Only the witness and the standby router have the VIP as their default gateway."""
+    """Only the witness and node b, which acts as a standby router, have the VIP as their default gateway."""
     with Cluster(3, profile=CALM) as cluster:
         witness = cluster["c"]
         witness.extra["witness"] = "true"

@@ -32,7 +32,8 @@ def image(tmp_path_factory):
 
 
 def make_path_with_engines(folder, podman):
-    """Returns a PATH that has the given podman, and a docker that cannot reach its daemon."""
+    """Returns a PATH in which `podman` is the given program, and `docker` is one that cannot reach its
+    daemon."""
     folder.mkdir()
     (folder / "podman").symlink_to(podman)
     (folder / "docker").write_text("#!/bin/sh\necho 'Cannot connect to the Docker daemon'\nexit 1\n")

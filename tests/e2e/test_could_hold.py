@@ -49,7 +49,7 @@ def vip_stays_off_node_a(cluster, seconds):
     return cluster.owner(WEB, cluster["b"]) is not cluster["a"]
 
 
-def explain_node_a(cluster):
+def get_placement_explanation_for_node_a(cluster):
     return next(row["because"] for row in cluster["b"].vipctl("explain", "vip", WEB)["nodes"] if row["node"] == "a")
 
 
@@ -80,7 +80,7 @@ def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     node.start()
     cluster.wait_formed()
     assert vip_stays_off_node_a(cluster, 5)
-    wait_until(lambda: explain_node_a(cluster) == "nobody in its subnet answers that node", WAIT_S, "it is known that nobody answers it")
+    wait_until(lambda: get_placement_explanation_for_node_a(cluster) == "nobody in its subnet answers that node", WAIT_S, "it is known that nobody answers it")
     refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
     assert refused.returncode == UNSAFE, refused
     assert cluster.owner(WEB, cluster["b"]) is not node
@@ -100,8 +100,9 @@ table bridge dead {
 """
 
 
-def test_no_vip_moves_to_a_node_whose_subnet_has_not_answered(cluster):
-    """The interface has just come up, but its switch port does not forward. VIPs must go to other nodes while there are any."""
+def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
+    """The interface has just come up, but its switch port does not forward. VIPs must go to other nodes
+    as long as any other node is eligible."""
     node, b = cluster["a"], cluster["b"]
     node.link("down")
     cluster.wait_held(WEB, but="a")
@@ -127,7 +128,7 @@ def test_no_vip_moves_to_a_node_whose_subnet_has_not_answered(cluster):
 
 
 @pytest.mark.parametrize("tried", [False, True])
-def test_rebalance_waits_until_the_subnet_answers_the_node(tried):
+def test_rebalance_waits_until_the_node_gets_a_reply_from_its_subnet(tried):
     with Cluster(3, CALM, separate=True) as own:
         own.start().wait_formed()
         node, b = own["a"], own["b"]
@@ -144,7 +145,7 @@ def test_rebalance_waits_until_the_subnet_answers_the_node(tried):
         assert len({row["owner"] for row in b.rows("vip", "list")}) == 3
 
 
-def test_manual_move_waits_until_the_subnet_answers_the_node(cluster):
+def test_manual_move_waits_until_the_node_gets_a_reply_from_its_subnet(cluster):
     node, b = cluster["a"], cluster["b"]
     b.vipctl("settings", "set", "failback=never")
     node.link("down")
@@ -156,7 +157,8 @@ def test_manual_move_waits_until_the_subnet_answers_the_node(cluster):
 
 
 def test_node_with_a_flapping_link_is_held_down(cluster):
-    """After a few flaps the node is held down. It gets its VIP back once its link has been stable for a while."""
+    """After a few flaps the node is in hold-down, and gets no VIPs. It gets its VIP back once its link
+    has been stable for a while."""
     node, before = cluster["a"], len(list_vip_moves(cluster))
     for _ in range(9):
         node.link("down")
@@ -167,7 +169,7 @@ def test_node_with_a_flapping_link_is_held_down(cluster):
         wait_until(lambda end=until: cluster.owner(WEB) is node or time.monotonic() > end, WAIT_S, "it is back, or left alone")
     assert 6 <= len(list_vip_moves(cluster)) - before <= 13
     assert cluster.owner(WEB) is not node
-    assert make_warning_check(cluster, f"VIP {WEB} has moved ")()
+    assert make_status_warning_predicate(cluster, f"VIP {WEB} has moved ")()
     wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
 
 
@@ -208,7 +210,7 @@ def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def make_warning_check(cluster, text):
+def make_status_warning_predicate(cluster, text):
     return lambda: text in str(cluster["b"].vipctl("status")["warnings"])
 
 
@@ -218,9 +220,9 @@ def test_vip_leaves_a_switch_port_that_filters_it(cluster):
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "barred", "--prefer", "a=100", "--wait")
         assert cluster.owner("barred") is node
-        wait_until(make_warning_check(cluster, "passes the own address of a on eth0, and not the VIP"), WAIT_S, "status names the cause")
+        wait_until(make_status_warning_predicate(cluster, "passes the own address of a on eth0, and not the VIP"), WAIT_S, "status names the cause")
         wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), WAIT_S, "it is reached on another node")
-        assert not make_warning_check(cluster, "a is not reached")()
+        assert not make_status_warning_predicate(cluster, "a is not reached")()
     finally:
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge port"))
         node.vipctl("vip", "del", "barred", "--wait")
@@ -246,7 +248,7 @@ def test_vip_blocked_by_a_host_firewall_returns_to_its_previous_node(cluster):
         node.vipctl("vip", "del", "closed", "--wait")
 
 
-def test_rebalance_ends_while_a_vip_cannot_be_held(cluster):
+def test_rebalance_completes_although_no_node_can_hold_one_vip(cluster):
     for node in cluster:
         ip("-n", node.netns, "link", "add", "side0", "type", "veth", "peer", "name", "side1")
     cluster.any().vipctl("vip", "add", "10.99.1.1/16", "--name", "nowhere", "--dev", "side0", "--force")

@@ -1,5 +1,5 @@
-"""Tests a VIP that every node announces. The router spreads clients over all nodes, and may switch a connection to another node at any
-time."""
+"""Tests a VIP that every node announces by BGP. The router spreads clients over all nodes (ECMP), and may
+switch a connection to another node at any time."""
 
 import errno
 import re
@@ -127,8 +127,10 @@ def test_no_connection_breaks_when_a_daemon_hangs(fabric, clients, which):
 
 @pytest.mark.parametrize("_round", range(5))
 def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _round):
-    """After the pool changes, hashing cannot find the backends, so each node must know the others' flows, even the newest. The test is
-    repeated because a node's timer for flow synchronisation may fire in time by chance."""
+    """After the set of backends changes, the hash no longer leads to the backends of open connections.
+    Each node must therefore know the flows of the others, even the newest. The test is repeated
+    because a single run can pass by chance, if a node's timer for flow synchronisation happens to fire
+    in time."""
     a = fabric.any()
     other = pick_owner_and_other_node(fabric)[1]
     a.vipctl("service", "drain", "echo", "10.77.0.201")

@@ -15,8 +15,8 @@ LONG_ELECTION_TIMING = f"{{interval: 100ms, suspect: 2500ms, promise: 3s, margin
 
 @contextlib.contextmanager
 def create_in_memory_cluster(n):
-    """Yields a cluster whose data is in memory. If writes took longer than a heartbeat, two nodes could request votes at once and split
-    them."""
+    """Yields a cluster whose nodes store their data in memory, so that writes are fast. If a write took
+    longer than a heartbeat interval, two nodes could become candidates at once and cause a split vote."""
     with Cluster(n, profile=LONG_ELECTION_TIMING) as cluster:
         for node in cluster:
             cluster.small_disk(node, DISK_KIB)
@@ -42,7 +42,8 @@ def test_first_leader_is_elected_without_the_election_timeout(n, say):
 
 
 def test_nodes_keep_their_vips_after_a_clean_shutdown_of_all():
-    """After a clean shutdown, the table marks all nodes as leaving until each has reported in again."""
+    """After a clean shutdown of all nodes, the replicated table marks each node as leaving until it has
+    contacted the new leader."""
     with create_in_memory_cluster(3) as cluster:
         vips = [cluster.vip4(i) for i in range(6)]
         cluster.start().wait_formed()

@@ -54,7 +54,8 @@ def test_closed_connections_to_backends_on_nodes_do_not_block_a_drain(say):
         others = [node for node in cluster if node is not owner]
         for node in others:
             a.vipctl("service", "drain", "app", node.ip4, "--wait", "--timeout", "10s")
-        # The next owner must have learnt of both the start and the end of each connection.
+        # Flow synchronisation must have sent both the start and the end of each connection to the next
+        # owner, or the last drain would time out.
         a.vipctl("vip", "move", "web", "--to", others[0].name, "--wait")
         a.vipctl("service", "undrain", "app", others[1].ip4)
         a.vipctl("service", "drain", "app", others[1].ip4, "--wait", "--timeout", "10s")

@@ -66,8 +66,9 @@ class Clients:
         if code not in NOTHING_DONE:
             self.operations[name].append(Operation(begin, end if code == DONE else UNKNOWN, "write", value))
 
-    def apply_conditionally(self, node, number):
-        """Exports the document, and applies a changed setting on condition that the revision is still the same."""
+    def apply_document_if_revision_unchanged(self, node, number):
+        """Exports the cluster document, changes a setting in it, and applies it on condition that the
+        cluster's revision has not changed since the export."""
         _, _, code, answer = self.run_timed_command(node, "export")
         if code != DONE or answer.get("local"):
             return
@@ -89,7 +90,7 @@ class Clients:
             if what < 0.5:
                 self.read(node, name)
             elif what < 0.6:
-                self.apply_conditionally(node, number)
+                self.apply_document_if_revision_unchanged(node, number)
             elif name[0] == "r":
                 written += 1
                 value = written * CLIENTS + number

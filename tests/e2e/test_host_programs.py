@@ -1,7 +1,7 @@
-"""Real programs on a node see a VIP as an ordinary address.
+"""Tests that real programs on a node see a VIP as an ordinary address.
 
-The host's own address stays the first one of its interface. A VIP that is the only address of its interface serves for NAT, DHCP and DNS.
-"""
+The host's own address stays the first one of its interface. If a VIP is the only address of its
+interface, NAT, DHCP servers and DNS servers can use it."""
 
 import contextlib
 import re
@@ -108,7 +108,7 @@ def query_dns(netns, server):
     return None
 
 
-def get_observed_source(listener, netns):
+def get_source_address_seen_by_listener(listener, netns):
     """Connects from the namespace to the listener, and returns the source address that the listener sees."""
     with kernel.inside(netns, lambda: socket.create_connection(listener.getsockname()[:2], timeout=30)):
         accepted, peer = listener.accept()
@@ -130,7 +130,7 @@ def test_dnsmasq_identifies_itself_by_the_hosts_address(cluster):
 
 
 @skip_without_program("kubeadm", "Debian does not package it")
-def test_kubeadm_certifies_the_hosts_address_for_etcd(cluster):
+def test_kubeadm_puts_the_host_address_in_etcd_certificates(cluster):
     node = cluster.add_vip(f"{SHARED_VIP}/16")
     # kubeadm chooses an address of the interface that has the default route.
     ip_batch(["route add default via 10.77.0.250"], node.netns)
@@ -158,8 +158,8 @@ def test_masquerade_uses_a_vip_that_is_the_only_address(cluster, family):
     wait_until(lambda: node.exec("ip", "route", "get", server, check=False).returncode == 0, PATIENCE_S, "the node has the VIP's route")
 
     with kernel.inside(cluster.neighbour, lambda: socket.create_server((server, 80), family=family)) as listener:
-        assert [get_observed_source(listener, cluster.client) for _ in range(N_CONNECTIONS)] == [vip] * N_CONNECTIONS
-        assert get_observed_source(listener, node.netns) == vip
+        assert [get_source_address_seen_by_listener(listener, cluster.client) for _ in range(N_CONNECTIONS)] == [vip] * N_CONNECTIONS
+        assert get_source_address_seen_by_listener(listener, node.netns) == vip
 
 
 @needs_dnsmasq
@@ -178,7 +178,7 @@ def test_dnsmasq_counts_the_subnet_of_a_vip_as_local(cluster):
 
 
 @skip_without_program("named", "tests/install")
-def test_bind_counts_the_subnet_of_a_vip_among_localnets(cluster):
+def test_bind9_counts_the_subnet_of_a_vip_among_localnets(cluster):
     node = cluster.add_vip(f"{LONE_VIP}/24", "--dev", "eth1")
     (node.folder / "zone").write_text(f"$TTL 60\n@ SOA www root 1 60 60 60 60\n@ NS www\nwww A {SERVER}\n")
     (node.folder / "named.conf").write_text(f"""

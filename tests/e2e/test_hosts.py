@@ -39,7 +39,8 @@ def get_source_address(node, to):
 
 
 def test_vip_installs_and_repairs_the_route_of_its_subnet(cluster):
-    """A VIP installs the route of its subnet if the interface has no address in that subnet. The last such VIP removes the route."""
+    """vipd adds the route of a VIP's subnet if the interface has no address in that subnet. It removes
+    the route together with the last VIP of that subnet."""
     node = cluster["a"]
     before = list_routes(node)
     node.vipctl("vip", "add", "10.88.1.1/16", "10.88.1.2/16", "--dev", "eth0", "--wait")
@@ -47,7 +48,7 @@ def test_vip_installs_and_repairs_the_route_of_its_subnet(cluster):
     assert get_source_address(node, "10.88.0.250") not in ("10.88.1.1", "10.88.1.2")
     node.vipctl("vip", "set", "10.88.1.2", "--route", "198.51.100.0/24 via 10.88.0.250", "--rule", "from 10.88.1.2 table 9")
     wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "a route of its own")
-    # Network managers delete routes and rules that they do not know in the same way.
+    # Delete vipd's routes and rules, as network managers do with those that they do not know.
     ip_batch(["route flush proto 118", "route flush proto 119", "rule del from 10.88.1.2"], node.netns)
     wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers again")
     wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "its route is back")
@@ -80,7 +81,7 @@ def test_vip_can_name_its_interface_by_an_alternative_name(cluster):
 
 
 def test_host_uses_its_own_address_as_source(cluster):
-    """This must also hold if the host's address is a /32 that was added again after the VIP."""
+    """The host's own address must be the source even if it is a /32 that was added again after the VIP."""
     node = cluster["a"]
     node.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--wait")
     ip_batch(
@@ -126,8 +127,9 @@ def test_host_with_only_a_link_local_address_uses_it_as_source(cluster):
 
 
 def test_deprecated_host_address_remains_the_source(cluster):
-    """The router withdraws the prefix, which deprecates the host's address. Linux keeps using it, but would rank a VIP in the same
-    subnet equally."""
+    """The router withdraws the prefix, which deprecates the host's address. Linux still uses that address
+    as a source, but without vipd's rules it would consider a VIP in the same subnet an equally good
+    source."""
     node = cluster["a"]
     node.vipctl("vip", "add", "fd77::1:2/64", "--wait")
     ip("-n", node.netns, "route", "add", "2001:db8::/32", "via", "fd77::c")
@@ -177,8 +179,9 @@ def test_vip_uses_the_interface_with_the_preferred_route(cluster):
               f"addr del {node.ip4}/16 dev eth0", f"addr add {node.ip4}/16 dev eth0"], node.netns)  # fmt: skip
 
 
-def test_each_lost_subnet_has_its_own_grace_period(cluster):
-    """Shortly before, another interface has lost its address permanently. Its grace period must not shorten that of the second subnet."""
+def test_each_removed_host_address_starts_its_own_grace_period(cluster):
+    """Two interfaces lose the host's address a few seconds apart. The VIP on the second one must stay for
+    its full grace period, although the grace period of the first ends earlier."""
     node = cluster["a"]
     ip("-n", node.netns, "addr", "add", "10.89.0.1/16", "dev", "lan1")
     node.vipctl("vip", "add", "10.77.1.5/16", "--name", "first", "--wait")
@@ -262,8 +265,9 @@ def test_node_renamed_while_down_learns_its_new_name():
         wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), WAIT_S, "it is up again")
 
 
-def test_guests_of_a_dead_node_reach_the_vip():
-    """The packet fence that a killed daemon leaves must silence its own host, but not the guests that the host routes for."""
+def test_containers_on_a_node_whose_daemon_was_killed_reach_the_vip():
+    """The packet fence that a killed daemon leaves behind must block the host's own use of the VIP. It
+    must not block the traffic of containers or virtual machines that the host routes for."""
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)

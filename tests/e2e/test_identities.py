@@ -17,7 +17,8 @@ def compute_crc32c(data):
 
 
 def swap_database_value(node, key, value=None):
-    """Returns the value of `key` in the node's database. If `value` is given, it replaces the stored value."""
+    """Returns the stored value of `key` in the node's database. If `value` is given, it is stored
+    instead, and the previous value is returned."""
     with sqlite3.connect(node.data / "vipd.db") as database:
         kept = database.execute("SELECT value FROM meta WHERE key = ?", (key,)).fetchone()[0]
         if value is not None:

@@ -1,8 +1,7 @@
-"""Compares a keepalived pair with the cluster that its configuration is imported into. After the same faults, each address must be on
-the same node.
+"""Compares a keepalived pair with a vipd cluster that has imported the pair's configuration. After the
+same faults, each address must be on the same node in both.
 
-VIPD_SEEDS=1-20 tests that range of random configurations and faults, to search for differences.
-"""
+VIPD_SEEDS=1-20 tests that range of random configurations and faults, to search for differences."""
 
 import contextlib
 import os
@@ -85,7 +84,8 @@ def all_scripts_passed(node, config):
 
 
 class Pair(contextlib.ExitStack):
-    """Runs services on the nodes a and b, and keepalived until stop_keepalived() is called."""
+    """Runs the monitored servers on the nodes a and b. It also runs keepalived there until
+    stop_keepalived() is called."""
 
     def __init__(self, cluster, configs, vips):
         super().__init__()
@@ -116,7 +116,7 @@ class Pair(contextlib.ExitStack):
             running.send_signal(signal.SIGKILL)
             running.wait(10)
 
-    def set_component_state(self, what, name, on):
+    def set_service_or_link_up(self, what, name, on):
         node = next(node for node in self.nodes if node.name == name)
         if what in PORTS:
             self.set_service_running(what, name, on)
@@ -125,7 +125,7 @@ class Pair(contextlib.ExitStack):
         else:
             node.link("up" if on else "down")
 
-    def wait_keepalived_notices(self, what, name, on):
+    def wait_until_keepalived_logs_service_state(self, what, name, on):
         """Waits until keepalived has logged the current state of the service."""
         node = next(node for node in self.nodes if node.name == name)
         if f"chk_{what}" in find_tracked_scripts(self.configs[name]):
@@ -151,7 +151,7 @@ class Pair(contextlib.ExitStack):
             daemon.terminate()
 
 
-def move_vips_to_match(cluster, pair, wanted):
+def move_vips_to_keepalived_masters(cluster, pair, wanted):
     """Moves the VIPs to where keepalived had them initially. With nopreempt, that depends on which daemon started first."""
     rows = cluster["a"].rows("vip", "list")
     for row in rows:
@@ -165,16 +165,18 @@ def is_link_up(node):
     return kernel.links(node.netns)["eth0"].up
 
 
-def check_reflects_service(cluster, what, name, on):
-    """Returns whether the cluster's check reflects the current state of the service. The next fault must wait for that."""
+def health_check_reports_service_state(cluster, what, name, on):
+    """Returns whether vipd's health check reports the current state of the monitored server. The test
+    must wait for that before it injects the next fault."""
     rows = {row["name"]: row for row in cluster["c"].rows("check", "list")}
     return (f"chk_{what}" not in rows or not is_link_up(cluster[name])
             or rows[f"chk_{what}"]["nodes"].get(name) == ("passes" if on else "fails"))
 
 
-def holders_match(here, there):
-    """Compares the holders of each address. If the check fails everywhere, keepalived drops the address while vipd keeps it, which is
-    accepted (docs/from-keepalived.md)."""
+def address_holders_match_keepalived(here, there):
+    """Returns whether each address is on the same nodes with vipd (`here`) as with keepalived (`there`).
+    One difference is accepted: if the check fails everywhere, keepalived drops the address while vipd
+    keeps it (docs/from-keepalived.md)."""
     return all(not holders or here[vip] == holders for vip, holders in there.items())
 
 
@@ -184,25 +186,25 @@ def compare_failover_with_keepalived(configs, vips, faults, say):
         with Pair(cluster, configs, vips) as pair:
             expected = [pair.wait_holders_stable()]
             for fault in faults:
-                pair.set_component_state(*fault)
-                pair.wait_keepalived_notices(*fault)
+                pair.set_service_or_link_up(*fault)
+                pair.wait_until_keepalived_logs_service_state(*fault)
                 expected.append(pair.wait_holders_stable())
             for what, name, on in faults:  # Undo all faults before vipd takes over.
                 if not on:
-                    pair.set_component_state(what, name, True)
+                    pair.set_service_or_link_up(what, name, True)
             pair.stop_keepalived()
             files = [f"{node.name}={node.folder / 'keepalived.conf'}" for node in pair.nodes]
             document = cluster.folder / "imported.yaml"
             document.write_text(run(VIPCTL, "import", *files).stdout)
             wait_until(lambda: cluster["a"].vipctl_raw("diff", "-f", str(document)).returncode == 0, 15, "no node has the addresses")
             cluster["a"].vipctl("apply", "-f", str(document), "--wait")
-            move_vips_to_match(cluster, pair, expected[0])
+            move_vips_to_keepalived_masters(cluster, pair, expected[0])
             for step, wanted in enumerate(expected):
                 if step > 0:
-                    pair.set_component_state(*faults[step - 1])
-                    wait_until(lambda: check_reflects_service(cluster, *faults[step - 1]), 15, "the checks know")
+                    pair.set_service_or_link_up(*faults[step - 1])
+                    wait_until(lambda: health_check_reports_service_state(cluster, *faults[step - 1]), 15, "the checks know")
                 try:
-                    wait_until(lambda: holders_match(pair.find_address_holders(), wanted), 15, "the same places", every=0.1)
+                    wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted), 15, "the same places", every=0.1)
                 except AssertionError:
                     raise AssertionError(
                         f"{faults[:step]}: keepalived {wanted}, here {pair.find_address_holders()}\n{document.read_text()}"
@@ -269,7 +271,8 @@ def test_random_configuration_fails_over_like_keepalived(seed, say):
     compare_failover_with_keepalived(*generate_random_scenario(seed), say)
 
 
-# These scripts come from real configurations. They match part of a process name, a pid file with another name, or the whole name.
+# These check scripts come from real keepalived configurations. They find the process by a part of its name,
+# by a pid file that is not named after it, or by its whole name.
 SCRIPTS = {
     "part": "pgrep {name:.10}",
     "signal": "pkill -0 {name:.10}",
