@@ -1,4 +1,5 @@
-"""Tests that keepalived's checkers and the programs that the import generates from them agree about the same servers."""
+"""Tests the health check programs that `vipctl import` generates from keepalived's checkers: each must
+give the same result for a server as the original checker."""
 
 import concurrent.futures
 import pathlib
@@ -73,7 +74,8 @@ def node():
 
 
 def test_generated_check_programs_give_the_expected_results(node):
-    """Each checker is paired with a server that has a different one, so that the import generates a program for each."""
+    """Each virtual_server gets a second real_server with a different checker. That makes the import
+    generate a check program for each virtual_server."""
     other = f"real_server 127.1.1.1 1 {{\n{format_url_checker('/never', NAMED)}\n}}\n"
     config = node.folder / "a.conf"
     config.write_text("".join(format_virtual_server(1000 + i, format_real_server(i) + other, PATIENCE_S) for i in range(len(CHECKERS))))

@@ -1,5 +1,6 @@
-"""Tests the import of keepalived's usual recipe for a database on each node: the only real_server is the node itself, and notify_down
-stops keepalived. After the import, the address must leave a node whose database exits."""
+"""Tests the import of keepalived's usual recipe for a database on each node: the only real_server is the
+node itself, and notify_down stops keepalived. After the import, the VIP must leave a node whose
+database exits."""
 
 import contextlib
 import signal

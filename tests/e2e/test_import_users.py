@@ -1,5 +1,5 @@
-"""Tests the import of scripts that keepalived runs as another user. systemd-socket-activate starts the units that the import writes for
-them."""
+"""Tests the import of scripts that keepalived runs as another user. The import writes systemd socket and
+service units for such scripts, and the tests start those units with systemd-socket-activate."""
 
 import os
 import pathlib
@@ -43,12 +43,13 @@ def folder():
 
 
 def is_socket_listening(path):
-    """Returns whether the Unix socket is listening. Its file exists a moment earlier."""
+    """Returns whether the Unix socket is listening. The socket's file is no proof, because it appears a
+    moment before listen()."""
     sockets = [line.split() for line in pathlib.Path("/proc/net/unix").read_text().splitlines()]
     return any(words[-1] == str(path) and int(words[3], 16) & ACCEPTS for words in sockets[1:])
 
 
-def call_as_nobody(new, kind, name, env=None):
+def run_imported_program_as_user_nobody(new, kind, name, env=None):
     """Activates the generated units of an imported program, runs the program, and returns the completed process."""
     program, units = new / f"{kind}s.d" / name, new / "systemd.d"
     service, listen = ((units / f"vipd-{kind}-{name}{end}").read_text() for end in ("@.service", ".socket"))
@@ -79,7 +80,7 @@ def test_imported_check_runs_as_its_configured_user(folder, status):
     program = new / "checks.d" / name
     # Without the units, the script runs as the calling user.
     assert subprocess.run([program], capture_output=True, text=True).stdout == "root\n"
-    done = call_as_nobody(new, "check", name)
+    done = run_imported_program_as_user_nobody(new, "check", name)
     assert (done.stdout.split(), done.returncode) == (["nobody"], status), done
 
 
@@ -101,7 +102,8 @@ vrrp_instance {name} {{
 
 @pytest.mark.skipif(ACTIVATE is None, reason="systemd-socket-activate is not installed")
 def test_imported_notify_scripts_run_as_their_configured_user(folder):
-    """The notify scripts learn through the socket why the node has released the VIP."""
+    """The notify scripts are started through a systemd socket unit, and must still learn why the node has
+    released the VIP."""
     name = f"test-{os.getpid()}"
     script, config, new = folder / "script", folder / "keepalived.conf", folder / "new"
     script.write_text('#!/bin/sh\necho "$1" "$(id -un)"\n')
@@ -110,7 +112,7 @@ def test_imported_notify_scripts_run_as_their_configured_user(folder):
     run(VIPCTL, "import", str(config), "--nodes", str(new))
     env = {"PATH": "/usr/bin:/bin", "VIPD_NODE": "a", "VIPD_REASON": "drain"}
     told = [
-        call_as_nobody(new, "hook", f"{name}-{kind}", env | {"VIPD_STOPPING": stopping}).stdout.strip()
+        run_imported_program_as_user_nobody(new, "hook", f"{name}-{kind}", env | {"VIPD_STOPPING": stopping}).stdout.strip()
         for kind, stopping in (("master", ""), ("backup", ""), ("backup", "yes"))
     ]
     assert told == ["master nobody", "backup nobody", "stop nobody"]

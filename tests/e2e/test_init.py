@@ -71,7 +71,7 @@ def appears_in_process_list(text):
     return False
 
 
-def test_three_commands_make_a_cluster(say):
+def test_init_invite_and_join_make_a_cluster(say):
     with Hosts(5) as hosts:
         a, b, c, d, e = hosts
         for node in hosts:
@@ -136,7 +136,8 @@ def test_three_commands_make_a_cluster(say):
 
 
 def test_common_setup_mistakes_are_explained_and_leave_nothing_behind(say):
-    """Each attempt ends with a working node or with advice, and leaves nothing that would obstruct the next attempt."""
+    """Each mistaken setup command must end with a working node or with advice for the user, and must
+    leave nothing that would obstruct the next attempt."""
     with Hosts(3) as hosts:
         a, b, c = hosts
         no_daemon = run("ip", "netns", "exec", a.netns, VIPCTL, "-s", a.control, "invite", check=False)
@@ -246,7 +247,8 @@ default_properties = fips=yes
 
 
 def test_fips_mode_without_a_provider_is_reported():
-    """Restarting cannot help, so vipd exits with 5, which the unit lists in RestartPreventExitStatus."""
+    """Restarting cannot help, so vipd exits with status 5, which the systemd unit lists in
+    RestartPreventExitStatus."""
     with Hosts(2) as (a, b):
         (a.folder / "openssl.cnf").write_text(FIPS)
         env = {**os.environ, "OPENSSL_CONF": str(a.folder / "openssl.cnf")}

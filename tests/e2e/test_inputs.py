@@ -1,5 +1,5 @@
-"""Tests that values written by people, templates and other programs mean the same in a document and on the command line, or are rejected
-with a reason."""
+"""Tests that values written by people, templates and other programs mean the same in a cluster document
+(the YAML configuration) and on the command line, or are rejected with a reason."""
 
 import json
 import re
@@ -25,7 +25,7 @@ UNSET = {  # Each attribute maps to the values that unset it, in addition to tho
 }  # fmt: skip
 
 
-def test_words_for_none_unset_attributes_in_documents_and_options(cluster, tmp_path):
+def test_synonyms_of_none_clear_attributes_in_documents_and_options(cluster, tmp_path):
     a, document = cluster["a"], tmp_path / "cluster.yaml"
     for key, others in UNSET.items():
         for word in NOTHING + others:
@@ -60,7 +60,7 @@ def test_list_filters_accept_none_and_all(cluster):
     "service add {} --vip web --port 80 --to 10.77.0.1", "node add {} 10.77.0.99:7400", "node set b --name {}",
 ])  # fmt: skip
 def test_none_is_rejected_as_a_name(cluster, line):
-    """An object with such a name could not be referred to, and the output of `export` could not be applied."""
+    """An object named "none" could not be referred to, and the output of `export` could not be applied."""
     for name in ("none", "None") + (("all",) if line.startswith("node") else ()):
         done = cluster["a"].vipctl_raw(*line.format(name).split())
         assert done.returncode == USAGE and f"{name} is no name" in re.sub("['\"]", "", done.stderr), done

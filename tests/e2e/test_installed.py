@@ -30,8 +30,9 @@ def test_installation_is_complete_and_uses_its_prefix(tmp_path):
     top = tmp_path / "opt/vipd"
     unit = (top / "lib/systemd/system/vipd.service").read_text()
     assert "ExecStart=/opt/vipd/sbin/vipd " in unit and "@CMAKE" not in unit
-    # These lines let user hooks finish, reload the key file on demand, keep a slow link from delaying the start, and let others limit
-    # processor use.
+    # KillMode lets user hooks finish, and ExecReload reloads the key file. After=network.target keeps a slow
+    # link from delaying the start. CPUWeight puts the daemon into a cpu cgroup, in which its processor use
+    # can be limited.
     for line in ("KillMode=mixed", 'ExecReload=/bin/sh -c "kill -HUP $MAINPID"', "After=network.target", "CPUWeight=100"):
         assert line in unit.splitlines(), line
     assert "/opt/vipd/share/doc/vipd" in (top / "share/man/man8/vipd.8").read_text()
@@ -55,8 +56,9 @@ def test_installation_is_complete_and_uses_its_prefix(tmp_path):
 
 
 def test_daemon_runs_without_real_time_priority_in_a_cpu_cgroup():
-    """With CONFIG_RT_GROUP_SCHED, a cpu cgroup gets no real-time budget. The unit's CPUWeight= uses such a cgroup so that others can
-    limit processor use."""
+    """With CONFIG_RT_GROUP_SCHED, a cpu cgroup gets no real-time budget. The daemon must still run there,
+    because CPUWeight= in its systemd unit puts it into such a cgroup so that its processor use can be
+    limited."""
     top = pathlib.Path("/sys/fs/cgroup/cpu")
     if not (top / "cpu.rt_runtime_us").exists():
         pytest.skip("no cgroup v1 controller with cpu.rt_runtime_us at /sys/fs/cgroup/cpu")

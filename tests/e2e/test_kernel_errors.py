@@ -34,7 +34,9 @@ def get_kernel_errors(node, vip):
 
 
 def assert_wait_fails_with(node, words, message):
-    """The change must never count as done. On a slow machine the first timeout may come before the owner has tried."""
+    """Asserts that the vipctl command `words` times out with --wait, and that --wait prints the kernel's
+    error `message`. The second check is retried, because on a slow machine the first timeout may come
+    before the VIP's owner has tried to apply the change."""
     assert node.vipctl_raw(*words, "--wait", "--timeout", "2s").returncode == TIMED_OUT
     repeat = ("vip", "set", "web", "--route", BAD_ROUTE, "--wait", "--timeout", "2s")
     wait_until(lambda: message in node.vipctl_raw(*repeat).stderr, WAIT_S, "--wait prints the kernel's text")

@@ -45,7 +45,8 @@ def format_notifications(n):
     return "notifications:\n" + "".join(f"  r{i}: {{mail: ops@example.com}}\n" for i in range(n))
 
 
-# Each of these documents exceeds a limit, alone or together with the 250 existing VIPs, which have one group each.
+# Each of these cluster documents exceeds a limit on the number of objects, either alone or together with the
+# 250 VIPs that the cluster already has. Each of those VIPs has its own group.
 OVER_LIMIT = {
     "groups that only VIPs name": format_vips(257, group="g"),
     "groups beside those of present VIPs": format_groups(7),

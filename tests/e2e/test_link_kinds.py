@@ -1,7 +1,7 @@
-"""Tests VIPs on VLANs, bonds, and members of a VRF, whose addresses have their own routing table.
+"""Tests VIPs on VLANs, on bonds, and on interfaces in a VRF. The addresses in a VRF have their own
+routing table.
 
-Debian's kernels support all three: `tests/vm/e2e tests/e2e/test_link_kinds.py`.
-"""
+Debian's kernels support all three: `tests/vm/e2e tests/e2e/test_link_kinds.py`."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from cluster import CALM, VIPCTL, Cluster, ip, ip_batch, run, wait_until
 WAIT_S = 60
 VIP, ROUTE, TABLE = "10.79.1.1", "198.51.100.0/24", "100"
 
-# Each kind maps to the name of its interface, and the `ip` commands that create it from eth0.
+# Each kind of link maps to the name of its interface, and the `ip` commands that create it from eth0.
 KINDS = {
     "vlan": ("eth0.5", ["link add link eth0 name eth0.5 type vlan id 5"]),
     "bond": ("bond9", ["link add bond9 type bond mode active-backup miimon 100", "link set eth0 down", "link set eth0 master bond9"]),

@@ -1,4 +1,5 @@
-"""Tests link-local IPv6 VIPs. The same address is a separate VIP on each interface, in the table, the kernel and the packet fence."""
+"""Tests link-local IPv6 VIPs. The same address is a separate VIP on each interface. That must hold in the
+cluster's replicated table, in the kernel and in the packet fence."""
 
 import select
 import signal
@@ -70,7 +71,7 @@ def solicit_advertised_macs(cluster, dev):
     return kernel.inside(cluster.client, send_solicitation)
 
 
-def wait_answered_by(cluster, dev, node):
+def wait_until_only_node_answers_solicitations(cluster, dev, node):
     wait_until(lambda: solicit_advertised_macs(cluster, dev) == {node.mac(dev)}, WAIT_S, f"only {node.name} answers on {dev}")
 
 
@@ -85,14 +86,14 @@ def test_the_same_address_is_a_separate_vip_on_each_interface(cluster):
     a, b, c = cluster
     add_vip(cluster, "first", "eth0", a)
     add_vip(cluster, "second", "lan1", b)
-    wait_answered_by(cluster, "eth0", a)
-    wait_answered_by(cluster, "lan1", b)
+    wait_until_only_node_answers_solicitations(cluster, "eth0", a)
+    wait_until_only_node_answers_solicitations(cluster, "lan1", b)
     assert cluster.vip("first")["address"] == cluster.vip("second")["address"] == f"{ADDRESS}/64"
 
     cluster.move("second", a)
     cluster.move("first", c)
-    wait_answered_by(cluster, "eth0", c)
-    wait_answered_by(cluster, "lan1", a)
+    wait_until_only_node_answers_solicitations(cluster, "eth0", c)
+    wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     assert ADDRESS not in a.addresses("eth0") | b.addresses()
     run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-w", WAIT_S, f"{ADDRESS}%lan1")
 
@@ -139,12 +140,12 @@ def test_the_fence_blocks_the_vip_but_not_the_same_address_on_another_interface(
     ip("-n", a.netns, "addr", "add", f"{ADDRESS}/64", "dev", "lan1", "nodad")
     a.stop()
     try:
-        # The address no longer expires, so only the packet fence can silence it.
+        # The address no longer expires, so only the packet fence can stop the node from answering for it.
         ip("-n", a.netns, "addr", "change", f"{ADDRESS}/64", "dev", "eth0", "nodad", "valid_lft", "forever")
         (successor,) = cluster.wait_held("gateway", but=["a"])
-        wait_answered_by(cluster, "eth0", successor)
+        wait_until_only_node_answers_solicitations(cluster, "eth0", successor)
         assert ADDRESS in a.addresses("eth0")
-        wait_answered_by(cluster, "lan1", a)
+        wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     finally:
         a.cont()
     wait_until(lambda: ADDRESS not in a.addresses("eth0"), WAIT_S, "the old owner has removed the VIP")
@@ -162,8 +163,8 @@ def test_a_restart_keeps_both_vips(cluster):
     a.process.wait(WAIT_S)
     a.start()
     cluster.wait_formed()
-    wait_answered_by(cluster, "eth0", a)
-    wait_answered_by(cluster, "lan1", a)
+    wait_until_only_node_answers_solicitations(cluster, "eth0", a)
+    wait_until_only_node_answers_solicitations(cluster, "lan1", a)
     assert [cluster.vip(name)["moved"] for name in ("first", "second")] == moved
     assert "addresses=2" in a.log_text()[logged:] and f"address={ADDRESS} " not in a.log_text()[logged:]
 
@@ -194,12 +195,12 @@ def test_a_vip_leaves_an_interface_that_loses_its_alternative_name(cluster):
     for node in (a, b):
         ip("-n", node.netns, "link", "property", "add", "dev", "lan1", "altname", "inside")
     add_vip(cluster, "gateway", "inside", a)
-    wait_answered_by(cluster, "lan1", a)
+    wait_until_only_node_answers_solicitations(cluster, "lan1", a)
 
     ip("-n", a.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
     assert cluster.wait_held("gateway", but=["a"]) == [b]
     assert ADDRESS not in a.addresses()
-    wait_answered_by(cluster, "lan1", b)
+    wait_until_only_node_answers_solicitations(cluster, "lan1", b)
     ip("-n", b.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
 
 

@@ -13,8 +13,9 @@ HELD_S = 2.2  # The lock is held for one and a half lease durations.
 SLOW_KERNEL_MESSAGE = "the kernel took long"
 LEASE_LOST_MESSAGE = "no majority supports this node"
 
-# The kernel holds the rtnl lock while it copies out the address list (SIOCGIFCONF). This program stalls that copy with a userfaultfd page
-# until the time is over.
+# This program makes the kernel hold the rtnl lock for the given number of seconds. The kernel holds the lock
+# while it copies out the address list (SIOCGIFCONF), and the program stalls that copy with a userfaultfd
+# page.
 HOLDER = """
 import ctypes, fcntl, mmap, os, platform, socket, struct, sys, threading, time
 UFFDIO_API, UFFDIO_REGISTER, SIOCGIFCONF = 0xC018AA3F, 0xC020AA00, 0x8912
@@ -62,7 +63,7 @@ def test_held_rtnl_lock_causes_no_lease_loss():
 
 
 @pytest.mark.alone
-def test_moving_a_vip_with_a_service_does_not_wait_for_the_lock():
+def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
     with Cluster(3, profile=TIMING) as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)

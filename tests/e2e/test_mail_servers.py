@@ -16,8 +16,8 @@ WAIT_S = 60
 
 @pytest.mark.parametrize("kind", ["exim4", "postfix"])
 def test_real_mail_servers_accept_notifications(kind, tmp_path):
-    """The mail has twenty long names that would make a line of 1,100 bytes, and a non-ASCII subject. Only the resolver knows the host's
-    domain."""
+    """The mail has a non-ASCII subject, and twenty long names that would make a line of 1,100 bytes. The
+    sender's host name has no domain, so the domain must be looked up with the resolver."""
     with Cluster(1, profile=CALM) as cluster, run_mail_server(kind, cluster.client, cluster.folder / "server") as mails:
         node = cluster["a"]
         hosts = tmp_path / "hosts"
@@ -42,8 +42,8 @@ def test_real_mail_servers_accept_notifications(kind, tmp_path):
 
 @pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="no Alertmanager here: tests/install monitoring")
 def test_alertmanager_resolves_alerts_despite_clock_skew():
-    """Alertmanager's clock lags behind the nodes' clocks. It would ignore an end time in its future, and the alert would keep firing for
-    a day."""
+    """Alertmanager's clock lags behind the nodes' clocks. If the end time of a resolved alert lay in
+    Alertmanager's future, Alertmanager would ignore it, and the alert would keep firing for a day."""
     with Cluster(3, profile=CALM) as cluster:
         clock = WallClock(cluster.folder, ahead_s=30)
         for node in cluster:

@@ -74,7 +74,8 @@ def test_node_that_does_not_return_stops_the_maintenance(scene, desk):
 
 
 def test_restart_option_waits_for_the_daemon_to_restart(scene, desk):
-    """With --restart, neither the command's exit nor its exit code completes a node. Only a new incarnation of vipd does."""
+    """With --restart, a node's maintenance is not complete when the command exits, whatever its exit
+    code. It is complete only when vipd has restarted on that node."""
     leader = scene.cluster.leader()
     name = other(scene, leader.name).name
     with vipctl(leader, "maintenance", "run", *SETTLE, "--restart", "--nodes", name, "--", desk.command) as run:
@@ -92,7 +93,8 @@ def test_restart_option_waits_for_the_daemon_to_restart(scene, desk):
 
 
 def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk):
-    """The vipctl that displays the progress gets SIGKILL. Its runner process must continue to the end."""
+    """The vipctl that displays the progress gets SIGKILL. The runner, a separate process that executes
+    the maintenance commands, must continue to the end."""
     node = scene.cluster.leader()
     with vipctl(node, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
@@ -108,8 +110,8 @@ def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk)
 
 @pytest.mark.slow
 def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
-    """The runner gets SIGKILL, as when its host fails. The maintenance pauses once the loss is detected, and does not guess the
-    command's outcome."""
+    """The runner, the process that executes the maintenance commands, gets SIGKILL, as when its host
+    fails. The maintenance pauses once that is detected, and does not guess the command's outcome."""
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
@@ -132,7 +134,8 @@ def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
 
 
 def test_node_is_undrained_without_vipctl_once_its_command_has_ended(scene, desk):
-    """The command's exit has been reported. The cluster then waits for the node and undrains it, even though all of vipctl is dead."""
+    """The command's exit has been reported. The cluster then waits for the node and undrains it, even
+    though every vipctl process is dead."""
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", "--settle", "4s", "--", desk.command) as run:
         name = desk.asks()
@@ -168,7 +171,8 @@ def test_maintenance_survives_the_death_of_the_leader(scene, desk):
 
 
 def test_maintenance_survives_the_death_of_the_node_under_maintenance(scene, desk):
-    """vipctl runs on the node that dies, so the runner must retry until its daemon is back."""
+    """vipctl runs on the node that dies, so vipctl's runner process must retry until the local daemon is
+    back."""
     leader = scene.cluster.leader()
     at = other(scene, leader.name)
     names = ",".join(node.name for node in scene.cluster if node is at or node is leader)

@@ -1,4 +1,4 @@
-"""Tests a pair of routers with a witness that has a gateway VIP on each of 256 interfaces."""
+"""Tests a cluster of two routers and a witness. The routers have a gateway VIP on each of 256 interfaces."""
 
 import signal
 import socket
@@ -27,7 +27,8 @@ def make_routers(cluster):
 
 
 def add_vlans(cluster, vlans, own_addresses):
-    """Connects the routers by one more bridge for each VLAN. The bridge's own address is the VLAN's client."""
+    """Connects the two routers by one more bridge for each VLAN. Each bridge has an address of its own,
+    which acts as the client in that VLAN."""
     routers = cluster["a"], cluster["b"]
     lines = []
     for vlan in vlans:
@@ -61,7 +62,7 @@ def write_document(cluster, vips):
 
 
 def host_has_address(netns, address):
-    """Returns whether a host has the address: it refuses a connection to a closed port."""
+    """Returns whether some host has the address, which shows in a refused connection to a closed port."""
 
     def probe_closed_port():
         with socket.socket() as client:
@@ -99,8 +100,9 @@ def get_doctor_output(node):
 @pytest.mark.alone
 @pytest.mark.parametrize("own_addresses", [True, False], ids=["own-addresses", "no-addresses"])
 def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
-    """With own addresses, vipd selects the interfaces itself, and eth0 is one of the 256. Without them, the node's file names
-    256 VLANs, and the VIPs name them by their alternative names."""
+    """If the routers have their own addresses in the VLANs, vipd selects the interfaces itself, and eth0
+    is one of the 256. Otherwise each node's configuration file lists 256 VLAN interfaces, and the VIPs
+    refer to them by their altnames."""
     with Cluster(3, profile=CALM) as cluster:
         routers = make_routers(cluster)
         vlans = range(LIMIT - 1 if own_addresses else LIMIT)
@@ -144,7 +146,7 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
         assert wait_served(cluster, vips, vlans, routers) is second
 
 
-def test_another_host_is_detected_on_the_last_of_many_interfaces():
+def test_address_conflict_is_detected_on_the_last_of_many_interfaces():
     with Cluster(3, profile=CALM) as cluster:
         routers = make_routers(cluster)
         add_vlans(cluster, range(40), own_addresses=False)
@@ -159,8 +161,9 @@ def test_another_host_is_detected_on_the_last_of_many_interfaces():
         assert not any(node.has(get_host_address(39, 100)) for node in routers)
 
 
-def test_interfaces_of_containers_are_not_reported_in_hundreds():
-    """Every reported interface that appears or disappears would add an entry to the Raft log."""
+def test_number_of_reported_container_interfaces_is_limited():
+    """A node reports only a few container interfaces to the cluster, because every reported interface
+    that appears or disappears adds an entry to the Raft log."""
     with Cluster(1) as cluster:
         node = cluster["a"]
         node.extra["interfaces"] = None

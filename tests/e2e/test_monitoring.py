@@ -1,4 +1,5 @@
-"""Tests cluster-examples/monitoring: its alert rules behave as described, and every panel and rule finds data in a real cluster."""
+"""Tests cluster-examples/monitoring: its alert rules behave as described, and every dashboard panel and
+alert rule finds data in a real cluster."""
 
 import json
 import math

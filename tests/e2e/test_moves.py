@@ -162,7 +162,7 @@ def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):
     wait_until(lambda: list_rules_and_routes(owner) == before, WAIT_S, "nothing is left")
 
 
-def test_move_with_from_option_requires_that_owner(cluster):
+def test_move_with_from_option_requires_vip_to_be_on_that_node(cluster):
     a, at = cluster["a"], get_owners(cluster)["v1"]
     away, other = [name for name in "abc" if name != at]
     done = a.vipctl_raw("vip", "move", "v1", "--from", away, "--to", other)
@@ -184,7 +184,8 @@ def test_move_with_from_option_requires_that_owner(cluster):
 
 
 def test_group_moves_only_to_a_node_that_can_hold_all_its_vips(cluster):
-    """A group moves as a whole. A node that one of its VIPs excludes is rejected for the others too, before anything changes."""
+    """A group of VIPs moves as a whole. If one VIP may not run on a node, a move of any other VIP of the
+    group to that node is rejected before anything changes."""
     a, names = cluster["a"], ("v1", "v6")
     for name in names:
         a.vipctl("vip", "set", name, "--group", "pair")
@@ -215,13 +216,14 @@ def test_renamed_node_refuses_to_restart_under_its_old_name(cluster):
     cluster["a"].vipctl("node", "set", "c", "--name", "db2")
     wait_until(lambda: c.vipctl("status")["node"] == "db2", WAIT_S, "it knows its name")
     c.terminate()
-    c.start()  # The node's file still has its old name, c.
+    c.start()  # The node's configuration file still has its old name, c.
     wait_until(lambda: not c.running, WAIT_S, "it ends")
     assert c.process.returncode == 2 and "db2" in c.log_text()
 
 
 def test_pinning_and_unpinning_are_reported(cluster):
-    """`vip move --to` pins the VIP. The command's output, `explain` and the history report the pin, how to remove it, and its removal."""
+    """`vip move --to` pins the VIP to that node. The command's output, `explain` and the history report
+    the pin, how to remove it, and its removal."""
     node = cluster.any()
     wait_until(lambda: node.vipctl("version").get("format", 0) >= 3, WAIT_S, "a format that tells it")
     node.vipctl("vip", "add", cluster.vip4(90), "--name", "pinned", "--wait")

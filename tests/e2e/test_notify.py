@@ -87,7 +87,8 @@ def test_failed_delivery_is_reported(cluster):
 
 
 def test_notify_test_succeeds_after_the_receiver_is_repaired(cluster):
-    """After the receiver is repaired, both the queued message and the second test message are sent at once."""
+    """After the receiver of notifications is repaired, both the queued message and the second test
+    message are sent at once."""
     node = cluster["b"]
     node.vipctl("notify", "add", "mended", "--exec", "mended")
     done = node.vipctl_raw("notify", "test", "mended")
@@ -115,7 +116,7 @@ def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
     assert node.vipctl_raw("notify", "del", "stuck", "grey").returncode == DONE
 
 
-def test_one_message_for_a_node_that_fails_and_one_when_it_is_back(cluster):
+def test_node_failure_and_recovery_send_one_notification_each(cluster):
     cluster["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
     cluster["a"].vipctl("vip", "add", "10.77.1.2/16", "--name", "only", "--nodes", "c", "--wait")
     cluster["a"].vipctl("leader", "transfer", "c", "--wait")
@@ -213,14 +214,14 @@ def test_self_signed_relay_is_trusted_only_with_its_ca_file(tmp_path):
         def handle_error(self, *_):
             pass
 
-    def deliver_mail_trusting(ca):
+    def deliver_mail_with_ca_file(ca):
         url = f"smtps://127.0.0.1:{relay.server_address[1]}"
         order = f"url {url}\nfrom a@example.com\nto b@example.com\nca {ca}\n\nSubject: x\r\n\r\nx\r\n"
         return run(VIPCTL.with_name("vipd-notify"), input=order, check=False)
 
     with Relay(("127.0.0.1", 0), SmtpHandler) as relay:
         threading.Thread(target=relay.serve_forever, daemon=True).start()
-        assert deliver_mail_trusting(own).returncode == 0
-        refused = deliver_mail_trusting(other)
+        assert deliver_mail_with_ca_file(own).returncode == 0
+        refused = deliver_mail_with_ca_file(other)
         assert refused.returncode == 1 and "ca-file" in refused.stdout, refused
         relay.shutdown()

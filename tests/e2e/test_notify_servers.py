@@ -65,7 +65,8 @@ def deliver_webhook(port):
 
 
 def run_smtp_server(says):
-    """Returns an SMTP server. `says(command, argument)` returns the reply to a command, or None to accept the command."""
+    """Returns an SMTP server. The callback `says(command, argument)` returns the server's reply to a
+    command, or None to accept the command."""
 
     def run_smtp_session(connection):
         def send_reply(line):
@@ -133,7 +134,8 @@ def test_delivery_to_a_hanging_server_times_out():
 
     with (run_tcp_server(never_respond) as dead, run_tcp_server(respond_byte_by_byte) as drips,
           concurrent.futures.ThreadPoolExecutor(5) as at_once):
-        # This sleep is the reference for the timeout, because a busy machine delays it equally.
+        # The timeout is compared with this sleep and not with a fixed time, because a busy machine delays
+        # both equally.
         slept = at_once.submit(call_and_record_end_time, run, "sleep", TRANSFER_TIMEOUT_S)
         tries = [at_once.submit(call_and_record_end_time, tell, port) for tell in (deliver_webhook, deliver_mail) for port in (dead, drips)]
         ended = [one.result() for one in tries]

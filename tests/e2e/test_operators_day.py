@@ -1,8 +1,8 @@
-"""Tests troubleshooting from an operator's view. For each fault, one command on any running node must state the cause and suggest what
-to type. So must the web page, on a desktop and on a phone.
+"""Tests troubleshooting from an operator's view. For each fault, one command on any running node must
+state the cause and suggest what to type. The web page must do the same, on a desktop and on a phone.
 
-Each row of FAULTS is injected into a cluster of three nodes, and into one of twelve, most of which do not vote.
-"""
+Each row of FAULTS is injected into a cluster of three nodes, and into one of twelve nodes, most of
+which do not vote."""
 
 import contextlib
 import json
@@ -24,7 +24,7 @@ def run_vipctl_unwrapped(node, command="status"):
     return " ".join(node.vipctl_raw(command).stdout.split())
 
 
-def doctor_passes_on_all(nodes):
+def doctor_passes_on_all_nodes(nodes):
     return {node.vipctl_raw("doctor").returncode for node in nodes} == {DONE}
 
 
@@ -85,7 +85,7 @@ def cluster(request):
 
 
 def test_a_healthy_cluster_is_healthy_on_every_node(cluster):
-    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "no doctor finds anything")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "no doctor finds anything")
 
 
 # Each of the following functions injects a fault, and returns a function that repairs it.
@@ -122,14 +122,14 @@ def block_switch_port(cluster, node):
     return lambda: node.carry(True)
 
 
-def fail_check(cluster, *nodes):
+def make_health_check_fail(cluster, *nodes):
     for node in nodes:
         (node.folder / "broken").touch()
     return lambda: [(node.folder / "broken").unlink() for node in nodes]
 
 
-def fail_check_everywhere(cluster, node):
-    return fail_check(cluster, *cluster)
+def make_health_check_fail_on_all_nodes(cluster, node):
+    return make_health_check_fail(cluster, *cluster)
 
 
 def start_address_conflict(cluster, node):
@@ -148,7 +148,8 @@ def fill_disk(cluster, node):
     return filler.unlink
 
 
-# Each row has the fault for the last node, the messages expected on every other node, and those expected on that node if it is running.
+# Each row has the fault to inject into the last node, the messages expected on every other node, and the
+# messages expected on the faulty node if it is still running.
 FAULTS = {
     "dead node": (kill_node, ["node {node} is down since", "not heard", "journalctl -u vipd, there"], None),
     "link of the cluster cut": (isolate_node, ["node {node} is down since", "not heard"],
@@ -159,9 +160,9 @@ FAULTS = {
                                       ["interface eth1 of {node} is down", "ip link set eth1 up", "{node} has no quorum since"]),
     "network for VIPs dead, link up": (block_switch_port, ["{node} is not reached on eth0 since", "it gets no VIPs there"], []),
     "drain that nobody ended": (drain_node, ["node {node} is drained since", "by uid 0 on {node}", "vipctl undrain {node}"], []),
-    "check fails on one node": (fail_check, ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"],
+    "check fails on one node": (make_health_check_fail, ["check shop fails on {node} since", "connection refused", "web0", "vipctl check show shop"],
                                 []),
-    "check fails on all nodes": (fail_check_everywhere, ["check shop fails on every node since", "connection refused", "web0"], []),
+    "check fails on all nodes": (make_health_check_fail_on_all_nodes, ["check shop fails on every node since", "connection refused", "web0"], []),
     "full disk": (fill_disk, ["node {node}: the disk is almost full", "MB are left for", "df -h"], ["the disk is almost full", "df -h"]),
     "another host has the address": (start_address_conflict,
                                      ["VIP web1: another host, " + MAC, "it is defended", "vipctl explain vip web1"], []),
@@ -189,12 +190,12 @@ def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say)
     finally:
         end()
     cluster.wait_formed()
-    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "it is over")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "it is over")
 
 
 def test_lost_majority_is_recorded_as_an_outage(cluster, say):
-    """During the outage the remaining node reports its situation. Afterwards every node reports the outage's start, duration and number
-    of VIPs."""
+    """During the outage the remaining node reports that it has no majority. Afterwards every node reports
+    when the outage began, how long it lasted and how many VIPs it affected."""
     left, lost = cluster.nodes[0], cluster.nodes[1:]
     left.vipctl("notify", "add", "pager", "--exec", "page")
     before = {row["name"]: row["state_since_ms"] for row in left.rows("vip", "list")}
@@ -228,4 +229,4 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
     first, second = cluster.inbox.read_text().splitlines()[:2]
     assert first.startswith("critical firing") and "held by nobody" in first, first
     assert second.startswith("critical resolved"), second
-    wait_until(lambda: doctor_passes_on_all(cluster), WAIT_S, "it is over")
+    wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "it is over")

@@ -1,4 +1,5 @@
-"""Tests that traffic between nodes fits through any path, and that it slows down towards nodes that never reply."""
+"""Tests that packets between nodes fit through a path with a small MTU, and that a node backs off its
+connection attempts to nodes that never reply."""
 
 import collections
 import itertools
@@ -14,7 +15,9 @@ from cluster import CALM, Cluster, ip_batch, wait_until
 PATH_MTU = 1280  # the minimum MTU of every link that carries IPv6
 ETH_P_ARP = 0x0806
 N_ABSENT_NODES = 12
-BACKED_OFF_GAP_S = 1.2  # At first, a node tries to connect every half second.
+# A longer gap between connection attempts proves a backoff. At first, a node tries to connect every half
+# second.
+BACKED_OFF_GAP_S = 1.2
 
 
 def reduce_path_mtu(cluster):
@@ -66,16 +69,17 @@ def test_connection_attempts_to_absent_nodes_back_off():
             dead.kill()
             asked = collections.defaultdict(list)
 
-            def measure_longest_gap(node, at):
-                """Returns the longest gap between two of the node's ARP requests. The last gap would not do, because a heartbeat and a
-                connection attempt may always coincide."""
+            def measure_longest_gap_between_arp_requests(node, at):
+                """Returns the longest gap between two of the node's ARP requests for the address `at`.
+                The most recent gap may be short despite the backoff, because a heartbeat and a
+                connection attempt may coincide at any time."""
                 return max((later - earlier for earlier, later in itertools.pairwise(asked[node.ip4, at])), default=0)
 
-            def all_attempts_have_slowed():
+            def all_connection_attempts_have_backed_off():
                 now = time.monotonic()
                 for pair in read_arp_requests(link):
                     asked[pair].append(now)
-                return all(measure_longest_gap(node, at) > BACKED_OFF_GAP_S for node in cluster if node is not dead
+                return all(measure_longest_gap_between_arp_requests(node, at) > BACKED_OFF_GAP_S for node in cluster if node is not dead
                            for at in [*ghosts, dead.ip4])
 
-            wait_until(all_attempts_have_slowed, 100, "more than a second between two calls", every=0.1)
+            wait_until(all_connection_attempts_have_backed_off, 100, "more than a second between two calls", every=0.1)

@@ -1,5 +1,5 @@
-"""Tests VIPs that are held but unreachable, which the other nodes detect by probing them as a client would. The nodes have a separate
-cluster network."""
+"""Tests VIPs that a node holds but that clients cannot reach. The other nodes detect this by probing the
+VIPs as a client would. The traffic between the nodes uses a separate network."""
 
 import socket
 import struct
@@ -28,7 +28,7 @@ def cluster():
         yield made
 
 
-def wait_reached(cluster, name, reached):
+def wait_for_vip_reachability(cluster, name, reached):
     wait_until(lambda: cluster.vip(name)["reached"] is reached, WAIT_S, f"{name}: reached {reached}", every=0.1)
 
 
@@ -45,27 +45,27 @@ def list_event_kinds(cluster, name):
     return [row["kind"] for row in cluster.any().rows("history", "--vip", name)]
 
 
-def test_healthy_vips_are_reported_as_reached(cluster):
+def test_healthy_vips_are_reported_as_reachable(cluster):
     for name in ("one", "six", "free"):
-        wait_reached(cluster, name, True)
+        wait_for_vip_reachability(cluster, name, True)
     assert cluster.vip("alone")["reached"] is None  # No other node is in this VIP's subnet, so none can probe it.
     assert "held and not reached" not in cluster.any().vipctl_raw("status").stdout
 
 
-def test_debug_log_shows_each_probe_and_the_verdict():
+def test_debug_log_shows_each_probe_and_the_resulting_reachability():
     with Cluster(3, profile=CALM) as debugged:
         owner, prober = debugged["a"], debugged["b"]
         prober.extra["log"] = "debug"
         debugged.start().wait_formed()
         debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
 
-        def wait_logged(*texts):
+        def wait_for_log_message(*texts):
             wait_until(lambda: all(text in prober.log_text() for text in texts), WAIT_S, f"the log has {texts}", every=0.1)
 
-        wait_logged("vip=one to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
+        wait_for_log_message("vip=one to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
         rules = "table ip closed {\nchain input {\ntype filter hook input priority 0\nip daddr 10.77.1.1 drop\n}\n}\n"
         owner.exec("nft", "-f", "-", input=rules)
-        wait_logged("protocol=icmp event=timeout", "protocol=tcp event=no-reply", "vip=one other_hosts_reply=yes")
+        wait_for_log_message("protocol=icmp event=timeout", "protocol=tcp event=no-reply", "vip=one other_hosts_reply=yes")
         assert "suppressed=" not in prober.log_text()
         assert "protocol=icmp" not in debugged["c"].log_text()
 
@@ -78,18 +78,19 @@ def test_brief_loss_of_the_host_address_moves_no_vip(cluster):
     # cannot stretch the gap to the five seconds after which VIPs move.
     steps = f"ip addr del {node.ip4}/16 dev eth0 && sleep 0.3 && ip addr add {node.ip4}/16 dev eth0"
     node.exec("chrt", "--rr", "1", "sh", "-c", steps)
-    wait_reached(cluster, "free", True)
+    wait_for_vip_reachability(cluster, "free", True)
     assert cluster.any().vipctl("vip", "show", "free")["moved"] == moved
     wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, WAIT_S, "the host's own route is enough")
 
 
 @pytest.mark.parametrize("pause_s", [0, 10], ids=["at first", "when what was seen then is old"])
 def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, pause_s):
-    """The node answered probes before and still serves clients. A node that stops answering all probes proves nothing about its VIPs."""
+    """The VIPs' owner gets a firewall that drops all probes but still admits clients. So when a node that
+    used to answer stops answering all probes, its VIPs must not be reported as unreachable."""
     until = time.monotonic() + pause_s
     wait_until(lambda: time.monotonic() > until, WAIT_S, "the pause is over", every=0.1)
-    wait_reached(cluster, "free", True)
-    wait_reached(cluster, "six", True)
+    wait_for_vip_reachability(cluster, "free", True)
+    wait_for_vip_reachability(cluster, "six", True)
     before = {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in ("free", "six")}
     rules = ("chain input { type filter hook input priority 0; policy drop; iifname eth1 accept; icmpv6 type { 135, 136 } accept; "
              "tcp dport 80 accept; }")  # fmt: skip
@@ -102,17 +103,17 @@ def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, 
     assert {name: cluster.vip(name)["reached"] for name in before} == {"free": None, "six": None}
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "late")
     for name in before:
-        wait_reached(cluster, name, True)
+        wait_for_vip_reachability(cluster, name, True)
     assert {name: cluster.any().vipctl("vip", "show", name)["moved"] for name in before} == before
 
 
-def test_vip_counts_as_reached_when_only_icmp_is_dropped(cluster):
+def test_vip_counts_as_reachable_when_only_icmp_is_dropped(cluster):
     """The prober falls back to TCP connection attempts, which are still answered."""
     rules = "table inet echoes {\nchain input {\ntype filter hook input priority 0\nicmp type echo-request drop\n}\n}\n"
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "-f", "-", input=rules)
     cluster.move("free", cluster["b"])
     cluster.move("free", cluster["a"])
-    wait_reached(cluster, "free", True)
+    wait_for_vip_reachability(cluster, "free", True)
     assert cluster.owner("free") is cluster["a"]
     run("ip", "netns", "exec", cluster["a"].netns, "nft", "delete", "table", "inet", "echoes")
 
@@ -120,52 +121,52 @@ def test_vip_counts_as_reached_when_only_icmp_is_dropped(cluster):
 def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "route", "del", "10.77.0.0/16", "dev", "eth0")
-    wait_reached(cluster, "one", False)
-    wait_reached(cluster, "six", True)
+    wait_for_vip_reachability(cluster, "one", False)
+    wait_for_vip_reachability(cluster, "six", True)
     wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
     # vipctl wraps the message over several lines.
     assert "a has no route back" in " ".join(cluster["b"].vipctl_raw("status").stdout.split())
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
     wait_until(lambda: "unreached" in list_event_kinds(cluster, "one"), WAIT_S, "history")
     ip("-n", node.netns, "route", "add", "10.77.0.0/16", "dev", "eth0", "src", node.ip4)
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
     wait_until(lambda: list_event_kinds(cluster, "one")[-1:] == ["reached"], WAIT_S, "history")
 
 
 def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
-    """Clients beyond the subnet get no reply from the owner, but would from the other nodes. If no node has such a route, that is not a
-    fault."""
+    """Clients beyond the subnet get no reply from the VIP's owner, but would from the other nodes. If no
+    node has a default route, its absence is not a fault."""
     cluster.move("free", cluster["a"])
-    wait_reached(cluster, "free", True)
+    wait_for_vip_reachability(cluster, "free", True)
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
     wait_until(lambda: "not reached from beyond its subnet: a has no route there" in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
     assert cluster.vip("one")["reached"] is False
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
-    wait_reached(cluster, "six", True)
+    wait_for_vip_reachability(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
     for name in "abc":
         ip("-n", cluster[name].netns, "route", "del", "default")
 
 
 def test_dead_link_behind_a_bridge_is_detected_and_moves_the_vip(cluster):
-    """The node's own interface stays up."""
+    """The link fails beyond the bridge, so the node's own interface stays up."""
     cluster.move("free", cluster["a"])
     ip("-n", cluster.bridge, "link", "set", "p-a", "nomaster")
-    wait_reached(cluster, "one", False)
-    wait_reached(cluster, "six", False)
+    wait_for_vip_reachability(cluster, "one", False)
+    wait_for_vip_reachability(cluster, "six", False)
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
-    wait_reached(cluster, "free", True)
+    wait_for_vip_reachability(cluster, "free", True)
     assert cluster.vip("one")["state"] == "held"
     ip("-n", cluster.bridge, "link", "set", "p-a", "master", "br0")
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
 
 
 def test_replayed_and_forged_echo_replies_are_ignored(cluster):
     """Another host replays captured echo replies of the VIP, and forges new ones. None may count as the reply to a probe."""
     b = cluster["b"]
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
     with kernel.inside(b.netns, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP)) as heard:
         replies = []
         wait_until(lambda: replies.append(heard.recv(2000)) or sum(packet[12:16] == VIP for packet in replies) > 1, WAIT_S, "answers")
@@ -174,15 +175,15 @@ def test_replayed_and_forged_echo_replies_are_ignored(cluster):
     cluster["a"].carry(False)
     with kernel.inside(cluster.client, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)) as stranger:
 
-        def is_unreached_despite_forgeries():
+        def is_unreachable_despite_forged_replies():
             for message in replies + made_up:
                 for node in "bc":
                     stranger.sendto(build_icmp_packet(VIP, socket.inet_aton(cluster[node].ip4), message), (cluster[node].ip4, 0))
             return cluster.vip("one")["reached"] is False
 
-        wait_until(is_unreached_despite_forgeries, WAIT_S, "it is not reached", every=0.05)
+        wait_until(is_unreachable_despite_forged_replies, WAIT_S, "it is not reached", every=0.05)
     cluster["a"].carry(True)
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
 
 
 def test_wrong_static_neighbour_entry_is_reported(cluster):
@@ -194,7 +195,7 @@ def test_wrong_static_neighbour_entry_is_reported(cluster):
     assert cluster.owner("one") is cluster["a"]
     for name in "bc":
         ip("-n", cluster[name].netns, "neigh", "del", "10.77.1.1", "dev", "eth0")
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
 
 
 def test_rp_filter_on_a_second_interface_is_reported(cluster):
@@ -207,14 +208,14 @@ def test_rp_filter_on_a_second_interface_is_reported(cluster):
     cluster.any().vipctl("vip", "set", "one", "--dev", "lan1")
     wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=2")
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
     cluster.any().vipctl("vip", "set", "one", "--dev", "")
     ip("-n", node.netns, "link", "del", "lan1")
 
 
 def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
-    """On every node the routes prefer the second interface, and rp_filter drops what arrives on the first. So no node receives from
-    another there."""
+    """On every node the routes prefer the second interface, and rp_filter drops what arrives on the
+    first. So no node receives packets from another node on the first interface."""
     with Cluster(3, profile=CALM, separate=True) as cluster:
         for i, node in enumerate(cluster):
             node.extra["interfaces"] = None
@@ -226,7 +227,7 @@ def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
         cluster.start().wait_formed()
         cluster.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--wait")
         wait_until(lambda: client_can_ping(cluster, "10.77.1.1"), WAIT_S, "it answers")
-        wait_reached(cluster, "one", True)
+        wait_for_vip_reachability(cluster, "one", True)
         cluster.any().vipctl("vip", "set", "one", "--dev", "eth0")
         wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
 
@@ -236,7 +237,7 @@ def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
     wait_until(lambda: "arp_ignore" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
-    wait_reached(cluster, "one", True)
+    wait_for_vip_reachability(cluster, "one", True)
 
 
 def test_two_nodes_use_the_gateway_to_decide_which_is_cut_off():
@@ -246,7 +247,7 @@ def test_two_nodes_use_the_gateway_to_decide_which_is_cut_off():
             ip("-n", node.netns, "route", "add", "default", "via", "10.77.0.250")
         cluster.start().wait_formed()
         owner = cluster.add_vip(cluster.vip4(0), "--name", "web")
-        wait_reached(cluster, "web", True)
+        wait_for_vip_reachability(cluster, "web", True)
         owner.carry(False)
         other = cluster.wait_held("web", but=[owner.name])[0]
         wait_until(lambda: client_can_ping(cluster, cluster.vip4(0).split("/")[0]), WAIT_S, "the client has heard where it is")

@@ -64,8 +64,8 @@ def test_firewall_that_drops_probes_of_some_vips_is_not_a_fault(cluster, rules, 
 
 
 def test_firewall_that_drops_replies_of_a_vip_is_reported(cluster):
-    """The firewall allows only the node's own source addresses, so no client gets a reply. That is a fault, which the node itself can
-    detect."""
+    """The firewall allows only the node's own source addresses, so no client gets a reply from the VIP.
+    That is a fault, which the node itself can detect."""
     node, dropped = cluster["a"], {"one", "six"}
     wait_until(lambda: set(get_reachability(cluster).values()) == {True}, WAIT_S, "all are reached", every=0.1)
     add_firewall_rules(node, "icmpv6 type { 135, 136 } accept", "ip saddr 10.77.1.1 drop", "ip6 saddr fd77::1:1 drop", hook="output")
@@ -96,8 +96,9 @@ def test_vip_on_a_down_interface_is_not_answered_on_another(cluster):
     wait_until(lambda: cluster.vip("two")["state"] == "held", WAIT_S, "it is held again")
 
 
-def test_replies_of_another_cluster_do_not_count_as_reached():
-    """The other cluster has a different key and the same VIP. Its replies, while the VIP's own node is cut off, must not count."""
+def test_probe_replies_from_another_cluster_are_ignored():
+    """The other cluster has a different key and the same VIP address. While the VIP's owner in this
+    cluster is cut off, the other cluster's replies to probes must not make the VIP count as reachable."""
     with Cluster(6, profile=CALM, separate=True, founders=3) as both:
         key = both.folder / "their-key"
         key.touch(mode=0o600)
@@ -117,14 +118,15 @@ def test_replies_of_another_cluster_do_not_count_as_reached():
         wait_until(lambda: both.vip("same", at=d)["state"] == "held", WAIT_S, "they take it: nobody answers")
         since = time.monotonic()
 
-        def stays_unreached():
-            """Returns whether the VIP has been unreachable for long enough. Replies still count for a moment after the last contact with
-            its owner."""
+        def has_vip_stayed_unreachable():
+            """Returns whether the VIP has been reported as unreachable for REPORT_DELAY_S without a
+            break. It may be reported as reachable at first, because replies to probes still count for
+            a moment after the last contact with its owner."""
             nonlocal since
             since = since if both.vip("one", at=b)["reached"] is False else time.monotonic()
             return time.monotonic() > since + REPORT_DELAY_S
 
-        wait_until(stays_unreached, WAIT_S, "their answers do not count", every=0.1)
+        wait_until(has_vip_stayed_unreachable, WAIT_S, "their answers do not count", every=0.1)
         a.carry(True)
         rows = [("one", b), ("same", d)]
         wait_until(lambda: any(both.vip(name, at=at).get("foreign") for name, at in rows), WAIT_S, "somebody is told that both have it")

@@ -1,4 +1,5 @@
-"""Tests that the connection resets of a planned move, which have a deadline, do not wait for the bulk work of services."""
+"""Tests that a planned move resets the VIP's TCP connections in time, even while a worker thread is busy
+creating the eBPF maps of services."""
 
 import pathlib
 import subprocess

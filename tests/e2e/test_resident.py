@@ -9,7 +9,8 @@ from cluster import CALM, VIPD, Cluster, run, wait_until
 
 
 def read_memory_mappings(node):
-    """Returns the daemon's mappings: permissions, file, and the fields of smaps."""
+    """Returns the daemon's memory mappings, each with its permissions, its file and its fields from
+    /proc/PID/smaps."""
     found = []
     for block in re.split(r"\n(?=[0-9a-f]+-[0-9a-f]+ )", pathlib.Path(f"/proc/{node.pid}/smaps").read_text()):
         head, *lines = block.splitlines()
@@ -43,7 +44,7 @@ def test_daemon_runs_without_permission_to_lock_memory():
 
 @pytest.mark.skipif(run("prlimit", "--memlock=unlimited", "true", check=False).returncode != 0,
                     reason="the limit of locked memory cannot be lifted here: tests/vm/e2e runs this test")
-def test_data_is_locked_and_is_returned_after_use():
+def test_data_memory_is_locked_and_returned_to_the_kernel_after_use():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
 

@@ -6,7 +6,8 @@ import control
 from cluster import Cluster, run, wait_until
 
 WAIT_S = 20
-# The lease outlasts everything that a test does between the restart and its check.
+# With these heartbeat and lease times, a lease lasts longer than a test needs from the restart to its last
+# assertion.
 LONG_LEASE = "{interval: 100ms, suspect: 9s, promise: 10s, margin: 50ms, election: 3s}"
 DROP_DATAGRAMS = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nmeta l4proto udp drop\n}\n}\n"
 
@@ -16,7 +17,8 @@ def client_can_ping(cluster, address):
 
 
 def restart_without_acks(node):
-    """Restarts the daemon so that it catches up with the log over TCP, but gets no ack of a heartbeat, and so no lease."""
+    """Restarts the daemon so that it catches up with the Raft log over TCP, but receives no heartbeat
+    acks and therefore gets no lease."""
     node.signal(signal.SIGUSR2)
     assert node.process.wait(WAIT_S) == 0
     node.exec("nft", "-f", "-", input=DROP_DATAGRAMS)
@@ -41,7 +43,7 @@ def test_vip_replies_under_the_earlier_lease_until_the_new_daemon_has_its_own():
         assert client_can_ping(cluster, address)
 
 
-def test_earlier_lease_ends_before_another_node_takes_the_vip():
+def test_lease_from_before_the_restart_ends_before_another_node_takes_the_vip():
     with Cluster(3, profile="wan") as cluster:
         cluster.start().wait_formed()
         vip = cluster.vip4(0)

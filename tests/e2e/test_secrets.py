@@ -100,7 +100,7 @@ def test_webhook_url_is_read_from_stdin_or_a_file(cluster, tmp_path):
 
 
 def test_replies_and_logs_contain_no_secrets(cluster):
-    """The webhook rejects each message with a response that repeats its secret path."""
+    """The webhook server rejects each message with a response that repeats the secret path of its URL."""
     node = cluster["a"]
     secrets = [URL, LOGIN, RELAY, cluster.key.read_text().strip(), node.vipctl("invite")["token"][20:60]]
     node.vipctl("notify", "add", "chat", "--webhook", f"http://{CLIENT}:8080/hooks/{URL}", "--severity", "info")

@@ -1,4 +1,5 @@
-"""Tests, with real servers, that both peers learn of the end of a connection through a service, even if neither sends anything."""
+"""Tests, with real servers, that the client and the backend both learn when their connection through a
+load-balanced service ends, even if neither sends anything."""
 
 import contextlib
 import glob
@@ -54,7 +55,8 @@ def start_redis(host, port):
 
 
 def test_idle_clients_are_reset_when_their_backend_dies(say):
-    """A backend host loses power. Its clients only receive, and are outside, on the owner, and on another node."""
+    """A backend host loses power. Its clients never send. They run outside the cluster, on the VIP's
+    owner, and on another node."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         hosts = [Host(cluster, 201), Host(cluster, 202, vip="10.77.1.2")]
         for host, port in zip(hosts, (82, 81), strict=True):
@@ -114,7 +116,8 @@ while all:
 
 @pytest.mark.parametrize("translated", [False, True])
 def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translated):
-    """The backends run on the nodes. Processes and containers on the next owner must get resets just as outside clients do."""
+    """The backends run on the nodes. Clients in processes and containers on the VIP's next owner must get
+    resets, just as clients outside the cluster do."""
     with contextlib.ExitStack() as stack:
         scene = Scene(stack, 4, translated)
         for node in scene.cluster:
@@ -125,7 +128,9 @@ def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translate
         clients = {name: stack.enter_context(start_script(at, LISTEN, scene.a.ip4)) for name, at in netns.items()}
         lost = {name: int(client.stdout.readline()) for name, client in clients.items()}
         say(f"connections to the owner's backend: {lost}")
-        known = f"vipd_service_flows_known {30 * len(clients)}\n"  # Flows that the owner has not yet synchronised would be lost with it.
+        # The test waits for the flows to be copied to other nodes, because the rest would be lost with the
+        # owner.
+        known = f"vipd_service_flows_known {30 * len(clients)}\n"
         wait_until(lambda: known in scene.b.vipctl_raw("metrics").stdout, 10, "the next owner knows all connections")
         scene.a.link("down")
         scene.a.kill()
@@ -153,7 +158,8 @@ def start_chat_service(cluster):
 
 @pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
 def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
-    """The VIP gets no next owner that could reset the connections later."""
+    """The current owner must reset the connections, because the VIP gets no next owner that could do so
+    later."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a = start_chat_service(cluster)
         places = {"outside": cluster.client, "on the owner": cluster.owner("web").netns}
@@ -169,8 +175,9 @@ def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
 
 @pytest.mark.alone
 def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
-    """On a busy host, the thread that probes the clients runs later than the VIP would be released. After the release, clients on the
-    owner could not respond."""
+    """On a busy host, the thread that probes the clients in order to reset them runs late. The VIP must
+    not be released before then, because clients on the owner itself could no longer respond to the
+    probes."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a = start_chat_service(cluster)
         waiting = stack.enter_context(start_subscribers(cluster.owner("web").netns, 81))
@@ -281,7 +288,8 @@ SINK = "import signal, socket, sys; s = socket.socket(socket.AF_INET, socket.SOC
 
 
 def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
-    """The host keeps running, but rate-limits its ICMP errors to one per second for all ports together."""
+    """The backends' host keeps running, but rate-limits its ICMP errors to one per second for all ports
+    together."""
     ports = {"dns": 53, "ntp": 123, "log": 514}
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         folder = tempfile.mkdtemp(prefix="vipd-named-")
@@ -312,7 +320,8 @@ def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
         wait_until(lambda: set(get_backend_states().values()) == {"down"}, 20, "each of them is found")
         client = stack.enter_context(start_script(cluster.client, DNS_CLIENT))
         rows = []
-        # Half a minute would very likely include ten consecutive checks without an ICMP error, if those could mark the backend as up.
+        # Because of the rate limit, many checks get no ICMP error. Half a minute very likely includes ten
+        # such checks in a row, which must not mark the backend as up.
         for _ in range(60):
             rows.append(set(get_backend_states().values()))
             assert not select.select([client.stdout], [], [], 0.5)[0], "a question was lost"

@@ -117,22 +117,23 @@ def count_open_connections(node):
 
 
 def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
-    """`explain service` must be right for outside clients, local clients, IPv6 clients, and an unheld VIP."""
+    """`explain service` must be right for clients outside the cluster, clients on the VIP's owner, IPv6
+    clients, and a VIP that no node holds."""
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202,10.77.0.203", "--wait")
 
-    def explain_client(client):
+    def explain_service_for_client(client):
         return node.vipctl("explain", "service", "shop", "--client", client)
 
     for port in range(40001, 40007):
         one, backend = connect_to_service(running_cluster, source=port)
         one.close()
-        assert explain_client(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
+        assert explain_service_for_client(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
     owner = running_cluster.owner("web")
-    # A loopback address stands for the owner's own processes.
-    assert explain_client("127.0.0.1:40001")["backend"] == explain_client(f"{owner.ip4}:40001")["backend"] is not None
-    assert explain_client("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
+    # In `explain service`, a loopback client address stands for processes on the VIP's owner.
+    assert explain_service_for_client("127.0.0.1:40001")["backend"] == explain_service_for_client(f"{owner.ip4}:40001")["backend"] is not None
+    assert explain_service_for_client("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
     node.vipctl("vip", "disable", "web", "--wait")
-    assert (explain_client("10.77.0.199:40001")["why"], explain_client("10.77.0.199:40001")["backend"]) == ("no node holds its VIP", None)
+    assert (explain_service_for_client("10.77.0.199:40001")["why"], explain_service_for_client("10.77.0.199:40001")["backend"]) == ("no node holds its VIP", None)
     assert "nobody holds web" in node.vipctl_raw("service", "list", "-o", "table").stdout
     node.vipctl("vip", "enable", "web", "--wait")
 
@@ -142,7 +143,7 @@ def test_protocol_names_are_case_insensitive(node):
     assert (row["ports"], row["protocol"]) == ([25, 53], "udp")
 
 
-def test_a_check_at_another_port_is_shown(node):
+def test_health_check_on_another_port_is_shown(node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--check-port", "8080")
     assert "check: port 8080 every 1s" in node.vipctl_raw("service", "show", "shop", "-o", "table").stdout
     assert "(timeout) is longer than" in run_expecting_error(node, USAGE, "service", "set", "shop", "--time", "2s")
@@ -198,7 +199,8 @@ def test_service_change_warns_of_failing_backends_at_once(node):
     done = node.vipctl_raw(*change, "--check-port", "82", "--wait", "--timeout", "60s")
     assert done.returncode == DONE and "backend 10.77.0.201 and 1 more: its last check failed: connection refused" in done.stderr, done
 
-    # The command waits only briefly for this warning, because the change itself is already made. So the test repeats it.
+    # vipctl waits only briefly for the warning about the missing program, because the change itself is
+    # already made. So the test repeats the command until the warning appears.
     def missing_program_is_reported():
         done = node.vipctl_raw(*change, "--exec", "nosuch")
         assert done.returncode == DONE, done
@@ -283,7 +285,8 @@ def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_clus
             assert "has not answered" in node.vipctl("explain", "service", "shop")["backends"][0]["because"]
             repeated = count_syn_retransmits(running_cluster.watcher)
             wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
-            # For this long after a SYN, a new connection would not yet count as unanswered. Retransmissions must not restart that time.
+            # For two seconds after its SYN, a new connection does not yet count as unanswered. A
+            # retransmitted SYN must not restart that period, so the count must not drop.
             until = time.monotonic() + 2
             while time.monotonic() < until:
                 assert get_first_backend().get("unanswered") == 3

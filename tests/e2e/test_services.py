@@ -68,7 +68,7 @@ class Host:
 
 
 def get_backend_states(node, name="shop"):
-    # The default applies if the daemon does not reply.
+    # If the daemon does not reply, the service is treated as having no backends.
     row = next((row for row in node.rows("service", "list") if row["name"] == name), {"backends": []})
     return {backend["address"].rsplit(".", 1)[1]: backend["state"] for backend in row["backends"]}
 
@@ -128,7 +128,8 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         wait_until(lambda: a.vipctl_raw(*last).returncode == UNSAFE, 10, "the leader has heard that the third one fails")
         assert "the last backend that does not fail" in run_expecting_error(a, UNSAFE, *last)
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
-        # `explain` reports a client that is not allowed, and "all" removes the restriction.
+        # `explain` reports a client that the service's allow list excludes, and the value "all" removes the
+        # restriction.
         asked = ["explain", "service", "shop", "--client", "10.77.0.9:5000"]
         a.vipctl("service", "set", "shop", "--allow", "10.99.0.0/16")
         assert (a.vipctl(*asked)["allowed"], a.vipctl(*asked)["backend"]) == (False, None)
@@ -176,7 +177,8 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
 
 
 def test_direct_backend_without_the_vip_fails_its_check(say):
-    """A check of the backend's own address would not notice a missing VIP, so the check is addressed to the VIP."""
+    """In mode direct the backend must have the VIP configured. A health check of the backend's own
+    address would not notice a missing VIP, so the check is addressed to the VIP."""
     with Cluster(3, profile=CALM) as cluster:
         servers = [Host(cluster, number) for number in (201, 202)]
         a = cluster.start()["a"]
@@ -215,7 +217,8 @@ def test_node_that_cannot_run_services_reports_it(say):
 
 
 def test_new_leader_learns_backend_states_immediately(say):
-    """The owner sends its check results to each new leader immediately, not just with its next report a second later."""
+    """The VIP's owner sends the results of backend checks to each new leader immediately, not just with
+    its next periodic report a second later."""
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201) as pool:
         pool.start(201)
         a = cluster.start()["a"]
@@ -257,7 +260,7 @@ def test_flapping_and_resetting_backends_are_handled(say):
         def build_curl_command():
             return ["curl", "-s", "-f", "-m", "5", "-o", "/dev/null", "http://10.77.1.1:443/GPL-2"]
 
-        def get_first_backend_reason():
+        def get_reason_for_first_backend_state():
             return str(a.vipctl("service", "show", "shop")["backends"][0]["why"])
 
         wait_until(lambda: get_backend_states(a) == {"201": "up", "202": "up"}, 10, "both are up")
@@ -268,7 +271,7 @@ def test_flapping_and_resetting_backends_are_handled(say):
             pool.start(201)
             if turn < 2:
                 wait_until(lambda: get_backend_states(a)["201"] == "up", 10, "it is up")
-        wait_until(lambda: "it passes again, but" in get_first_backend_reason(), 4, "the third failure within a minute counts for longer")
+        wait_until(lambda: "it passes again, but" in get_reason_for_first_backend_state(), 4, "the third failure within a minute counts for longer")
         run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
         wait_until(lambda: get_backend_states(a)["201"] == "up", 15, "that is over")
 

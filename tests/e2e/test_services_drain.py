@@ -1,4 +1,5 @@
-"""Tests how long a drained backend counts as in use. In mode direct, replies bypass the node that counts connections."""
+"""Tests how long a drained backend counts as in use. In mode direct this is hard to know, because the
+backend's replies bypass the node that counts connections."""
 
 import contextlib
 import json

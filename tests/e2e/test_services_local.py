@@ -1,5 +1,5 @@
-"""Tests that processes and containers on a node keep their connections through a VIP when the VIP arrives at or leaves that node, in
-every mode."""
+"""Tests that processes and containers on a node keep their connections through a VIP when the VIP arrives
+at or leaves that node, in every forwarding mode of services."""
 
 import contextlib
 import time
@@ -45,8 +45,8 @@ for number in range(10**6):
 
 
 class Scene:
-    """Three nodes, a VIP with a service of each mode, and a container on b. Either all hosts have a route to the container, or b
-    masquerades it."""
+    """Three nodes, a VIP with one service for each forwarding mode, and a container on node b. Either all
+    hosts have a route to the container, or b masquerades it."""
 
     def __init__(self, stack, family, translated=False):
         self.cluster, self.stack, self.family = stack.enter_context(Cluster(3, profile=CALM)), stack, family
@@ -76,8 +76,9 @@ class Scene:
         for netns in (self.cluster["a"].netns, self.cluster["c"].netns, self.cluster.client):
             self.add_route_to_container(netns)
         if self.translated:
-            # The container is masqueraded to ports that no process of b can choose later (docs/design/services.md, limits). The ports of
-            # processes are translated too, as netfilter does when a port is already in use.
+            # The container's connections are masqueraded to source ports that no process on node b can
+            # choose later (docs/design/services.md, limits). The source ports of b's own processes are
+            # translated too, as netfilter does when a port is already in use.
             self.b.exec("nft", "add table inet nat; add chain inet nat out { type nat hook postrouting priority 100; }; "
                         "add rule inet nat out iifname docker0 oifname eth0 meta l4proto { tcp, udp } masquerade to :1024-8000; "
                         "add rule inet nat out oifname lo udp dport 53 snat to :8001-16000;")  # fmt: skip
@@ -150,7 +151,7 @@ def test_local_clients_keep_connections_when_the_vip_moves(say, family, translat
         scene.a.link("down")
         scene.a.kill()
         scene.cluster.wait_held("web", but=("a",))
-        # Connections in mode "nodes" are exempt, because some lost their backend with the owner.
+        # Connections in mode "nodes" are not checked, because some had their backend on the owner that died.
         scene.wait_all_connections_work("the owner has died", but=("nodes",))
         assert "vipd_balance" in scene.b.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout
         for mode in PORTS:

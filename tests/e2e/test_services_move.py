@@ -19,8 +19,9 @@ with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
         one.sendto(*one.recvfrom(100))
 """
 
-# This client sends about a thousand numbered datagrams per second to each port, some from new source ports. A line on standard input stops
-# it. It then prints the count and the unanswered numbers.
+# This client sends about a thousand numbered datagrams per second to each port, some from new source ports.
+# A line on standard input stops it. It then prints how many datagrams it has sent, and the numbers of those
+# that got no reply.
 COUNTING_CLIENT = """
 import select, socket, sys, time
 events = select.epoll()
@@ -57,13 +58,15 @@ print(number, *sorted(open_numbers), flush=True)
 
 def test_a_planned_move_loses_no_packet(say):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
-        # The data is kept in memory, because a node learns of a move only after writing it, and drops packets until then.
+        # The nodes' data directories are kept in memory so that writes are fast. A node learns of a move
+        # only after it has written the log entry, and drops packets until then.
         for node in cluster:
             cluster.small_disk(node, DISK_KIB)
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
-        # The next owner sends new clients to the backend on c as soon as it knows of the move. As the leader, c knows of it first.
+        # The VIP's next owner sends new clients to the backend on node c as soon as it knows of the move.
+        # Node c is made the leader, so that it knows of the move first.
         a.vipctl("leader", "transfer", "c")
         for netns, address in [(node.netns, node.ip4) for node in cluster] + [(cluster.client, "10.77.0.250")]:
             stack.enter_context(start_script(netns, ECHO, address))

@@ -1,4 +1,5 @@
-"""Tests that a slow disk delays changes and nothing else, and that an unwritable disk is reported."""
+"""Tests that a slow disk delays changes to the cluster but has no other effect, and that an unwritable
+disk is reported."""
 
 import errno
 import os
@@ -11,9 +12,10 @@ import control
 from cluster import CALM, Cluster, wait_until
 from disks import start_with_disks
 
-# This timing has an election timeout that is much shorter than the syncs of these tests.
+# In this timing profile, the election timeout is much shorter than a disk sync takes in these tests.
 SHORT = "{interval: 50ms, suspect: 200ms, promise: 260ms, margin: 4ms, election: 300ms}"
-# This timing has a lease of 1.2 s, which is longer than the stalls of a busy machine and shorter than LONG_SYNC_MS.
+# In this timing profile, the lease is 1.2 s: longer than the stalls of a busy machine, and shorter than
+# LONG_SYNC_MS.
 STEADY = "{interval: 100ms, suspect: 1000ms, promise: 1250ms, margin: 20ms, election: 1100ms}"
 LONG_SYNC_MS = 3500  # This is also longer than the lifetime of an address that is not renewed.
 
@@ -59,7 +61,7 @@ def test_a_bare_majority_starts_on_slow_disks():
         cluster.wait_held(vip, but=["c"])
 
 
-def test_a_move_to_a_slow_disk_has_no_outage(say):
+def test_a_move_to_a_node_with_a_slow_disk_has_no_outage(say):
     with Cluster(3, profile=STEADY) as cluster:
         disks = start_with_disks(cluster)
         old, new = cluster["a"], cluster["c"]

@@ -32,7 +32,7 @@ def test_unwritable_output_does_not_report_a_change_as_failed(node):
     assert (done.returncode, node.vipctl("vip", "show", "web")["group"]) == (DONE, "front")
 
 
-def test_unwritable_output_keeps_the_exit_codes_of_reads(node):
+def test_unwritable_output_keeps_the_exit_codes_of_read_only_commands(node):
     assert run_vipctl_to_file(node, "vip", "show", "nobody", "-o", "json", to="/dev/full").returncode == NOT_FOUND
     assert run_vipctl_to_file(node, "vip", "list", to="/dev/full").returncode == FAILED
     assert run_vipctl_to_file(node, "vip", "del", "web", "--dry-run", to="/dev/full").returncode == FAILED

@@ -1,5 +1,5 @@
-"""Tests that the status "loss of any one node: survived" is true, and that a node whose kernel rejects an eBPF program still does what
-it can."""
+"""Tests that the status line "loss of any one node: survived" is true. Also tests that a node whose
+kernel rejects an eBPF program keeps doing the work that does not need that program."""
 
 import contextlib
 import pathlib
@@ -29,7 +29,7 @@ with socket.create_server(("", 8080)) as server:
 
 
 def start_with_rejected_program(node, name):
-    """Starts the daemon as on a kernel whose verifier rejects the programs of that name."""
+    """Starts the daemon as on a kernel whose verifier rejects the eBPF programs with the given name."""
     source = pathlib.Path(__file__).with_name("rejected_program.c")
     library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC", "-ldl"])
     node.start(before=("env", f"LD_PRELOAD={library}", f"REJECTED_PROGRAM={name}"))
@@ -41,7 +41,7 @@ def restart_with_rejected_program(node, name):
 
 
 def wait_warning(node, *words):
-    """Returns the status, once one of its warnings has all the words."""
+    """Waits until one warning in the cluster's status contains all the words, and returns that status."""
 
     def get_status_with_warning():
         status = node.vipctl("status")
@@ -51,16 +51,17 @@ def wait_warning(node, *words):
 
 
 def wait_unsurvivable_losses(node, wanted):
-    """Waits until exactly these are the nodes whose loss would not be survived."""
+    """Waits until the status lists exactly the given nodes as those whose failure the cluster would not
+    survive."""
 
-    def losses_match():
+    def unsurvivable_losses_match():
         status = node.vipctl("status")
         return status["survives"] is (not wanted) and {loss["node"] for loss in status["losses"]} == set(wanted)
 
-    wait_until(losses_match, WAIT_S, f"the losses are {wanted}")
+    wait_until(unsurvivable_losses_match, WAIT_S, f"the losses are {wanted}")
 
 
-def drop_input(node, *matches):
+def drop_incoming_packets(node, *matches):
     rules = "".join(f"{match} drop\n" for match in matches)
     node.exec("nft", "-f", "-", input=f"table inet own {{\n chain in {{\n type filter hook input priority 0\n{rules}}}\n}}\n")
 
@@ -89,7 +90,7 @@ def test_voter_behind_a_firewall_does_not_count_towards_survival():
         cluster.add_vip(cluster.vip4(0), "--name", "web", "--prefer", "a=100", "--nodes", "a,c")
         a.vipctl("leader", "transfer", "a", "--wait")
         wait_unsurvivable_losses(a, [])
-        drop_input(c, f"udp dport {PORT}")
+        drop_incoming_packets(c, f"udp dport {PORT}")
         wait_warning(a, "node c is heard, but hears no majority")
         wait_unsurvivable_losses(a, ["a", "b"])
 
@@ -111,7 +112,7 @@ def test_two_followers_that_cannot_reach_each_other_need_the_leader(protocol):
         cluster.add_vip(cluster.vip4(0))
         a.vipctl("leader", "transfer", "a", "--wait")
         wait_unsurvivable_losses(a, [])
-        drop_input(c, f"ip saddr {b.ip4} meta l4proto {protocol}")
+        drop_incoming_packets(c, f"ip saddr {b.ip4} meta l4proto {protocol}")
         wait_warning(a, "node b cannot exchange messages with c")
         wait_unsurvivable_losses(a, ["a"])
         refused = a.vipctl_raw("maintenance", "run", "--", "true")
@@ -149,7 +150,7 @@ def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
         cluster.move(vips[0], b)
 
 
-def test_the_only_node_for_a_vip_does_not_hold_it_without_a_fence():
+def test_the_only_node_for_a_vip_does_not_hold_it_without_a_packet_fence():
     with Cluster(3, profile=CALM) as cluster:
         a, b, _ = cluster.start().wait_formed()
         vip = cluster.vip4(0)
@@ -160,14 +161,14 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_fence():
         assert not b.has(vip)
 
 
-def test_a_host_without_a_fence_does_not_become_a_member():
+def test_a_host_without_a_packet_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
         start_with_rejected_program(cluster["a"], FENCE)
         assert cluster["a"].process.wait(WAIT_S) == UNFIT
         assert re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text())
 
 
-def test_a_node_that_cannot_forward_is_the_last_choice():
+def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a, b, c = cluster
         start_with_rejected_program(b, SERVICES)
@@ -193,7 +194,7 @@ def test_a_node_that_cannot_forward_is_the_last_choice():
 
 
 @pytest.mark.parametrize("rejected", [FENCE, SERVICES])
-def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_a_program(rejected, tmp_path):
+def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_an_ebpf_program(rejected, tmp_path):
     with Cluster(3, profile=CALM) as cluster, Desk(tmp_path) as desk, contextlib.ExitStack() as stack:
         cluster.start().wait_formed()
         stack.enter_context(run_vip_with_service(cluster, owner="a"))

@@ -1,4 +1,5 @@
-"""Tests changes of the timing in a running cluster. No VIP may be held twice or move needlessly."""
+"""Tests changes of the timing (the profile of heartbeat and lease times) in a running cluster. No VIP may
+be held by two nodes at once, or move needlessly."""
 
 import time
 
@@ -96,7 +97,8 @@ def test_a_new_cluster_chooses_its_timing():
 
 
 def get_slowed_timing(node):
-    """Returns the timing if it has been slowed and `explain` attributes that to a node, and otherwise None."""
+    """Returns the timing settings if the heartbeat interval has grown beyond 100 ms and `explain node`
+    names a node as the cause. Otherwise returns None."""
     timing = node.vipctl("settings")["timing"]
     explained = node.vipctl_raw("explain", "node", timing.get("limited_by", "")).stdout
     return timing if timing["interval_ms"] > 100 and "slowed down for it" in explained else None
@@ -110,7 +112,7 @@ def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
         assert done.returncode == USAGE and all(word in done.stderr for word in words), done
     node.vipctl("settings", "set", "timing=auto", "timing.fastest=default")
     assert node.vipctl("settings")["timing"]["fastest"] == "default"
-    # doctor reads the node's own table, which may lag behind the leader's.
+    # doctor reads the node's own copy of the cluster state, which may lag behind the leader's.
     wait_until(lambda: "timing is auto" in node.vipctl_raw("doctor").stdout, 10, "doctor says so")
     with cluster.witness(cluster.vip4(1)) as witness:
         late.stop()

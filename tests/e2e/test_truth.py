@@ -1,5 +1,5 @@
-"""Tests individual messages about faults that could easily be false or give the wrong cause. test_operators_day.py tests whole
-situations."""
+"""Tests individual fault messages that could easily be false or name the wrong cause.
+test_operators_day.py tests the troubleshooting of each fault as a whole."""
 
 import re
 
@@ -21,7 +21,8 @@ def run_vipctl_unwrapped(node, *command):
 
 
 def wait_problem_effects(node):
-    """Waits until the cluster would not survive a loss, and returns the effect of each problem by node."""
+    """Waits until the status says that the cluster would not survive the loss of some node. Returns the
+    "effect" string of each reported problem, keyed by the problem's node."""
     status = wait_until(lambda: (now := node.vipctl("status"))["survives"] is False and now, 30, "a loss is not survived")
     return {problem.get("node"): problem.get("effect") for problem in status["problems"]}
 

@@ -1,4 +1,5 @@
-"""Tests command synonyms and the commands of other tools on a real cluster, and the restoration of that cluster from a backup."""
+"""Tests how vipctl handles command synonyms and the commands of other tools on a real cluster. Also tests
+the restoration of that cluster from a backup."""
 
 import json
 import re
@@ -34,8 +35,9 @@ FOREIGN_COMMANDS = [
 ]  # fmt: skip
 
 
-# Each key is the command (or "this|that") that vipctl should suggest for the lines that users of other tools might type. The lines were
-# written once and not tuned to vipctl's suggestions: add new ones, but do not change them.
+# Each key is the command that vipctl should suggest, or several alternatives separated by "|". Its value
+# lists command lines that users of other tools might type. The lines were written without regard to vipctl's
+# suggestions: add new ones, but do not change existing ones.
 LINES_BY_INTENDED_COMMAND = {
     "status": [
         "pcs status", "crm status", "crm_mon -1", "kubectl cluster-info", "ctdb uptime", "stauts", "is the cluster ok", "ceph status",
@@ -214,8 +216,9 @@ def test_backup_restores_pins_and_drains_in_a_new_cluster(cluster, tmp_path):
     a = cluster["a"]
     a.vipctl_raw("vip", "add", "10.77.1.1/16", "--name", "web")  # This adds the VIP in case the test runs alone.
     a.vipctl("vip", "move", "web", "--to", "b", "--wait")
-    # No server listens on these ports. The long interval keeps the check from failing only the first backend, which would prevent draining
-    # the second.
+    # No server listens on these ports. With a short check interval, the first backend might be marked as
+    # down before the second, and draining the second would then be rejected. The long interval prevents
+    # that.
     a.vipctl("service", "add", "dns", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.1:5353,10.77.0.2:5353", "--every", "1m")
     a.vipctl("service", "drain", "dns", "10.77.0.2:5353")
     a.vipctl("check", "add", "never", "--file", "/nonexistent")

@@ -1,5 +1,6 @@
-"""Tests that values are validated in one place. An option, a document and a request must reject the same invalid values with the same
-message, apart from the location prefix, and accept the same valid values."""
+"""Tests that values are validated in one place. A vipctl option, a cluster document and a control socket
+request must accept the same valid values. They must reject the same invalid values with the same
+message, apart from the prefix that says where the value was."""
 
 import json
 import re
@@ -19,8 +20,8 @@ NODES = ["z", "a,a", "a,z", "\u0430", "a\tb", LONG]
 NAMES = ["-x", "a b", "a/b", "w\u0435b", "a\tb", "x" * 64, LONG]
 CHECK = {"file": "/run"}
 
-# Each row has the kind of object, the attribute's name in documents, as an option and in requests, and invalid values in the syntax of
-# options.
+# Each row has the kind of object, the attribute's three names (in documents, as a vipctl option and in
+# requests), and a list of invalid values, written as in an option.
 INVALID_VALUES = [
     ("vip", "name", "name", "name", NAMES),
     ("vip", "dev", "dev", "dev", ["a-name-too-long-for-it", "eth/0", "a b", "\u0435th0", "a\tb", LONG]),
@@ -167,13 +168,13 @@ def format_document(kind, key, value):
     return json.dumps(wanted, ensure_ascii=False)
 
 
-def set_by_option(node, kind, option, text):
+def set_attribute_by_option(node, kind, option, text):
     """Sets the attribute with an option of vipctl, and returns the completed process."""
     words = ["set", f"{option}={text}"] if kind == "settings" else ["set", kind[0], f"--{option}", text]
     return node.vipctl_raw(kind, *words)
 
 
-def set_by_request(node, kind, key, asked, value):
+def set_attribute_by_request(node, kind, key, asked, value):
     """Sends a dry-run request that sets the attribute, and returns the reply."""
     value = {when: {"run": program} for when, program in value.items()} if key == "hooks" else value
     if kind == "settings":
@@ -200,11 +201,11 @@ def test_options_documents_and_requests_reject_invalid_values_alike(node, tmp_pa
     for kind, key, option, asked, values in INVALID_VALUES:
         for text in values:
             value = convert_option_value(text, key)
-            by_option = set_by_option(node, kind, option, text)
+            by_option = set_attribute_by_option(node, kind, option, text)
             path.write_text(format_document(kind, key, value))
             applied = node.vipctl_raw("apply", "-f", path)
             value = str(value) if isinstance(value, int) and value >= 1 << 64 else value
-            reply = set_by_request(node, kind, key, asked, value)
+            reply = set_attribute_by_request(node, kind, key, asked, value)
             place = f"(--)?({option}|{key.replace('-', '_')})[^ :]*: "
             said = [
                 re.sub(rf"^vipctl: {place}", "", by_option.stderr.splitlines()[0]) if by_option.stderr else None,

@@ -56,8 +56,8 @@ def test_a_client_that_ignores_announcements_follows_the_vip():
 
 
 def test_a_virtual_mac_address_without_its_vip_is_removed():
-    """Such an interface remains after the kernel has rejected an address, or after a failed removal. No address or VIP changes to
-    trigger a cleanup."""
+    """A macvlan without its VIP remains after the kernel has rejected an address, or after a failed
+    removal. The daemon must remove it even though no change of an address or VIP triggers a cleanup."""
     with Cluster(1, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
         cluster.add_vip(cluster.vip4(0))

@@ -1,5 +1,5 @@
-"""Tests side effects of other programs' changes to a host. After each, the VIP still answers, or moves to another node, or the status
-explains why not."""
+"""Tests what happens when other programs change a host's network configuration. After each change, the
+VIP still answers, or moves to another node, or the status explains why it does neither."""
 
 import control
 import pytest
@@ -83,7 +83,8 @@ def test_vip_stays_off_a_container_bridge_in_its_subnet(cluster):
 
 
 def test_vip_leaves_a_node_whose_container_bridge_shadows_neighbours(cluster):
-    """The owner's replies to those neighbours go to its container bridge, so the VIP must move to a node that can reply."""
+    """The container bridge's subnet covers some real neighbours, so the owner's replies to them go to
+    that bridge. The VIP must move to a node that can reply."""
     node = cluster["a"]
     add_container_bridge(node, 24)
     wait_until(lambda: cluster.owner("four") in (cluster["b"], cluster["c"]), WAIT_S, "another node has it")

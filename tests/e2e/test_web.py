@@ -76,7 +76,8 @@ def test_web_api_returns_the_same_json_as_vipctl(cluster, web):
 
 
 def test_health_endpoint_fails_while_the_daemon_hangs():
-    """A waiting request shares the failure of the first request, but gets the HTTP status of its own path."""
+    """A second HTTP request waits behind the first one and fails with it, but gets the HTTP status code
+    that belongs to its own path."""
     with Cluster(1) as alone, scenes.Web(VIPCTL, alone.start().wait_formed()["a"].control) as web:
         alone["a"].stop()
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", web.port, timeout=60)) as first:
@@ -141,7 +142,8 @@ def test_concurrent_web_requests_reach_the_daemon_one_at_a_time(cluster, tmp_pat
 
 
 def test_web_server_drops_root_or_warns_that_it_cannot(capfd):
-    """The server stays root only if no other user can open the socket's folder, or if no group may use the socket."""
+    """The server keeps running as root only if no other user can open the control socket's folder, or if
+    no group may use that socket."""
     nobody = 65534
     with Cluster(1) as cluster:
         node = cluster["a"]
@@ -345,7 +347,8 @@ def test_page_escapes_names_and_paginates_many_vips(chrome):
 
 @needs_browser
 def test_page_shows_events_of_an_hour_a_day_or_a_week(chrome):
-    """The test also covers the marks for users' changes, and the links to the other nodes' pages."""
+    """The test also covers the markers that show changes made by users, and the links to the other nodes'
+    pages."""
     scene = scenes.Scene()
     for hours, name in ((0.5, "shop"), (5, "api"), (50, "mail")):
         scene.move(next(vip for vip in scene.vips if vip["name"] == name), "web3", "crash", hours)

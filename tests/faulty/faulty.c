@@ -98,7 +98,7 @@ static void send_false_leader_message(struct peers *peers, uint64_t to, uint64_t
         message.append_entries = (struct raft_append_entries){
             .term = term + 1, .prev_log_index = last, .prev_log_term = term, .leader_commit = last + 1};
         message.append_entries.entries = &entry;
-        /* A message without entries is valid, and the receiver follows its sender. */
+        /* Some messages have no entries. Those are valid, so the receiver accepts this node as its leader. */
         message.append_entries.n_entries = random_below(4) > 0;
         if (random_below(3) == 0) {
             entry.type = RAFT_CHANGE;
@@ -140,7 +140,7 @@ static void send_false_raft_message(struct peers *peers, uint64_t to, uint64_t s
     }
 }
 
-static size_t falsify_report(const void *data, size_t len, uint8_t *ret, size_t size)
+static size_t falsify_health_report(const void *data, size_t len, uint8_t *ret, size_t size)
 {
     static struct report report;
     size_t n = 0;
@@ -180,7 +180,7 @@ int __wrap_peers_send(struct peers *peers, uint64_t id, enum channel channel, co
     if (channel == CHANNEL_RAFT && term > 0 && last > 0 && should_falsify_message(3)) {
         send_false_raft_message(peers, id, self, term, last);
     } else if (channel == CHANNEL_REPORT && should_falsify_message(1)) {
-        size_t n = falsify_report(data, len, report, sizeof report);
+        size_t n = falsify_health_report(data, len, report, sizeof report);
         return __real_peers_send(peers, id, channel, n > 0 ? report : data, n > 0 ? n : len);
     }
     return __real_peers_send(peers, id, channel, data, len);

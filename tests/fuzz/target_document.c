@@ -1,6 +1,8 @@
-/* Fuzzes the parser of the cluster document (document/cluster_document.h). A document that it accepts must
- * give a command that the table accepts, too. The table, written as a document, must then be accepted
- * again and change nothing. */
+/*
+ * Fuzzes the parser of the cluster document (document/cluster_document.h). If the parser accepts a document,
+ * the resulting command must also apply to the cluster's table. When that table is then exported as a
+ * document, the parser must accept the export, and applying it must change nothing.
+ */
 
 #include <errno.h>
 #include <string.h>

@@ -24,7 +24,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     FUZZ_CHECK(n <= FLOWS_MAX);
     size_t len = flows_encode(flows, n, CLUSTER, encoded, &n_encoded);
-    /* The flows of an input that is longer than a sent datagram cannot all be encoded again. */
+    /*
+     * The input may be longer than any datagram that the encoder writes. Then not all of its flows are
+     * encoded again, and the bytes cannot be compared.
+     */
     if (n_encoded == n) {
         FUZZ_CHECK(len == size && memcmp(encoded, data, len) == 0);
     }

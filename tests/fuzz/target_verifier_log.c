@@ -1,5 +1,7 @@
-/* Fuzzes the search for the reason of a rejection in the log of the kernel's eBPF verifier
- * (io/fence/verifier_log.h). */
+/*
+ * Fuzzes the function that extracts from the eBPF verifier's log why a program was rejected
+ * (io/fence/verifier_log.h).
+ */
 
 #include <string.h>
 

@@ -1,4 +1,5 @@
-"""tests/run ends with what failed: each kind of stage names its failed tests and their reasons."""
+"""Tests the failure summary at the end of tests/run: for each kind of stage, it must name the failed
+tests and their reasons."""
 
 import pathlib
 import sys

@@ -1,4 +1,5 @@
-"""The pages: each link leads somewhere, sources name only pages that exist, and each row of docs/limits.md has the number of the source."""
+"""Tests the documentation: every link has a target, source files refer only to pages that exist, and each
+limit in docs/limits.md has the same value as in the source code."""
 
 import ast
 import operator
@@ -12,54 +13,54 @@ DEFINITION = re.compile(r"^#define ([A-Z][A-Z0-9_]+) +(.+?)(?: */\*.*)?$", re.MU
 LIMIT = re.compile(r"^\| .+ \| ([\d; ]+) \| ((?:`[A-Z_0-9]+`(?:, )?)+)(?: in `(?:src/)?(.+)`)? \|$", re.MULTILINE)
 
 
-def files(*patterns):
+def list_tracked_files(*patterns):
     return subprocess.run(["git", "ls-files", *patterns], cwd=TOP, check=True, capture_output=True, text=True).stdout.split()
 
 
-def prose(page):
+def read_page_without_code_blocks(page):
     return re.sub(r"```.*?```", "", page.read_text(), flags=re.DOTALL)
 
 
-def anchors(page):
-    """As GitHub makes them of headings."""
-    titles = re.findall(r"^#+ +(.+)$", prose(page), re.MULTILINE)
+def list_heading_anchors(page):
+    """Returns the link anchors that GitHub generates from the page's headings."""
+    titles = re.findall(r"^#+ +(.+)$", read_page_without_code_blocks(page), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", title)).strip().lower().replace(" ", "-") for title in titles}
 
 
-def broken(page):
-    for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", prose(page)):
+def find_broken_links(page):
+    for path, anchor in re.findall(r"\]\((?!https?:)([^)#\s]*)#?([^)\s]*)\)", read_page_without_code_blocks(page)):
         target = page.parent / path if path else page
-        if not target.exists() or (anchor and anchor not in anchors(target)):
+        if not target.exists() or (anchor and anchor not in list_heading_anchors(target)):
             yield f"{page.relative_to(TOP)}: {path}#{anchor}"
 
 
-def number(text):
-    """The value of an expression like ((size_t)48 << 20), or None."""
+def evaluate_c_constant(text):
+    """Returns the value of a C expression such as ((size_t)48 << 20), or None if it cannot be evaluated."""
 
-    def value(node):
+    def evaluate_node(node):
         if isinstance(node, ast.BinOp):
-            return OPERATORS[type(node.op)](value(node.left), value(node.right))
+            return OPERATORS[type(node.op)](evaluate_node(node.left), evaluate_node(node.right))
         return ast.literal_eval(node)
 
     try:
-        return value(ast.parse(re.sub(r"\(size_t\)|(?<=\d)[uUlL]+", "", text), mode="eval").body)
+        return evaluate_node(ast.parse(re.sub(r"\(size_t\)|(?<=\d)[uUlL]+", "", text), mode="eval").body)
     except (SyntaxError, ValueError, KeyError):
         return None
 
 
 def test_links():
-    assert [link for name in files("*.md") for link in broken(TOP / name)] == []
+    assert [link for name in list_tracked_files("*.md") for link in find_broken_links(TOP / name)] == []
 
 
-def test_pages_that_sources_name():
-    names = files("src", "include", "tests", "cluster-examples", "CMakeLists.txt", ":!tests/layers", ":!tests/fuzz/corpus")
+def test_pages_mentioned_in_source_files_exist():
+    names = list_tracked_files("src", "include", "tests", "cluster-examples", "CMakeLists.txt", ":!tests/layers", ":!tests/fuzz/corpus")
     texts = {name: (TOP / name).read_text(errors="replace") for name in names if not name.endswith((".png", ".svg", ".md"))}
     named = {(name, page) for name, text in texts.items() for page in re.findall(r"\bdocs/[\w/-]+\.md\b", text)}
     assert len(named) > 50 and [(name, page) for name, page in named if not (TOP / page).exists()] == []
 
 
-def test_operations():
-    """What a program may ask for stands in the library's header."""
+def test_client_header_lists_every_api_operation():
+    """Every API operation that a client may request must be listed in the client library's header."""
     named = set(re.findall(r'^    \{ "([a-z.]+)", ', (TOP / "src/api/request/operation.c").read_text(), re.MULTILINE)) - {"mark"}
     header = (TOP / "include/vipd/client.h").read_text()
     told = set(re.findall(r"[a-z.]+", " ".join(re.findall(r"^ \*   ([a-z][a-z., ]+)(?: \(own\))?(?:[:,]| ->|$)", header, re.MULTILINE))))
@@ -68,9 +69,9 @@ def test_operations():
 
 def test_limits():
     found = {}
-    for name in files("src/*.[ch]", "include/*.h"):
+    for name in list_tracked_files("src/*.[ch]", "include/*.h"):
         for key, text in DEFINITION.findall((TOP / name).read_text()):
-            found.setdefault(key, {})[name] = number(text)
+            found.setdefault(key, {})[name] = evaluate_c_constant(text)
     rows = LIMIT.findall((TOP / "docs/limits.md").read_text())
     assert len(rows) > 25
     for numbers, names, file in rows:

@@ -29,7 +29,10 @@ static struct
     uint8_t bytes[DATAGRAM_MAX];
 } replays[REPLAY_SLOTS];
 
-/* Makes the last member the faulty one. If the cluster has members that do not vote, it is one of them. */
+/*
+ * Makes the last member the faulty one. If the cluster has members that do not vote, the last member is one
+ * of them.
+ */
 void faulty_choose_member(void)
 {
     int members = 0;
@@ -43,8 +46,10 @@ void faulty_choose_member(void)
     memset(replays, 0, sizeof replays);
 }
 
-/* Returns whether the seed must end because the faulty member has been promoted to a voter while other
- * faults are active, which no guarantee covers. */
+/*
+ * Returns whether the simulation of this seed must end, because the faulty member has been promoted to a
+ * voter while other faults are active. No guarantee covers that case.
+ */
 bool faulty_member_became_voter(void)
 {
     if (world.faulty < 0 || world.faulty_votes) {
@@ -124,8 +129,10 @@ static void falsify_heartbeat(struct heartbeat *beat)
     }
 }
 
-/* Falsifies a voter's ack: the length of the lease, and what the ack reports about promises to other nodes
- * and their releases. */
+/*
+ * Falsifies a voter's ack of a heartbeat: the length of the lease that it grants, and what it reports about
+ * the voter's promises to other nodes and about those nodes' releases of VIPs.
+ */
 static void falsify_ack(const struct table *table, struct answer *answer)
 {
     if (decide_to_lie()) {
@@ -180,7 +187,7 @@ static size_t falsify_datagram(const struct sim_node *node, const void *data, si
 _Static_assert(FAULTY_BYTES >= REPORT_BYTES_MAX && FAULTY_BYTES >= DATAGRAM_MAX,
                "the buffer fits every falsified message");
 
-static size_t falsify_report(const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
+static size_t falsify_health_report(const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
 {
     static struct report report;
     size_t n = len;
@@ -210,8 +217,10 @@ static size_t falsify_report(const void *data, size_t len, uint8_t ret[FAULTY_BY
     return n;
 }
 
-/* Returns whether the Raft message is a reply to a candidate, in a seed in which the faulty member grants
- * every vote. */
+/*
+ * Returns whether the faulty member should turn this Raft message into a granted vote. That applies to
+ * replies to a candidate, in those seeds in which the member votes for every candidate.
+ */
 bool faulty_should_grant_vote(const void *frame, size_t len)
 {
     return world.faulty_elects && len > RAFT_FLAGS_OFFSET &&
@@ -232,5 +241,5 @@ size_t faulty_falsify_message(int from, enum input_kind kind, const void *data, 
         ret[RAFT_FLAGS_OFFSET] |= RAFT_FLAG_VOTE_GRANTED;
         return len;
     }
-    return falsify_report(data, len, ret);
+    return falsify_health_report(data, len, ret);
 }

@@ -1,9 +1,12 @@
-/* The mode --reach: simulates the clients' subnet, in which the nodes probe each other's VIPs
+/*
+ * The mode --reach: simulates the clients' subnet, in which the nodes probe each other's VIPs
  * (ownership/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report false
- * results. The mode has its own random generator, so that it does not change the seeds of other modes.
+ * results. The mode has its own random generator, so that it does not change the random sequence of other
+ * modes.
  *
- * It checks that a VIP never leaves a node as unreachable while clients can reach it there (rule R1 in
- * docs/safety.md). */
+ * The mode checks that a VIP is never moved off a node as unreachable while clients can reach it there (rule
+ * R1 in docs/safety.md).
+ */
 
 #include <string.h>
 
@@ -66,7 +69,9 @@ static void choose_subnet_faults(void)
     subnet.change_at = world.now + chance_span(chance, 2000 * MS, 25000 * MS);
 }
 
-/* Returns whether `host` shares its partition with the clients, or with another host than `except`. */
+/*
+ * Returns whether `host` is in the same partition as the clients, or as any other host apart from `except`.
+ */
 static bool has_reachable_neighbour(int host, int except)
 {
     for (int i = 0; i < world.n; i++) {
@@ -131,8 +136,11 @@ static void probe_all_vips(struct sim_node *node)
     node_wake(node, world.now);
 }
 
-/* Sets whether any host replies to the node on its interface. After the daemon has started or the
- * interface has come up, a reply is seen at once, but isolation only after some seconds. */
+/*
+ * Sets in `link` whether any host replies to the node on that interface, and whether the node is isolated.
+ * After the daemon has started or the interface has come up, the node sees a reply at once, but detects
+ * isolation only after some seconds.
+ */
 void prober_update_link_isolation(const struct sim_node *node, struct link *link)
 {
     uint64_t *since = &subnet.link_up_since[node->slot];
@@ -189,8 +197,10 @@ void prober_run_probes(void)
     world_at(world.now + PROBE_INTERVAL_NS, TIMER_PROBER, -1);
 }
 
-/* Checks that the entries which the node has just applied mark a VIP as unreachable only on hosts that
- * recently had a fault. */
+/*
+ * Checks that the Raft log entries which the node has just applied mark a VIP as unreachable only on hosts
+ * that recently had a fault.
+ */
 void prober_check_unreachable_vips(const struct sim_node *node)
 {
     if (!world.reach || node->table->applied <= subnet.applied) {

@@ -30,7 +30,8 @@ static struct
     struct
     {
         uint64_t round;
-        unsigned epoch; /* the node's incarnation, as read rounds are counted anew after a restart */
+        /* the node's incarnation, because the numbers of read rounds start again after a restart */
+        unsigned epoch;
     } confirmed[SIM_NODES];
     struct
     {
@@ -110,8 +111,10 @@ void reader_confirm_round(struct sim_node *node, uint64_t round)
     reader_reply_to_pending_reads(node);
 }
 
-/* Replies to the node's pending reads whose round is confirmed and whose index is applied. Drops them if
- * the node is no longer the leader. */
+/*
+ * Replies to each pending read of the node once its read round has confirmed the node's leadership and the
+ * node has applied the read's log index. Drops the reads if the node is no longer the leader.
+ */
 void reader_reply_to_pending_reads(struct sim_node *node)
 {
     uint64_t confirmed =

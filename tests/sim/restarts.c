@@ -1,10 +1,14 @@
-/* The mode --restarts: nodes keep announcing restarts, so that the random faults coincide with the longer
- * leases that a restart gets. */
+/*
+ * The mode --restarts: nodes keep announcing restarts. A node that announces a restart gets a longer lease,
+ * so the random faults coincide with such leases.
+ */
 
 #include "sim.h"
 
-/* Some pauses between announcements are this long, so that a change of the timing can end before the next
- * one begins. */
+/*
+ * Some pauses between restart announcements last up to this long, so that one change of the lease times can
+ * complete before the next one begins.
+ */
 #define PAUSE_MAX_UNITS 150
 #define ANNOUNCEMENT_MAX_UNITS 4
 
@@ -21,9 +25,11 @@ static bool is_daemon_running(const struct sim_node *node)
     return node->alive && node->phase == STARTED && !node->stopping;
 }
 
-/* Ends an announced restart. Most daemons exit, and some of those return too late. The others cancel the
- * restart. */
-static void end_announcement(struct sim_node *node)
+/*
+ * Ends the period in which the node announces its restart. Most daemons then exit, and some of those come
+ * back too late to keep their lease. The other daemons cancel the restart.
+ */
+static void exit_or_cancel_announced_restart(struct sim_node *node)
 {
     if (!is_daemon_running(node)) {
         return;
@@ -40,7 +46,7 @@ static void end_announcement(struct sim_node *node)
 void restarts_handle_timer(int host)
 {
     if (host >= 0) {
-        end_announcement(&world.nodes[host]);
+        exit_or_cancel_announced_restart(&world.nodes[host]);
         return;
     }
     if (world.calm) {

@@ -1,8 +1,12 @@
-/* The mode --slow-disks: disks with a steady latency of up to five seconds, and a bound for each recovery.
+/*
+ * The mode --slow-disks: each disk has a constant latency of up to five seconds, and each recovery has a
+ * time limit.
  *
- * A seed chooses the latency of each disk, and then runs rounds with one event each. A slow disk may make a
- * recovery slow and nothing else: every VIP is held again within a number of syncs, only nodes that were
- * killed are fenced, and a planned move has no outage. */
+ * A seed chooses the latency of each disk, and then runs rounds with one event each, such as a crash or a
+ * drain. A slow disk may delay the recovery, but must have no other effect: every VIP is held again within
+ * the time of a fixed number of disk syncs, only nodes that were killed are fenced, and a planned move has
+ * no outage.
+ */
 
 #include <string.h>
 
@@ -17,8 +21,10 @@
 #define RESTART_NS (400 * MS)           /* a restart's downtime, longer than any lease of the timing `fast` */
 #define COVER_MAX_NS (1000 * MS)
 #define COVER_SYNC_MAX_NS (300 * MS) /* Up to this sync time a restart has no outage. */
-/* With slower syncs than this, a daemon that gets SIGTERM may reach its time limit and exit without a
- * handover. */
+/*
+ * If disk syncs take longer than this, a daemon that gets SIGTERM may reach its time limit and exit without
+ * handing over its VIPs.
+ */
 #define SIGTERM_SYNC_MAX_NS (1000 * MS)
 #define SETTLE_MAX_NS (300000 * MS)
 
@@ -40,7 +46,10 @@ static const struct
 } ROUNDS[] = {
     [ROUND_KILL_LEADER] = {"the leader's death", 5},
     [ROUND_KILL_FOLLOWER] = {"a follower's death", 2},
-    /* A cold start takes many syncs, because each of up to three absent nodes is fenced and cleared. */
+    /*
+     * A cold start takes many disk syncs, because each of up to three absent nodes needs one log entry that
+     * fences it and another that records the end of its lease.
+     */
     [ROUND_COLD_START] = {"a cold start", 11},
     [ROUND_DRAIN] = {"a drain", 8},
     [ROUND_RESTART] = {"an announced restart", 0},
@@ -106,8 +115,10 @@ static void enter_phase(enum phase phase)
     state.busy_at = world.now;
 }
 
-/* Returns whether the victim's drain flag in the leader's table equals `on`. If it does not, requests that
- * change. */
+/*
+ * Returns whether the drain flag of this round's target node (state.victim) equals `on` in the leader's
+ * table. If it does not, requests that change.
+ */
 static bool ensure_victim_drain_state(const struct sim_node *leader, bool on)
 {
     int slot = members_slot(leader->table, state.victim);
@@ -122,7 +133,10 @@ static bool ensure_victim_drain_state(const struct sim_node *leader, bool on)
     return false;
 }
 
-/* Returns whether each of the first VIPS_N VIPs is held by another host than `host`, which may be -1. */
+/*
+ * Returns whether each of the first VIPS_N VIPs is held by some host other than `host`. If `host` is -1, any
+ * holder counts.
+ */
 static bool all_vips_held_by_others(int host)
 {
     for (int address = 0; address < VIPS_N; address++) {

@@ -1,10 +1,12 @@
-/* The mode --survival: checks that the cluster survives the loss of a node whenever the leader predicts
- * that it would.
+/*
+ * The mode --survival: checks that the cluster survives the loss of a node whenever the leader predicts that
+ * it would.
  *
  * A seed gives its cluster up to three lasting faults that may have no effect by themselves, such as a cut
- * path between two followers. It then queries the leader about the loss of one node, and cuts that node's
- * power. If the prediction was "survived", every VIP that was held must be held again within a time limit.
- * Without any fault, the prediction must be "survived". */
+ * path between two followers. It then asks the leader whether the loss of a certain node would be survived,
+ * and cuts that node's power. If the prediction was "survived", every VIP that was held must be held again
+ * within a time limit. Without any fault, the prediction must be "survived".
+ */
 
 #include <errno.h>
 #include <string.h>
@@ -13,7 +15,7 @@
 #include "sim.h"
 
 #define VIPS_N 8
-#define FREE_VIPS_N 5 /* The other VIPs may be on two nodes only. */
+#define FREE_VIPS_N 5 /* This many VIPs may run on any node. The others are restricted to two nodes. */
 #define FAULTS_N_MAX 3
 #define POLL_NS (2 * MS)
 #define DETECTION_NS (3000 * MS) /* the time within which every node reports its unreachable peers */
@@ -84,7 +86,7 @@ static int choose_other_host(int host)
     return (host + 1 + (int)chance_below(&state.chance, (uint64_t)world.n - 1)) % world.n;
 }
 
-static uint64_t choose_two_holders(void)
+static uint64_t choose_two_non_witness_nodes(void)
 {
     uint64_t nodes = 0;
 
@@ -205,7 +207,7 @@ static void poll_forming_phase(const struct sim_node *leader)
     }
     int address = (int)leader->table->n_vips;
     if (address < VIPS_N) {
-        script_add_vip(leader, address, address < FREE_VIPS_N ? 0 : choose_two_holders(), &state.chance);
+        script_add_vip(leader, address, address < FREE_VIPS_N ? 0 : choose_two_non_witness_nodes(), &state.chance);
         return;
     }
     if (get_held_vips() != (1u << VIPS_N) - 1) {
@@ -258,8 +260,10 @@ static void poll_recovering_phase(void)
 {
     unsigned unheld = state.held_before & ~get_held_vips();
 
-    /* The VIPs must stay held for several promises, because a lease may outlast the majority that granted
-     * it. */
+    /*
+     * The VIPs must stay held for several lease durations, because a lease may outlast the majority that
+     * granted it.
+     */
     if (unheld != 0 || state.all_held_since == 0) {
         state.all_held_since = world.now;
     }

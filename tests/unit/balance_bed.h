@@ -136,8 +136,10 @@ static inline bool bed_wait_readable(int fd, int ms)
     return poll(&one, 1, ms) > 0;
 }
 
-/* Waits up to `ms` for a server to accept a connection or, with `udp`, to receive a datagram. Returns that
- * server's side. */
+/*
+ * Waits up to `ms` for a server to accept a connection or, with `udp`, to receive a datagram. Returns the
+ * server's socket and host, and the client's address as that server sees it.
+ */
 static inline struct bed_peer bed_wait_for_server(bool udp, int ms)
 {
     struct pollfd all[SERVERS_MAX];

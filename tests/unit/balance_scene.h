@@ -145,8 +145,10 @@ static inline int tear_down_balancer(void **state)
     return 0;
 }
 
-/* Connects the client to a VIP from `from_port`, and fails the test if no backend accepts. Returns the
- * backend's side, and the client's socket in `ret_fd`. */
+/*
+ * Connects the client to a VIP from `from_port`, and fails the test if no backend accepts. Returns the
+ * backend's end of the connection, and stores the client's socket in `ret_fd`.
+ */
 static inline struct bed_peer connect_client_to_vip(const char *vip, uint16_t from_port, int *ret_fd)
 {
     *ret_fd = bed_start_connection(CLIENT, "::", from_port, vip, 80);
@@ -240,7 +242,8 @@ static inline void age_all_flows(uint32_t seconds)
         origin.seen_s -= seconds;
         assert_int_equal(bpf_map_update_elem(tables.fds[BALANCE_REPLIES], &key, &origin, BPF_EXIST), 0);
     }
-    apply_services(); /* This invalidates the fast path, which would otherwise apply for another 50 ms. */
+    /* This invalidates the cached forwarding decisions, which would otherwise apply for another 50 ms. */
+    apply_services();
 }
 
 /* Collects the flows that balance_poll_flow_events() and balance_export_open_flows() report. */
@@ -262,8 +265,10 @@ static inline void discard_flow(void *ud, const struct flow_copy *flow)
 {
 }
 
-/* Does the daemon's periodic work once: counts and probes the flows, ends the dead ones, and reads the flow
- * events. */
+/*
+ * Does the daemon's periodic load balancer work once: counts the flows, probes their clients, ends the dead
+ * flows, and reads the flow events.
+ */
 static inline void run_periodic_work(void)
 {
     static struct balance_dead_flows silent;

@@ -273,7 +273,9 @@ static inline void stop_test_daemon(struct bench *bench)
     assert_int_equal(pthread_join(bench->thread, NULL), 0);
 }
 
-/* Replaces the simulated faults, and keeps the counters of requests and changes. */
+/*
+ * Replaces the set of faults that the test daemon simulates. Its counters of requests and changes are kept.
+ */
 static inline void set_daemon_faults(struct bench *bench, struct orders orders)
 {
     pthread_mutex_lock(&bench->lock);

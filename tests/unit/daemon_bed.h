@@ -1,8 +1,11 @@
 #ifndef VIPD_TESTS_DAEMON_BED_H
 #define VIPD_TESTS_DAEMON_BED_H
 
-/* All modules of a daemon, created but not opened, with a table that the test fills in. There is no core:
- * events are dropped, and a stop is only recorded. */
+/*
+ * A test fixture with all modules of a daemon, created but not opened, and a cluster table that the test
+ * fills in. The ownership state machine is absent, so events for it are dropped. A request to stop the
+ * daemon is only recorded.
+ */
 
 #include <stdlib.h>
 
@@ -63,7 +66,7 @@ static inline void close_remaining_handle(uv_handle_t *handle, void *ud)
     }
 }
 
-/* Frees the bed. The test has closed whatever it has opened. */
+/* Frees the fixture. The test must first close every module that it has opened. */
 static inline void daemon_bed_free(struct daemon_bed *bed)
 {
     bed->context.phase = PHASE_CLOSED;

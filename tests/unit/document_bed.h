@@ -1,5 +1,7 @@
-/* The fixture that the tests of the cluster document share: a table with four nodes, and functions that
- * validate, apply and export documents. */
+/*
+ * The fixture that the tests of the cluster document share: a cluster table with four nodes, and functions
+ * that validate, apply and export documents.
+ */
 
 #ifndef VIPD_TESTS_DOCUMENT_BED_H
 #define VIPD_TESTS_DOCUMENT_BED_H

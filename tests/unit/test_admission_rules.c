@@ -1,4 +1,7 @@
-/* Tests of daemon/cluster/admission_rules: which peers may connect, and whose word excludes a node. */
+/*
+ * Tests daemon/cluster/admission_rules: which peers may connect, and which peers can make a node exit by
+ * notifying it that it is excluded from the cluster.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +23,7 @@
 #define IDENTITY_OF_A 101
 #define IDENTITY_OF_B 102
 
-/* Node a of the voters a, b and c, and a hello of b that it admits. */
+/* Node a in a cluster of the voters a, b and c, and a hello message from b that node a would accept. */
 struct fixture
 {
     struct table table;
@@ -72,21 +75,24 @@ static int free_fixture(void **state)
     return 0;
 }
 
-static struct admission_decision decide_on_hello(const struct fixture *f)
+static struct admission_decision decide_whether_to_admit_peer(const struct fixture *f)
 {
     return admission_decide(&f->self, &f->peer, &f->hello);
 }
 
 static void assert_refused(const struct fixture *f, const char *part_of_reason, enum exclusion exclusion)
 {
-    struct admission_decision decision = decide_on_hello(f);
+    struct admission_decision decision = decide_whether_to_admit_peer(f);
 
     assert_false(decision.is_admitted);
     assert_non_null(strstr(decision.reason, part_of_reason));
     assert_int_equal(decision.exclusion, exclusion);
 }
 
-/* Returns whether node a must end after that notice. */
+/*
+ * Delivers to node a a notice from the peer `from` that a is no longer a member. Returns whether node a must
+ * now exit.
+ */
 static bool receive_removal_notice(struct fixture *f, uint64_t from, uint64_t cluster_id)
 {
     const struct hello hello = {.name = "x", .from = from, .cluster_id = cluster_id};
@@ -96,7 +102,7 @@ static bool receive_removal_notice(struct fixture *f, uint64_t from, uint64_t cl
 
 static void test_known_member_is_admitted(void **state)
 {
-    struct admission_decision decision = decide_on_hello(*state);
+    struct admission_decision decision = decide_whether_to_admit_peer(*state);
 
     assert_true(decision.is_admitted);
     assert_false(decision.is_unlisted_member);
@@ -110,7 +116,7 @@ static void test_peer_with_another_credential_is_refused(void **state)
     f->peer.matches_credential = false;
     assert_refused(f, "does not have the credential", EXCLUSION_NONE);
 
-    /* Such a peer cannot exclude this node either. */
+    /* A peer with the wrong credential cannot exclude this node from the cluster either. */
     f->hello.pinned = IDENTITY_OF_A + 1000;
     assert_refused(f, "does not have the credential", EXCLUSION_NONE);
 }
@@ -132,9 +138,9 @@ static void test_peer_restored_from_backup_is_refused(void **state)
     f->hello.last_index = 39;
     assert_refused(f, "node b is older", EXCLUSION_NONE);
 
-    /* A shorter log of a later term is not older. */
+    /* The peer's log is shorter but has a later term, so it does not count as restored from a backup. */
     f->hello.last_term = 6;
-    assert_true(decide_on_hello(f).is_admitted);
+    assert_true(decide_whether_to_admit_peer(f).is_admitted);
 }
 
 static void test_peer_can_exclude_wiped_restored_or_outdated_node(void **state)
@@ -169,7 +175,7 @@ static void test_node_renamed_while_down_is_known_by_its_data_directory(void **s
     struct fixture *f = *state;
 
     f->peer.name = "renamed";
-    assert_true(decide_on_hello(f).is_admitted);
+    assert_true(decide_whether_to_admit_peer(f).is_admitted);
     f->peer.identity = 0;
     assert_refused(f, "not known by this name", EXCLUSION_NONE);
 }
@@ -183,8 +189,8 @@ static void test_unlisted_member_is_admitted_only_while_table_may_be_stale(void 
     assert_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
 
     f->self.knows_all_members = false;
-    assert_true(decide_on_hello(f).is_admitted);
-    assert_true(decide_on_hello(f).is_unlisted_member);
+    assert_true(decide_whether_to_admit_peer(f).is_admitted);
+    assert_true(decide_whether_to_admit_peer(f).is_unlisted_member);
 
     f->peer.expected = &(struct addr){.family = 4, .bytes = {10, 0, 0, 4}};
     assert_refused(f, "from its address 10.0.0.4", EXCLUSION_NONE);
@@ -200,7 +206,7 @@ static void test_joined_node_admits_unknown_peers_after_half_a_minute(void **sta
     f->self.ms_since_join = ADMISSION_VOTERS_ONLY_MS - 1;
     assert_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
     f->self.ms_since_join = ADMISSION_VOTERS_ONLY_MS;
-    assert_true(decide_on_hello(f).is_admitted);
+    assert_true(decide_whether_to_admit_peer(f).is_admitted);
 }
 
 static void test_joining_node_learns_its_id_only_with_its_credential(void **state)
@@ -221,7 +227,10 @@ static void test_removal_needs_majority_of_other_voters(void **state)
 {
     assert_false(receive_removal_notice(*state, NODE_B, CLUSTER_ID));
 
-    /* Repeated notices of one peer count once, with or without a cluster id. Other nodes do not count. */
+    /*
+     * Repeated notices from one peer count once, with or without a cluster id. Notices from nodes other than
+     * the voters b and c do not count.
+     */
     assert_false(receive_removal_notice(*state, NODE_B, CLUSTER_ID));
     assert_false(receive_removal_notice(*state, NODE_B, 0));
     assert_false(receive_removal_notice(*state, NEW_NODE, CLUSTER_ID));

@@ -1,4 +1,7 @@
-/* Tests of daemon/services/backend_health: how the results of checks become the verdict on a backend. */
+/*
+ * Tests daemon/services/backend_health: how the results of health checks determine whether a backend is up
+ * or down.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +16,10 @@
 
 static const struct service_check CHECK = {.kind = SERVICE_CHECK_PORT, .fall = 3, .rise = 2};
 
-/* Adds a result for one of the UDP ports of a host. */
+/*
+ * Records the result of one health check of the backend at `port`, which is one of several UDP ports of the
+ * same host.
+ */
 static void add_udp_result(struct backend_health ports[N_PORTS], int port, bool is_refused)
 {
     struct backend_result result = {.has_passed = !is_refused,
@@ -29,7 +35,10 @@ static void add_udp_result(struct backend_health ports[N_PORTS], int port, bool 
     (void)backend_health_add_result(&ports[port], &CHECK, &result);
 }
 
-/* The host refuses only one datagram a second, so most runs are silent. */
+/*
+ * A UDP check passes if it gets no ICMP error. The host sends only one such error per second, so most checks
+ * of its dead ports get no response.
+ */
 static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
 {
     struct backend_health ports[N_PORTS] = {0};
@@ -40,7 +49,7 @@ static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
         }
         assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
     }
-    /* Ports 1 and 2 take turns at getting the refusal. */
+    /* Ports 1 and 2 take turns at getting the ICMP error. */
     for (int round = 0; round < 25; round++) {
         for (int port = 0; port < N_PORTS; port++) {
             add_udp_result(ports, port, port == 1 + round % 2);
@@ -58,7 +67,7 @@ static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
     }
 }
 
-static void test_new_backend_passes_after_one_run(void **state)
+static void test_new_backend_is_up_after_one_passed_check(void **state)
 {
     struct backend_health health = {0};
 
@@ -71,7 +80,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
-        cmocka_unit_test(test_new_backend_passes_after_one_run),
+        cmocka_unit_test(test_new_backend_is_up_after_one_passed_check),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@
 
 static const struct backoff RULE = {.free = 2, .window_ms = 500, .first_ms = 300, .max_delay_ms = 1000};
 
-static void test_delay_doubles_after_the_free_failures_up_to_the_maximum(void **state)
+static void test_delay_is_zero_for_the_first_failures_then_doubles_up_to_the_maximum(void **state)
 {
     static const uint32_t DELAYS_MS[] = {0, 0, 0, 300, 600, 1000, 1000};
 
@@ -28,7 +28,7 @@ static void test_delay_doubles_after_the_free_failures_up_to_the_maximum(void **
     }
 }
 
-static void test_reset_window_starts_when_the_delay_ends(void **state)
+static void test_time_until_failure_count_resets_starts_when_the_delay_ends(void **state)
 {
     assert_int_equal(backoff_count_failure(RULE, 0, UINT64_MAX), 1);
     assert_int_equal(backoff_count_failure(RULE, 1, 500), 2);
@@ -41,8 +41,8 @@ static void test_reset_window_starts_when_the_delay_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_delay_doubles_after_the_free_failures_up_to_the_maximum),
-        cmocka_unit_test(test_reset_window_starts_when_the_delay_ends),
+        cmocka_unit_test(test_delay_is_zero_for_the_first_failures_then_doubles_up_to_the_maximum),
+        cmocka_unit_test(test_time_until_failure_count_resets_starts_when_the_delay_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

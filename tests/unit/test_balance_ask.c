@@ -15,8 +15,11 @@
 
 static struct balance_dead_flows silent;
 
-/* Probes the idle clients of the family's first backend, and returns the number of its open connections. */
-static uint32_t probe_and_count_open(unsigned family, bool drains)
+/*
+ * Probes the idle clients of the first backend in the given address family, and returns the number of that
+ * backend's open connections.
+ */
+static uint32_t probe_clients_and_count_open_connections(unsigned family, bool drains)
 {
     size_t known;
     struct balance_count count = {
@@ -34,7 +37,7 @@ static int open_active_connection(unsigned family, struct bed_peer *ret)
     assert_int_equal(ret->host, FIRST_BACKEND);
     assert_true(bed_transfer_byte(fd, ret->fd) && bed_transfer_byte(ret->fd, fd) &&
                 bed_transfer_byte(fd, ret->fd));
-    assert_int_equal(probe_and_count_open(family, true), 1);
+    assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
     return fd;
 }
 
@@ -49,10 +52,10 @@ static void test_probe_detects_connection_reset_by_backend(void **state)
         (void)close(peer.fd);
         assert_true(bed_wait_readable(fd, WAIT_TIMEOUT_MS));
         /* The owner has not seen the backend's RST. */
-        assert_int_equal(probe_and_count_open(family, true), 1);
+        assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
         age_all_flows(IDLE_S);
         uint64_t deadline = bed_now() + BED_PATIENCE_NS;
-        while (probe_and_count_open(family, true)) {
+        while (probe_clients_and_count_open_connections(family, true)) {
             assert_int_equal(silent.n, 0);
             assert_true(bed_now() < deadline);
             (void)poll(NULL, 0, 10); /* This gives the client time to reply. */
@@ -117,14 +120,14 @@ static void test_idle_client_that_replies_keeps_connection(void **state)
         int fd = open_active_connection(family, &peer);
         for (int round = 0; round < 10; round++) {
             age_all_flows(IDLE_S);
-            assert_int_equal(probe_and_count_open(family, true), 1);
+            assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
             assert_int_equal(silent.n, 0);
             wait_for_probe_replies();
         }
         assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));
         (void)close(fd);
         (void)close(peer.fd);
-        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_and_count_open(family, true);) {
+        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_clients_and_count_open_connections(family, true);) {
             assert_true(bed_now() < deadline);
         }
         delete_all_flows();
@@ -143,9 +146,9 @@ static void test_unreachable_client_is_reported_after_several_probes(void **stat
         age_all_flows(IDLE_S);
         for (silent.n = 0; silent.n == 0; rounds++) {
             /* Without a drain, the client is not probed this early. */
-            assert_int_equal(probe_and_count_open(family, false), 1);
+            assert_int_equal(probe_clients_and_count_open_connections(family, false), 1);
             assert_int_equal(silent.n, 0);
-            assert_int_equal(probe_and_count_open(family, true), 1);
+            assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
             assert_in_range(rounds, 0, 9);
         }
         /* One or two probes may be lost, so they must not end the flow. */
@@ -153,7 +156,7 @@ static void test_unreachable_client_is_reported_after_several_probes(void **stat
         assert_true(silent.flows[0].ended);
         ASSERT_BALANCE_OK(balance_end_flows(balance, silent.flows, &silent.n));
         assert_int_equal(silent.n, 1);
-        assert_int_equal(probe_and_count_open(family, true), 0);
+        assert_int_equal(probe_clients_and_count_open_connections(family, true), 0);
         bed_enter(bed_hosts[CLIENT]);
         assert_int_equal(bed_run("ip link set eth0 up; ip addr replace fd09::1/64 dev eth0 nodad"), 0);
         /* The client was only disconnected for a while, so its connection continues. */
@@ -161,7 +164,7 @@ static void test_unreachable_client_is_reported_after_several_probes(void **stat
              bed_now() < begun + 1000000000;) { /* A flow is updated only once a second. */
         }
         assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));
-        assert_int_equal(probe_and_count_open(family, true), 1);
+        assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
         (void)close(fd);
         (void)close(peer.fd);
     }
@@ -174,8 +177,10 @@ static void store_exported_flow(void *ud, const struct flow_copy *flow)
     exported_flow = *flow;
 }
 
-/* The owner has failed, and the next one has only the flows that it received. Both ends of each connection
- * stay idle. */
+/*
+ * The VIP's owner has failed, and the next owner knows only the flows that were synchronised to it. Both
+ * ends of each connection stay idle.
+ */
 static void test_next_owner_probes_clients_of_imported_flows(void **state)
 {
     static const struct linger now = {.l_onoff = 1};
@@ -194,12 +199,12 @@ static void test_next_owner_probes_clients_of_imported_flows(void **state)
             delete_all_flows();
             ASSERT_BALANCE_OK(balance_import_flows(balance, &exported_flow, 1));
             age_all_flows(IDLE_S);
-            assert_int_equal(probe_and_count_open(family, true), 1);
+            assert_int_equal(probe_clients_and_count_open_connections(family, true), 1);
             wait_for_probe_replies();
-            assert_int_equal(probe_and_count_open(family, true), !reset);
+            assert_int_equal(probe_clients_and_count_open_connections(family, true), !reset);
             assert_int_equal(silent.n, 0);
             (void)close(fd);
-            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_and_count_open(family, true);) {
+            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_clients_and_count_open_connections(family, true);) {
                 assert_true(bed_now() < deadline);
             }
             if (!reset) {

@@ -1,5 +1,7 @@
-/* Tests io/balance on real interfaces with backends that see the client's address: on other nodes, on the
- * owner and in mode direct. Also tests fragments and links with a small MTU. Needs root. */
+/*
+ * Tests io/balance on real interfaces with backends that see the client's address: backends on other nodes,
+ * on the VIP's owner, and in mode direct. Also tests fragments and links with a small MTU. Needs root.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -114,8 +116,11 @@ static void test_backend_on_another_node_sees_client_address(void **state)
     assert_true(bed_transfer_byte(peer.fd, fd));
     (void)close(peer.fd);
     (void)close(fd);
-    /* A client on the backend's own node appears as the VIP, because the node would drop packets from outside
-     * with its own address. */
+    /*
+     * For a client on the backend's own node, the backend sees the VIP as the source address. The client's
+     * real address cannot be kept, because a node drops incoming packets that have its own address as their
+     * source.
+     */
     fd = bed_start_connection(FIRST_BACKEND, "::", 20001, VIP4, 80);
     peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
     assert_int_equal(peer.host, FIRST_BACKEND);
@@ -168,8 +173,11 @@ static void test_next_owner_stays_backend_until_it_holds_vip(void **state)
     close_second_node();
 }
 
-/* Until it learns of the move, the next owner routes its containers' packets to the previous owner. CLIENT
- * plays the next owner. */
+/*
+ * During a move, the next owner still routes its containers' packets to the previous owner until it learns
+ * of the move. The node that receives such a packet must not reset the connection. CLIENT plays the next
+ * owner.
+ */
 static void test_node_does_not_reset_connection_of_another_backend(void **state)
 {
     static const uint8_t mac[][MAC_SIZE] = {{2, 0, 0, 0, 0, CLIENT + 1}};
@@ -269,8 +277,10 @@ static void test_container_on_owner_reaches_backends_on_nodes(void **state)
     close_second_node();
 }
 
-/* NEXT_OWNER plays the previous owner, which passes a container's packet back. Replies must still go to the
- * container's interface. */
+/*
+ * After a move, the previous owner of the VIP may forward a container's packet back to the container's own
+ * node. Replies must still go to the container's interface. NEXT_OWNER plays the previous owner.
+ */
 static void test_passed_back_packet_does_not_redirect_container_replies(void **state)
 {
     static const char *const behind[] = {"10.8.0.2", "fd08::2"};
@@ -381,8 +391,10 @@ static void send_fragments(int host, const char *from, uint16_t from_port, const
     (void)close(fd);
 }
 
-/* Asserts that requests and replies arrive with every order of their fragments. Bonds that balance per packet
- * reorder them, and some senders begin with the last. */
+/*
+ * Asserts that fragmented requests and replies arrive, whatever the order of their fragments. Bonds that
+ * balance per packet reorder fragments, and some senders begin with the last one.
+ */
 static void assert_all_fragment_orders_pass(int host, const char *const client[2], bool direct)
 {
     static const char *const orders[] = {"123", "321", "132", "213", "231", "312"};
@@ -414,7 +426,10 @@ static void assert_all_fragment_orders_pass(int host, const char *const client[2
 static void test_fragments_pass_in_any_order(void **state)
 {
     assert_all_fragment_orders_pass(CLIENT, CLIENTS, false);
-    /* Waiting fragments survive while another host sends many whose first fragment never arrives. */
+    /*
+     * Fragments that wait for their first fragment are kept, even while another host sends many fragments
+     * whose first one never arrives.
+     */
     int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", 22000);
     send_fragments(CLIENT, CLIENTS[0], 22000, VIP4, 443, 1000, "32");
     for (uint16_t i = 0; i < 1000; i++) {
@@ -475,7 +490,7 @@ static void test_health_check_detects_whether_backend_has_vip(void **state)
         assert_int_equal(connect_as_health_check(family, SECOND_BACKEND, 20001), -1);
         assert_int_equal(connect_as_health_check(family, FIRST_BACKEND, 20001), FIRST_BACKEND);
     }
-    /* Probes also work from a node that has neither the VIP nor a lease. */
+    /* Health checks also work from a node that has neither the VIP nor a lease. */
     remove_vips_from_node();
     set_vip_states(BALANCE_ELSEWHERE, -1);
     fence_set_lease(fence, 0);
@@ -483,8 +498,10 @@ static void test_health_check_detects_whether_backend_has_vip(void **state)
     assert_int_equal(connect_as_health_check(1, SECOND_BACKEND, 20002), -1);
 }
 
-/* The backend closes the connection and resets the data that the client sends afterwards. So the client never
- * sends a FIN. */
+/*
+ * Makes the backend close the connection, and answer the client's next data with a RST. The client therefore
+ * never sends a FIN.
+ */
 static void provoke_reset_by_backend(unsigned family, int host)
 {
     int fd = bed_start_connection(CLIENT, "::", 20000, VIPS[family], 80);
@@ -520,7 +537,9 @@ static void test_reset_by_backend_closes_flow(void **state)
     }
 }
 
-/* The VIP's owner does not see the replies of a backend on another node, so that node must report the reset.
+/*
+ * The VIP's owner does not see the replies of a backend on another node, so that node must report the
+ * backend's RST to the owner.
  */
 static void test_backend_node_reports_reset_to_owner(void **state)
 {
@@ -543,7 +562,10 @@ static void test_backend_node_reports_reset_to_owner(void **state)
         assert_int_equal(read_backend_counts(family * 2).open, 1);
         ASSERT_BALANCE_OK(balance_export_open_flows(other, collect_flow, &open));
         assert_int_equal(open.n, 1);
-        /* A late report about the previous connection must not end the new one, which stays in use. */
+        /*
+         * A delayed report that the previous connection was reset must not end the new one, which stays in
+         * use.
+         */
         ASSERT_BALANCE_OK(balance_end_flows(balance, news.flows, &news.n));
         ASSERT_BALANCE_OK(balance_end_flows(balance, news.flows, &news.n));
         assert_int_equal(news.n, 0); /* The flow was already marked as ended. */
@@ -558,8 +580,10 @@ static void test_backend_node_reports_reset_to_owner(void **state)
     close_second_node();
 }
 
-/* Puts a host behind FIRST_BACKEND, whose route to it has an MTU of 1300 although the link has more. The ICMP
- * errors for larger packets are addressed to the VIP. */
+/*
+ * Creates a host that is reached through FIRST_BACKEND as a router. The router's route to that host has an
+ * MTU of 1300, which is less than the link's. The ICMP errors for larger packets are addressed to the VIP.
+ */
 static void create_small_mtu_route(void)
 {
     bed_enter(bed_hosts[FIRST_BACKEND]);

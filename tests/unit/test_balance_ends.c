@@ -1,5 +1,7 @@
-/* Tests that both ends of an idle connection get a RST when io/balance ends it: for every cause, location of
- * the client and forwarding mode. Needs root. */
+/*
+ * Tests that both ends of an idle connection get a RST when io/balance terminates the connection. Every
+ * combination of cause, client location and forwarding mode is tested. Needs root.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -145,7 +147,10 @@ static void assert_both_ends_are_reset(enum mode mode, int client, enum cause ca
     }
 }
 
-/* Creates a container on the node: a client that is reached through another interface than the VIP's. */
+/*
+ * Creates a container on the node. It acts as a client that is reached through an interface other than the
+ * VIP's.
+ */
 static void create_container(void)
 {
     bed_enter(bed_hosts[NODE]);

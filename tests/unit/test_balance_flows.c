@@ -67,7 +67,10 @@ static void test_backend_replies_keep_udp_flow_alive(void **state)
     (void)close(fd);
 }
 
-/* Otherwise changing pools of backends would fill the maps of counters. */
+/*
+ * The counters of a removed backend must be deleted, or frequent changes of backends would fill the eBPF
+ * maps that hold the counters.
+ */
 static void test_removed_backend_leaves_no_counters(void **state)
 {
     for (uint16_t i = 0; i < 8; i++) {
@@ -91,7 +94,10 @@ static void test_removed_backend_leaves_no_counters(void **state)
     assert_int_equal(read_backend_counts(1).total, others);
 }
 
-/* The server sends first after the restart, so only the inherited flow identifies the client. */
+/*
+ * After the restart the server sends first, so the client can be identified only from the flow entry that
+ * the previous daemon has left.
+ */
 static void test_flows_survive_daemon_restart(void **state)
 {
     const struct addr all[] = {vips[0].addr, vips[1].addr};
@@ -101,7 +107,7 @@ static void test_flows_survive_daemon_restart(void **state)
     bed_enter(bed_hosts[NODE]);
     (void)balance_close(balance, false);
     assert_done(fence_close(fence, false));
-    assert_true(bed_transfer_byte(peer.fd, fd)); /* The programs forward without a daemon. */
+    assert_true(bed_transfer_byte(peer.fd, fd)); /* The eBPF programs keep forwarding without a daemon. */
     balance_inherit_maps(&earlier);
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, all, 2));
@@ -119,7 +125,10 @@ static void test_flows_survive_daemon_restart(void **state)
     (void)close(peer.fd);
 }
 
-/* A node that had received a flow only when it began would consider it idle. */
+/*
+ * An active flow must be sent to the other nodes again from time to time. If they received it only when it
+ * began, they would consider it idle.
+ */
 static void test_active_flow_is_reported_periodically(void **state)
 {
     static struct flow_list news;
@@ -191,8 +200,10 @@ static void stop_next_owner(void)
     (void)fence_close(other_fence, true);
 }
 
-/* In a planned move, the client sends while no node has the VIP, and gets no announcement from the next
- * owner. */
+/*
+ * During a planned move, the client sends while no node has the VIP, and gets no ARP or ND announcement from
+ * the next owner.
+ */
 static void test_packets_for_moved_vip_are_passed_to_next_owner(void **state)
 {
     static struct flow_list news;
@@ -236,8 +247,10 @@ static void test_packets_for_moved_vip_are_passed_to_next_owner(void **state)
     stop_next_owner();
 }
 
-/* The VIPs move from NODE to a host that has received their flows, while one backend is drained. The servers
- * send first. */
+/*
+ * The VIPs move from NODE to a host that has received their flows, while one backend is drained. After the
+ * move, the servers send before the clients do.
+ */
 static void test_connections_survive_vip_move(void **state)
 {
     static struct flow_list news, all;
@@ -292,7 +305,10 @@ static void test_closed_connections_are_not_counted(void **state)
     assert_int_equal(read_backend_counts(backend).total, 1);
 }
 
-/* Another node has held the VIP meanwhile and has sent all its open flows, without this one. */
+/*
+ * Another node has held the VIP in the meantime, and has sent all its open flows to this node. The test's
+ * flow was not among them, so it has ended.
+ */
 static void test_flows_that_ended_on_another_owner_are_not_counted(void **state)
 {
     static struct flow_list all;
@@ -335,8 +351,10 @@ static void test_flow_survives_eviction_of_its_reply_entry(void **state)
     (void)close(peer.fd);
 }
 
-/* With more flows than the map holds, idle ones are evicted. Their clients get the same backend again, and
- * new clients are served. */
+/*
+ * When there are more flows than the eBPF map holds, idle flows are evicted. Their clients get the same
+ * backend again, and new clients are served.
+ */
 static void test_full_flow_map_evicts_idle_flows(void **state)
 {
     struct flow_copy flows[FLOWS_MAX];
@@ -372,8 +390,10 @@ static void test_full_flow_map_evicts_idle_flows(void **state)
     (void)close(peer.fd);
 }
 
-/* Each CPU may keep free entries of an LRU map for itself. The map's size must allow for that with any number
- * of CPUs. */
+/*
+ * Each CPU may reserve free entries of an LRU map for itself. The map must be large enough to reach its
+ * nominal capacity despite that, with any number of CPUs.
+ */
 static void test_lru_map_evicts_nothing_below_capacity(void **state)
 {
     const uint32_t capacity = 2000;
@@ -407,8 +427,10 @@ static void test_lru_map_evicts_nothing_below_capacity(void **state)
     (void)close(fd);
 }
 
-/* Otherwise a backend would get no new clients once every port had been used. Open connections keep their
- * ports. */
+/*
+ * The NAT source ports of closed connections must be reused, or a backend would get no new clients once
+ * every port had been used. Open connections keep their ports.
+ */
 static void test_ports_of_closed_connections_are_reused(void **state)
 {
     struct flow_copy flows[FLOWS_MAX];
@@ -467,7 +489,7 @@ static void occupy_all_source_ports(const struct balance_service *service, unsig
     }
 }
 
-static void recompute_fair_shares(const struct balance_service *service)
+static void recompute_fair_shares_of_source_ports(const struct balance_service *service)
 {
     size_t known;
     struct balance_count count = {.service = service->id, .at = backends[0].at, .seed = service->seed};
@@ -476,13 +498,16 @@ static void recompute_fair_shares(const struct balance_service *service)
 
 #define OTHER_CLIENTS_N 40
 
-/* While one client has all ports, other clients are still served at their first datagram. */
+/*
+ * While one client occupies all NAT source ports, the very first datagram of another client must still be
+ * forwarded.
+ */
 static void test_one_client_cannot_exhaust_source_ports(void **state)
 {
     const struct sockaddr_in6 vip = bed_make_sockaddr(VIP4, 80);
     char byte;
     occupy_all_source_ports(&services[1], 1, true);
-    recompute_fair_shares(&services[1]);
+    recompute_fair_shares_of_source_ports(&services[1]);
     for (uint16_t i = 0; i < OTHER_CLIENTS_N; i++) {
         int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", (uint16_t)(20000 + i));
         assert_int_equal(sendto(fd, "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
@@ -500,7 +525,7 @@ static void test_several_clients_cannot_exhaust_source_ports(void **state)
 {
     int fd;
     occupy_all_source_ports(&services[0], 16, false);
-    recompute_fair_shares(&services[0]);
+    recompute_fair_shares_of_source_ports(&services[0]);
     for (uint16_t i = 0; i < OTHER_CLIENTS_N; i++) {
         struct bed_peer peer = connect_client_to_vip(VIP4, (uint16_t)(20000 + i), &fd);
         assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));

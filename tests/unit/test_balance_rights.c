@@ -1,5 +1,8 @@
-/* Tests that the kernel loads the programs of io/fence and io/balance with only the daemon's capabilities.
- * Verifiers differ between kernels, so tests/vm/programs also runs this test on Debian's. Needs root. */
+/*
+ * Tests that the kernel loads the eBPF programs of io/fence and io/balance with only the daemon's
+ * capabilities. Verifiers differ between kernels, so tests/vm/programs also runs this test on Debian's
+ * kernels. Needs root.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +15,7 @@
 #include "io/balance/private.h"
 #include "io/process/privilege.h"
 
-static void test_programs_load_with_daemon_capabilities(void **state)
+static void test_ebpf_programs_load_with_daemon_capabilities(void **state)
 {
     struct balance_tables earlier;
     struct fence *fence = NULL;
@@ -26,7 +29,10 @@ static void test_programs_load_with_daemon_capabilities(void **state)
     if (balance_open(&balance, fence, &earlier) != 0) {
         fail_msg("%s", fence_error());
     }
-    /* balance_open() also succeeds without the cgroup programs, so their links are checked here. */
+    /*
+     * balance_open() succeeds even if it cannot attach the cgroup eBPF programs, so their BPF links are
+     * checked here.
+     */
     for (int i = 0; i < LOCAL_PROGRAMS_N; i++) {
         assert_true(balance->cgroup_links[i] > 0);
     }
@@ -37,7 +43,7 @@ static void test_programs_load_with_daemon_capabilities(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_programs_load_with_daemon_capabilities)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ebpf_programs_load_with_daemon_capabilities)};
     const char *missing = bed_missing();
     if (missing) {
         print_message("SKIPPED: %s\n", missing);

@@ -67,8 +67,11 @@ static void test_udp_reaches_all_backends_and_gets_replies(void **state)
     }
 }
 
-/* Clients of NTP, SIP and IKE send from the service's port. The backend's replies are then addressed to a
- * port of the VIP that has a service. The same happens if a flow is assigned such a port. */
+/*
+ * Clients of NTP, SIP and IKE use the service's port as their source port. The backend's replies are then
+ * addressed to a port of the VIP that has a service, and must still be recognised as replies. The same
+ * happens if NAT assigns such a port to a flow.
+ */
 static void test_client_may_use_service_port_as_source(void **state)
 {
     for (unsigned family = 0; family < 2; family++) {
@@ -313,7 +316,10 @@ static void test_foreign_tc_filters_cannot_intercept_service_packets(void **stat
 #define TCX_ATTACH_TYPE(side) ((enum bpf_attach_type)(46 + (side)))
 #define TCX_FLAG_BEFORE (1u << 3)
 
-/* Container networks attach such tcx programs. No tc filter sees a packet that they accept. */
+/*
+ * Container networks attach tcx programs that accept every packet. No tc filter sees a packet that such a
+ * program has accepted.
+ */
 static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **state)
 {
     static const struct bpf_insn accepts[] = {{.code = BPF_ALU64 | BPF_MOV | BPF_K},
@@ -326,7 +332,9 @@ static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **st
     backends[0].at.addr = parse_test_address("10.9.0.2");
     bed_start_server(NODE, 8080);
     apply_services();
-    /* The foreign programs are attached first after vipd's, then before them, which the checks must detect.
+    /*
+     * In the first iteration the foreign tcx programs are attached after vipd's. In the second they are
+     * attached before vipd's, and vipd must detect that.
      */
     for (unsigned i = 0; i < 2; i++) {
         bed_enter(bed_hosts[NODE]);
@@ -375,7 +383,10 @@ static void test_node_without_vip_forwards_nothing(void **state)
 {
     const struct addr all[] = {vips[0].addr, vips[1].addr};
     assert_connection_works(VIP4, 20000);
-    /* The packet fence's set of VIPs overrides the map `places`. */
+    /*
+     * The packet fence's set of local VIPs overrides the VIP states in the load balancer's eBPF map
+     * `places`.
+     */
     assert_done(fence_vips_here(fence, all, 2, false));
     assert_connection_gets_no_reply(VIP4, 20001);
     assert_connection_gets_no_reply(VIP6, 20001);
@@ -396,7 +407,7 @@ static void test_expired_lease_stops_forwarding(void **state)
     assert_connection_gets_no_reply(VIP6, 20001);
     assert_int_equal(send(fd, "x", 1, MSG_NOSIGNAL), 1);
     assert_false(bed_wait_readable(peer.fd, SILENCE_MS));
-    /* The load balancer checks the lease itself, even without the packet fence before it. */
+    /* The load balancer checks the lease itself, even if the packet fence does not run before it. */
     bed_enter(bed_hosts[NODE]);
     assert_done(fence_detach(fence, "eth0"));
     assert_connection_gets_no_reply(VIP4, 20002);
@@ -420,8 +431,11 @@ static void test_frame_for_another_host_is_ignored(void **state)
     assert_connection_gets_no_reply(VIP6, 20001);
 }
 
-/* The host's own stack must not get the packets either, because it would reset the connection. */
-static void test_clients_get_no_reply_between_two_owners(void **state)
+/*
+ * While the VIP is between two owners, the host's own TCP stack must not get the packets either, because it
+ * would reset the connection.
+ */
+static void test_clients_get_no_reply_while_vip_is_between_two_owners(void **state)
 {
     bed_enter(bed_hosts[NODE]);
     ASSERT_BALANCE_OK(balance_set_vip_state(balance, &vips[0].addr, BALANCE_IN_TRANSITION));
@@ -430,7 +444,7 @@ static void test_clients_get_no_reply_between_two_owners(void **state)
     assert_connection_works(VIP4, 20002);
 }
 
-static int load_with_dropped_privileges(const char **ret_missing)
+static int load_ebpf_programs_with_dropped_privileges(const char **ret_missing)
 {
     struct fence *own_fence = NULL;
     struct balance *own = NULL;
@@ -449,14 +463,14 @@ static int load_with_dropped_privileges(const char **ret_missing)
     return balance_open(&own, own_fence, NULL);
 }
 
-/* A child process drops its privileges to those of src/daemon/vipd.service.in and loads the programs. */
-static void test_programs_load_with_systemd_unit_privileges(void **state)
+/* A child process drops its privileges to those of src/daemon/vipd.service.in and loads the eBPF programs. */
+static void test_ebpf_programs_load_with_systemd_unit_privileges(void **state)
 {
     int status;
     pid_t pid = fork();
     if (pid == 0) {
         const char *missing = "";
-        int err = load_with_dropped_privileges(&missing);
+        int err = load_ebpf_programs_with_dropped_privileges(&missing);
         if (err != 0) {
             print_message("%d: %s %s %s\n", err, missing, fence_error(), fence_error());
         }
@@ -488,7 +502,7 @@ static void test_priority_tagged_frames_are_forwarded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_programs_load_with_systemd_unit_privileges),
+        cmocka_unit_test(test_ebpf_programs_load_with_systemd_unit_privileges),
         WIRE_TEST(test_tcp_reaches_all_backends_and_gets_replies),
         WIRE_TEST(test_udp_reaches_all_backends_and_gets_replies),
         WIRE_TEST(test_client_may_use_service_port_as_source),
@@ -506,7 +520,7 @@ int main(void)
         WIRE_TEST(test_node_without_vip_forwards_nothing),
         WIRE_TEST(test_expired_lease_stops_forwarding),
         WIRE_TEST(test_frame_for_another_host_is_ignored),
-        WIRE_TEST(test_clients_get_no_reply_between_two_owners),
+        WIRE_TEST(test_clients_get_no_reply_while_vip_is_between_two_owners),
     };
     return RUN_BALANCE_TESTS(tests);
 }

@@ -1,5 +1,7 @@
-/* Tests of routed VIPs: the parser of BIRD's session lines, BIRD's configuration file, and the metric by
- * which routers prefer a VIP's later owner. */
+/*
+ * Tests VIPs that are announced by BGP: the parser of BIRD's session lines, the generated configuration file
+ * for BIRD, and the route metric that makes routers prefer a VIP's new owner to its previous one.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -90,7 +92,10 @@ static void test_later_owner_gets_lower_metric(void **state)
         if (status == NODE_ADMITTED) {
             continue;
         }
-        /* Node 0 was fenced at the move, and may keep announcing its route for as long as its BIRD runs. */
+        /*
+         * Node 0 was fenced in the same log entry that moved the VIP. It may keep announcing its route for
+         * as long as its BIRD runs.
+         */
         table->nodes[0].status = status;
         table->nodes[0].fence = 101;
         assert_true(bgp_compute_route_metric(table, &vip) < BGP_METRIC_URGENT);
@@ -111,8 +116,10 @@ static struct node make_bgp_node(const char *address, bool draining)
     return node;
 }
 
-/* Only eligible nodes in the owner's subnet announce the VIP, because they must be able to forward to the
- * owner the packets that only the owner can handle. */
+/*
+ * Only eligible nodes in the owner's subnet announce the VIP. Some packets can be handled only by the owner,
+ * and an announcing node must be able to forward those to it.
+ */
 static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);

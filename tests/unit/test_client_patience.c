@@ -20,14 +20,20 @@
 #define WEEK_MS (7 * 24 * HOUR_MS)
 #define YEAR_S (365 * 24 * 3600)
 
-/* This is the simulated CLOCK_BOOTTIME. It advances only in pauses, and when a poll() times out. */
+/*
+ * This is the simulated CLOCK_BOOTTIME. It advances only while the client pauses between attempts, and when
+ * a poll() times out.
+ */
 static atomic_llong elapsed_ms;
 
 /* This offset is added to the wall clock. It changes its sign on every read, so the wall clock jumps back and
  * forth. */
 static atomic_llong wall_clock_offset_s;
 
-/* If this is set, the next pause stops this test daemon, which is not restarted. */
+/*
+ * If this points to a test daemon, that daemon is stopped during the client's next pause, and is not
+ * restarted.
+ */
 static struct bench *daemon_to_stop;
 
 /* This function and poll() below override those of libc for the whole test program. */
@@ -99,8 +105,10 @@ static void test_call_keeps_retrying_for_a_week(void **state)
     vipd_client_close(client);
 }
 
-/* A waiting caller gets the error that the daemon is gone, instead of the last reply that the daemon has
- * sent. */
+/*
+ * If the daemon stops while a caller waits, the caller gets an error saying that the daemon is gone, and not
+ * the daemon's last reply.
+ */
 static void test_wait_ends_when_daemon_stays_down(void **state)
 {
     struct bench *bench = *state;
@@ -148,8 +156,10 @@ static void test_outcome_is_unknown_after_session_eviction(void **state)
     vipd_client_close(client);
 }
 
-/* A client sends its first change before it knows the log index. The outcome is still reported as unknown if
- * the reply is lost and the client's session is evicted. */
+/*
+ * A client sends its first change before it knows the cluster's Raft log index. If the reply is lost and the
+ * client's session is evicted, the outcome must still be reported as unknown.
+ */
 static void test_outcome_of_first_change_is_unknown_after_session_eviction(void **state)
 {
     struct bench *bench = *state;
@@ -185,8 +195,10 @@ static void test_change_succeeds_after_client_was_idle_for_a_week(void **state)
     vipd_client_close(client);
 }
 
-/* If the daemon does not reply to the preceding index query, it never reads the change, so the change has
- * certainly not happened. */
+/*
+ * The client sends a query for the log index ahead of the change. If the daemon does not reply to that
+ * query, it never reads the change, so the change has certainly not happened.
+ */
 static void test_timeout_before_daemon_reads_change_is_a_definite_failure(void **state)
 {
     struct bench *bench = *state;

@@ -53,7 +53,7 @@ static uint64_t pick_random_term(void)
 {
     uint64_t term = consensus_term(server.consensus);
 
-    /* A joining server accepts any term, so it gets none that is far ahead. */
+    /* A joining server would accept any term, so the test sends it no term that is far ahead. */
     uint64_t choice;
     if (server.joins) {
         choice = 2 + random_below(14);
@@ -79,7 +79,7 @@ static uint64_t pick_random_index(void)
 {
     uint64_t last = consensus_last_index(server.consensus);
 
-    /* A joining server accepts any index, so it does not get the highest one. */
+    /* A joining server would accept any index, so the test does not send it the highest one. */
     uint64_t choice;
     if (server.joins) {
         choice = 1 + random_below(15);

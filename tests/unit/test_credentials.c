@@ -1,4 +1,7 @@
-/* Tests of daemon/cluster/credentials and its users: whom a node trusts, and which invitations are valid. */
+/*
+ * Tests daemon/cluster/credentials and the modules that use it: which peers a node trusts, and which
+ * invitations are valid.
+ */
 
 #include <dirent.h>
 #include <setjmp.h>
@@ -57,7 +60,9 @@ static int remove_member(void **state)
     return err;
 }
 
-/* Returns the voters that the member would name to a joining node, and then turns the bed into such a node.
+/*
+ * Returns the hello message in which this member would list the voters for a joining node. Then clears the
+ * table, so that the fixture can act as that joining node.
  */
 static struct hello list_voters_and_clear_table(struct daemon_bed *bed)
 {
@@ -86,7 +91,7 @@ static void test_joining_node_trusts_only_the_named_voters(void **state)
     assert_true(credentials_is_unknown_peer(credentials, 9));
 }
 
-static void test_no_voter_is_named_while_one_lacks_a_credential(void **state)
+static void test_voter_list_for_joining_node_is_empty_while_a_voter_lacks_a_credential(void **state)
 {
     struct daemon_bed *bed = *state;
 
@@ -130,7 +135,10 @@ static void test_cluster_key_alone_excludes_no_node(void **state)
     assert_int_equal(bed->exit_status, DAEMON_UNWANTED);
 }
 
-/* Whoever controlled a removed member may have the invitations of others. */
+/*
+ * Removing a member invalidates all invitations, because whoever controlled that member may have obtained
+ * invitations meant for other hosts.
+ */
 static void test_removal_invalidates_all_invitations(void **state)
 {
     struct daemon_bed *bed = *state;
@@ -144,11 +152,14 @@ static void test_removal_invalidates_all_invitations(void **state)
         table->nodes[4] = (struct node){.used = true, .id = table->next_id++};
         assert_true(credentials_verify_invitation(credentials, &invitation));
 
-        /* Versions that write format 2 do not sign the removals. */
+        /*
+         * In table format 2, an invitation's signature does not cover the removals of members, so the
+         * invitation stays valid.
+         */
         table->nodes[4].removing = true;
         assert_int_equal(credentials_verify_invitation(credentials, &invitation), table->format < 3);
 
-        /* An invitation from the time of the removal stays valid when the removal is complete. */
+        /* An invitation that was signed during the removal stays valid after the removal is complete. */
         assert_int_equal(credentials_sign_invitation(credentials, &invitation), 0);
         table->nodes[4].used = false;
         assert_true(credentials_verify_invitation(credentials, &invitation));
@@ -206,7 +217,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_joining_node_trusts_only_the_named_voters, create_member,
                                         remove_member),
-        cmocka_unit_test_setup_teardown(test_no_voter_is_named_while_one_lacks_a_credential, create_member,
+        cmocka_unit_test_setup_teardown(test_voter_list_for_joining_node_is_empty_while_a_voter_lacks_a_credential, create_member,
                                         remove_member),
         cmocka_unit_test_setup_teardown(test_cluster_key_alone_excludes_no_node, create_member,
                                         remove_member),

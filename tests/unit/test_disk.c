@@ -1,5 +1,7 @@
-/* Tests ownership/disk.c: a voter that cannot write to its disk does not count for the majority that would
- * be left after a loss. */
+/*
+ * Tests ownership/disk.c. When the leader predicts whether a majority would remain after the loss of a node,
+ * it must not count voters that cannot write to their disks.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +35,7 @@ static int tear_down_core(void **state)
     return 0;
 }
 
-static void receive_disk_state_from_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
+static void receive_disk_state_from_node_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
 {
     struct heartbeat beat = bed_beat(bed, NODE_C);
 
@@ -43,29 +45,29 @@ static void receive_disk_state_from_c(struct bed *bed, uint32_t writing_ms, uint
     bed_hear(bed, &beat);
 }
 
-static bool cluster_survives_loss_of_b(const struct bed *bed)
+static bool cluster_survives_loss_of_node_b(const struct bed *bed)
 {
     return standing_find_survivors(bed->core, 1ull << NODE_B, bed->now).has_quorum;
 }
 
-static void test_voter_with_a_dead_disk_does_not_count(void **state)
+static void test_voter_with_a_dead_disk_does_not_count_towards_the_majority(void **state)
 {
     struct bed *bed = *state;
 
-    receive_disk_state_from_c(bed, 5000, 0, 0);
-    assert_true(cluster_survives_loss_of_b(bed));
-    receive_disk_state_from_c(bed, 12900, 0, 0);
-    assert_false(cluster_survives_loss_of_b(bed));
+    receive_disk_state_from_node_c(bed, 5000, 0, 0);
+    assert_true(cluster_survives_loss_of_node_b(bed));
+    receive_disk_state_from_node_c(bed, 12900, 0, 0);
+    assert_false(cluster_survives_loss_of_node_b(bed));
 }
 
-static void test_slow_disk_may_take_several_syncs_for_a_write(void **state)
+static void test_slow_disk_counts_as_dead_only_after_several_sync_times(void **state)
 {
     struct bed *bed = *state;
 
-    receive_disk_state_from_c(bed, 12900, 5000, 0);
-    assert_true(cluster_survives_loss_of_b(bed));
-    receive_disk_state_from_c(bed, 25000, 5000, 0);
-    assert_false(cluster_survives_loss_of_b(bed));
+    receive_disk_state_from_node_c(bed, 12900, 5000, 0);
+    assert_true(cluster_survives_loss_of_node_b(bed));
+    receive_disk_state_from_node_c(bed, 25000, 5000, 0);
+    assert_false(cluster_survives_loss_of_node_b(bed));
 }
 
 static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **state)
@@ -77,8 +79,8 @@ static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **s
 
     assert_false(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
 
-    receive_disk_state_from_c(bed, 0, 0, EROFS);
-    assert_false(cluster_survives_loss_of_b(bed));
+    receive_disk_state_from_node_c(bed, 0, 0, EROFS);
+    assert_false(cluster_survives_loss_of_node_b(bed));
     assert_true(core_maintenance_unsafe(bed->core, NODE_B, bed->now, &scratch, moves, why));
     assert_string_equal(why, "without b no majority of the voters would be left: c cannot write to its disk");
 }
@@ -86,9 +88,9 @@ static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count, set_up_leader,
+        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count_towards_the_majority, set_up_leader,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_slow_disk_may_take_several_syncs_for_a_write, set_up_leader,
+        cmocka_unit_test_setup_teardown(test_slow_disk_counts_as_dead_only_after_several_sync_times, set_up_leader,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_maintenance_is_unsafe_while_another_voter_cannot_write,
                                         set_up_leader, tear_down_core),

@@ -1,4 +1,7 @@
-/* Tests wire/flows.c: flows and marks survive encoding and decoding, and malformed datagrams are rejected. */
+/*
+ * Tests wire/flows.c: flows and marks (the datagrams that query how many flow datagrams have arrived)
+ * survive encoding and decoding, and malformed datagrams are rejected.
+ */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -101,7 +104,7 @@ static void test_updates_of_one_flow_are_coalesced(void **state)
     one.begins = other.begins = false;
     assert_int_equal(flows_queue_update(flows, 3, &other), 3);
     old.ended = one.ended = true;
-    /* This flow was sent before, so its end must be sent, too. */
+    /* This flow was already sent to the other nodes, so they must also be sent its end. */
     assert_int_equal(flows_queue_update(flows, 3, &old), 3);
     assert_true(flows[2].ended);
     /* This flow has ended before it was ever sent, so it is dropped. */
@@ -109,7 +112,7 @@ static void test_updates_of_one_flow_are_coalesced(void **state)
     /* The remaining flows keep their order. */
     assert_int_equal(flows[0].client.port, other.client.port);
     assert_int_equal(flows[1].client.port, old.client.port);
-    /* The dropped flow has no entry to replace, so it is appended. */
+    /* The flow that was dropped above has no entry left to update, so it is appended. */
     assert_int_equal(flows_queue_update(flows, 2, &one), 3);
 }
 

@@ -68,7 +68,7 @@ static void test_oversized_output_gives_empty_result(void **state)
     assert_true(n_done_calls == 1 && result_len == 0);
 }
 
-static void test_abandoned_job_does_not_call_done(void **state)
+static void test_abandoned_job_does_not_run_its_completion_callback(void **state)
 {
     run_forked_job(write_endless_output, true);
     assert_int_equal(n_done_calls, 0);
@@ -80,7 +80,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_child_sees_memory_as_of_the_fork),
         cmocka_unit_test(test_oversized_output_gives_empty_result),
-        cmocka_unit_test(test_abandoned_job_does_not_call_done),
+        cmocka_unit_test(test_abandoned_job_does_not_run_its_completion_callback),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

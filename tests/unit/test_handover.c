@@ -16,8 +16,10 @@
 
 static uint64_t c_applied; /* the applied index that node c reports; node b is always up to date */
 
-/* Advances the time by `ms`, with heartbeats from b and c and acks from b. Returns how many removals of
- * addresses the core has requested meanwhile. */
+/*
+ * Advances the time by `ms`, with heartbeats from nodes b and c and acks from b. Returns how many address
+ * removals the ownership state machine has requested meanwhile.
+ */
 static unsigned run_cluster_for_ms(struct bed *bed, uint64_t ms)
 {
     unsigned n_removals = 0;
@@ -62,7 +64,7 @@ static int tear_down_core(void **state)
     return 0;
 }
 
-static void move_first_vip_to_c(struct bed *bed)
+static void move_first_vip_to_node_c(struct bed *bed)
 {
     bed_move(bed, 0, NODE_C);
     bed_applied(bed);
@@ -72,7 +74,7 @@ static void test_vip_stays_until_next_owner_has_applied_the_move(void **state)
 {
     struct bed *bed = *state;
 
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL) + run_cluster_for_ms(bed, 5000), 0);
     assert_true(core_may_hold(bed->core, 0, bed->now));
     assert_true(bed->core->agent.told.hands_over);
@@ -87,7 +89,7 @@ static void test_wait_for_next_owner_times_out(void **state)
 {
     struct bed *bed = *state;
 
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     assert_int_equal(run_cluster_for_ms(bed, HANDOVER_MAX / MS - 100), 0);
     assert_true(run_cluster_for_ms(bed, 200) > 0);
 }
@@ -96,7 +98,7 @@ static void test_later_planned_move_waits_for_an_earlier_one(void **state)
 {
     struct bed *bed = *state;
 
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     bed_move(bed, 1, NODE_B);
     assert_int_equal(run_cluster_for_ms(bed, 1000), 0);
 }
@@ -105,7 +107,7 @@ static void test_move_after_a_fault_ends_the_wait_for_next_owner(void **state)
 {
     struct bed *bed = *state;
 
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     bed_move(bed, 1, NODE_B);
     bed->table->vips[1].reason = REASON_HEALTH;
     bed_applied(bed);
@@ -116,19 +118,19 @@ static void test_waiting_vip_is_removed_when_the_lease_ends(void **state)
 {
     struct bed *bed = *state;
 
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     bed->now = bed->core->agent.lease_end;
     assert_false(core_may_hold(bed->core, 0, bed->now));
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
 }
 
-static void test_vip_is_released_at_once_in_an_older_format(void **state)
+static void test_vip_is_released_at_once_in_an_older_table_format(void **state)
 {
     struct bed *bed = *state;
 
     bed->table->format = HANDOVER_FORMAT - 1;
-    move_first_vip_to_c(bed);
+    move_first_vip_to_node_c(bed);
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
 }
 
@@ -145,7 +147,7 @@ int main(void)
                                         set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_waiting_vip_is_removed_when_the_lease_ends,
                                         set_up_node_with_two_vips, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_vip_is_released_at_once_in_an_older_format,
+        cmocka_unit_test_setup_teardown(test_vip_is_released_at_once_in_an_older_table_format,
                                         set_up_node_with_two_vips, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,7 @@
-/* Tests history entries that several events share. Each event must be readable on its own, forwards and
- * backwards, as long as the table keeps its name. */
+/*
+ * Tests history entries into which several events are packed. Each event must be readable on its own,
+ * forwards and backwards, for as long as the table still stores the name of the event's subject.
+ */
 
 #include <errno.h>
 #include <setjmp.h>
@@ -135,12 +137,13 @@ static void test_events_share_no_entry_unless_many_vips_move(void **state)
     record_bulk_command(2, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
     record_bulk_command(3, HISTORY_NODE_ADD, 3 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_int_equal(table->n_history, 5 * HISTORY_UNPACKED_EVENTS_MAX);
-    table->format = 1; /* Older versions apply the same log, and never share entries. */
+    /* Nodes of older versions apply the same log, and never pack several events into one entry. */
+    table->format = 1;
     record_bulk_command(4, HISTORY_MOVE, 3 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_int_equal(table->n_history, 8 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_all_events_readable();
     for (uint64_t entry = 0; entry < table->n_history; entry++) {
-        /* "vip-" is a prefix of every name, but no complete name. */
+        /* "vip-" is a prefix of every VIP's name, but must not match, because it is not a complete name. */
         assert_false(history_entry_may_mention_name(table, entry, "vip-"));
     }
 }

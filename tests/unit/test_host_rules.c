@@ -13,7 +13,7 @@
 
 #include "io/net/route.h"
 
-static void test_only_single_source_rules_are_read(void **state)
+static void test_only_rules_for_a_single_source_address_are_read(void **state)
 {
     struct host_rules rules, second_read;
     (void)state;
@@ -31,8 +31,10 @@ static void test_only_single_source_rules_are_read(void **state)
     sh("ip route add 10.1.0.0/24 dev v1 table 102 && ip route add default via 10.1.0.9 table 102 && ip rule "
        "add from 10.1.0.1 lookup 102 pref 900 &&"
        " ip -6 rule add from fd01::1 lookup 100000 && ip -6 route add default via fd01::9 table 100000");
-    /* vipd copies none of the following rules: each has other selectors, has no separate table, or is vipd's
-     * own. */
+    /*
+     * vipd copies none of the following rules for VIPs. Each one selects more than a single source address,
+     * does not look up a table other than main, or was added by vipd itself.
+     */
     sh("ip rule add from 10.1.0.0/24 lookup 102 && ip rule add from 10.1.0.1 to 10.9.0.0/16 lookup 102 && ip "
        "rule add from 10.1.0.1 fwmark 1 lookup 102 &&"
        " ip rule add from 10.1.0.1 iif v1 lookup 102 && ip rule add not from 10.1.0.1 lookup 102 && ip rule "
@@ -41,7 +43,10 @@ static void test_only_single_source_rules_are_read(void **state)
        "add from 10.1.0.1 ipproto tcp lookup 102");
     assert_int_equal(host_rules_read(&rules), 0);
     assert_int_equal(rules.n, 2);
-    /* Four rules select a single source address and a separate table, but have further selectors. */
+    /*
+     * Four rules are listed as skipped: they select a single source address and a table other than main, but
+     * have further selectors.
+     */
     assert_int_equal(rules.n_left, 4);
     assert_int_equal(rules.left[0].rule.table, 102);
     assert_int_equal(rules.left[0].ifindex, if_nametoindex("v1"));
@@ -65,7 +70,7 @@ static void test_only_single_source_rules_are_read(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_single_source_rules_are_read),
+        cmocka_unit_test(test_only_rules_for_a_single_source_address_are_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

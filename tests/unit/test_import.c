@@ -5,7 +5,7 @@
  *     --- &NAME                 a file that the input files may include
  *     --- notes                 the expected notes, each as "file:line: keyword: severity"
  *     --- document              the expected document, without comments other than rows for the user to
- * complete
+ *                               complete
  *     --- programs              the expected generated files; this section is optional
  *
  * Each document must also be accepted by vipd's own reader. If a section differs, the actual output is
@@ -417,7 +417,10 @@ static void test_empty_binary_and_oversized_files_are_rejected(void **state)
     assert_import_fails_at_line(large, sizeof large, 0);
 }
 
-/* VIPS_MAX addresses are imported without a note. With one address more, the import fails with one note. */
+/*
+ * VIPS_MAX addresses are imported without a note to the user. With one address more, the import fails with
+ * one note.
+ */
 static void test_import_fails_only_above_vip_limit(void **state)
 {
     static char text[TEXT_SIZE * 2];
@@ -488,7 +491,10 @@ static void test_mail_relay_and_script_user_are_imported(void **state)
     import_add_file(import, "a", "a.conf", CONFIG, sizeof CONFIG - 1);
     assert_true(import_finish(import));
     assert_node_file_contains(import, "notify: {relay: \"smtp://mail\\\\x:25\"}\n");
-    /* The systemd unit runs the program as root, so the note must warn about the file's owner. */
+    /*
+     * The systemd unit runs the program as root, so the importer's note must warn about the owner of the
+     * program's file.
+     */
     assert_note_contains(import, "user", "has to belong to root");
     import_free(import);
 }

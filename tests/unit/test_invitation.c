@@ -53,7 +53,9 @@ static void test_invitation_survives_format_and_parse(void **state)
             assert_int_equal(invitation_parse(text, &parsed), 0);
             assert_memory_equal(&original, &parsed, sizeof original);
 
-            /* Format 4 adds the fingerprints. The signature gets a realistic length. */
+            /*
+             * Invitations of format 4 also contain fingerprints. The signature is given a realistic length.
+             */
             original.proves = true;
             original.proof_len = (uint8_t)(PROOF_MAX - name_len % 4);
             memset(original.prints, 0xa5, n * sizeof original.prints[0]);

@@ -1,5 +1,7 @@
-/* Tests journal_wait_until_read() against a socket that stands in for systemd-journald. journald looks up the
- * sender when it reads a message, so a process must not exit before then. */
+/*
+ * Tests journal_wait_until_read() against a socket that stands in for systemd-journald. journald looks up
+ * the sending process when it reads a message, so a process must not exit before its messages are read.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -93,7 +95,10 @@ static void test_exiting_process_waits_until_the_journal_has_read(void **state)
     /* The alarm fails the test if the child keeps waiting after its messages have been read. */
     alarm(LONG_TIMEOUT_MS / 2000);
     assert_int_equal(recv(journal.fd, text, sizeof text, 0), 12);
-    /* MSG_PEEK leaves the child's empty entry in the queue, so the child must still be waiting. */
+    /*
+     * The child's last message is an empty log entry. MSG_PEEK leaves it in the queue, so the child must
+     * still be waiting.
+     */
     assert_int_equal(recv(journal.fd, text, sizeof text, MSG_PEEK), 1);
     assert_int_equal(text[0], '\n');
     assert_int_equal(wait_until_process_is_not_running(child), 'S');

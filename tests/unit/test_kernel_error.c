@@ -1,4 +1,6 @@
-/* These tests cover the list of kernel errors that a node reports. */
+/*
+ * Tests the list in which a node reports the kernel's errors about the addresses, routes and rules of VIPs.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,7 +30,7 @@ static void test_repeated_error_changes_nothing(void **state)
     assert_true(kernel_errors_equal(&errors, &(struct kernel_errors){0}));
 }
 
-static void test_only_route_errors_displace_others(void **state)
+static void test_only_route_errors_displace_older_errors_from_a_full_list(void **state)
 {
     struct kernel_errors errors = {0};
     const struct addr oldest = make_vip_address(0);
@@ -49,7 +51,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_repeated_error_changes_nothing),
-        cmocka_unit_test(test_only_route_errors_displace_others),
+        cmocka_unit_test(test_only_route_errors_displace_older_errors_from_a_full_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

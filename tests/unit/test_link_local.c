@@ -40,7 +40,7 @@ static void assert_route_lookup_contains(const char *destination, const char *ex
     }
 }
 
-static void test_each_kind_of_route_is_copied_with_own_source(void **state)
+static void test_each_kind_of_route_is_copied_with_the_hosts_source_address(void **state)
 {
     (void)state;
     if (!netns_available()) {
@@ -104,7 +104,7 @@ static void test_deprecated_host_address_is_preferred_to_vip(void **state)
     assert_route_lookup_contains("2001:db8::1", "src fd00::9");
 }
 
-static void test_too_many_routes_remove_all_copies(void **state)
+static void test_all_route_copies_are_removed_if_there_are_too_many_routes(void **state)
 {
     (void)state;
     if (!netns_available()) {
@@ -155,9 +155,9 @@ static void test_monitor_ignores_own_route_changes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_kind_of_route_is_copied_with_own_source),
+        cmocka_unit_test(test_each_kind_of_route_is_copied_with_the_hosts_source_address),
         cmocka_unit_test(test_deprecated_host_address_is_preferred_to_vip),
-        cmocka_unit_test(test_too_many_routes_remove_all_copies),
+        cmocka_unit_test(test_all_route_copies_are_removed_if_there_are_too_many_routes),
         cmocka_unit_test(test_disabling_ipv6_removes_the_rules),
         cmocka_unit_test(test_monitor_ignores_own_route_changes),
     };

@@ -1,5 +1,7 @@
-/* Tests against the real kernel of a VIP's prefix length, scope and position in the address list, and of
- * their correction by netlink_convert(). */
+/*
+ * Tests the form of a VIP's address in the real kernel: its prefix length, its scope and its position in the
+ * interface's address list. Also tests that netlink_convert() corrects a wrong form.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -68,7 +70,7 @@ static struct netlink_item add_vip(const char *text, bool with_subnet_length)
     return item;
 }
 
-static enum netlink_form sync_and_check_form(const struct netlink_item *item)
+static enum netlink_form sync_cache_and_check_address_form(const struct netlink_item *item)
 {
     assert_int_equal(netlink_sync(netlink), 0);
     return netlink_check_form(netlink, item);
@@ -76,10 +78,10 @@ static enum netlink_form sync_and_check_form(const struct netlink_item *item)
 
 static void convert_and_assert_correct_form(struct netlink_item *item)
 {
-    assert_int_equal(sync_and_check_form(item), NETLINK_FORM_NEEDS_CONVERTING);
+    assert_int_equal(sync_cache_and_check_address_form(item), NETLINK_FORM_NEEDS_CONVERTING);
     netlink_convert(netlink, item, LIFETIME_S);
     assert_int_equal(item->result, 0);
-    assert_int_equal(sync_and_check_form(item), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_check_address_form(item), NETLINK_FORM_CORRECT);
     assert_false(says("ip -4 addr show dev v0", "peer"));
 }
 
@@ -90,10 +92,10 @@ static void test_vip_is_listed_after_the_hosts_address(void **state)
 
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.50/32 scope global"));
-    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr add 10.1.0.1/24 dev v0");
-    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr del 10.0.0.1/24 dev v0");
     assert_true(says(FIRST_ADDRESS, "10.0.0.50/32"));
@@ -112,12 +114,12 @@ static void test_removing_the_primary_vip_keeps_the_others(void **state)
 
     assert_true(says("ip -4 addr show dev v0", "10.0.0.51/24 scope global"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.52/24 scope global"));
-    assert_int_equal(sync_and_check_form(&second), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_check_address_form(&second), NETLINK_FORM_CORRECT);
     assert_int_equal(n_unrouted, 0);
     assert_true(says("cat /proc/sys/net/ipv4/conf/v0/promote_secondaries", "0"));
 }
 
-static void test_hosts_address_takes_the_subnet_over_from_a_vip(void **state)
+static void test_host_address_replaces_a_vip_as_primary_address_of_the_subnet(void **state)
 {
     (void)add_vip("10.0.0.50/24", true);
     sh("ip addr add 10.0.0.1/24 dev v0");
@@ -137,9 +139,11 @@ static void test_flush_keeps_the_hosts_secondary_address(void **state)
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
 }
 
-/* The kernel deletes a route when its source address, or the interface's last address, is gone even for a
- * moment. */
-static void test_conversion_never_removes_the_address(void **state)
+/*
+ * netlink_convert() must not remove the address even for a moment. The kernel deletes a route as soon as its
+ * source address, or the interface's last address, is gone.
+ */
+static void test_changing_a_vips_prefix_length_never_removes_the_address(void **state)
 {
     (void)add_vip("10.0.0.50/24", false);
     sh("ip route add 192.0.2.0/24 dev v0 src 10.0.0.50");
@@ -155,7 +159,7 @@ static void test_conversion_never_removes_the_address(void **state)
     assert_true(says("ip route", "192.0.2.0/24"));
 }
 
-static void test_each_subnet_keeps_one_prefixed_vip_beyond_the_limit(void **state)
+static void test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_subnet(void **state)
 {
     struct netlink_item vips[NETLINK_SUBNET_VIPS_MAX + 3];
     const int n = LENGTH(vips);
@@ -169,14 +173,14 @@ static void test_each_subnet_keeps_one_prefixed_vip_beyond_the_limit(void **stat
         bool shows_subnet = i < NETLINK_SUBNET_VIPS_MAX || i == n - 2;
         assert_int_equal(mirror_find(netlink_mirror(netlink), &vips[i].address.addr)->len,
                          shows_subnet ? 16 : 32);
-        assert_int_equal(sync_and_check_form(&vips[i]), NETLINK_FORM_CORRECT);
+        assert_int_equal(sync_cache_and_check_address_form(&vips[i]), NETLINK_FORM_CORRECT);
     }
 
     assert_int_equal(netlink_address_del(netlink, &vips[n - 2].address.addr), 0);
     convert_and_assert_correct_form(&vips[n - 1]);
 }
 
-static void test_ipv6_vip_is_preferred_only_on_request(void **state)
+static void test_ipv6_vip_is_deprecated_unless_requested_as_preferred(void **state)
 {
     struct netlink_item vip = add_vip("2001:db8::50/64", true);
 
@@ -186,7 +190,7 @@ static void test_ipv6_vip_is_preferred_only_on_request(void **state)
     assert_true(says("ip -6 addr show dev v0 deprecated", "2001:db8::50/64"));
 
     vip.with_subnet_length = false;
-    assert_int_equal(sync_and_check_form(&vip), NETLINK_FORM_NEEDS_REPLACING);
+    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_NEEDS_REPLACING);
 }
 
 int main(void)
@@ -196,15 +200,15 @@ int main(void)
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
         cmocka_unit_test_setup_teardown(test_removing_the_primary_vip_keeps_the_others,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
-        cmocka_unit_test_setup_teardown(test_hosts_address_takes_the_subnet_over_from_a_vip,
+        cmocka_unit_test_setup_teardown(test_host_address_replaces_a_vip_as_primary_address_of_the_subnet,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
         cmocka_unit_test_setup_teardown(test_flush_keeps_the_hosts_secondary_address,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
-        cmocka_unit_test_setup_teardown(test_conversion_never_removes_the_address,
+        cmocka_unit_test_setup_teardown(test_changing_a_vips_prefix_length_never_removes_the_address,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
-        cmocka_unit_test_setup_teardown(test_each_subnet_keeps_one_prefixed_vip_beyond_the_limit,
+        cmocka_unit_test_setup_teardown(test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_subnet,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
-        cmocka_unit_test_setup_teardown(test_ipv6_vip_is_preferred_only_on_request,
+        cmocka_unit_test_setup_teardown(test_ipv6_vip_is_deprecated_unless_requested_as_preferred,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
     };
 

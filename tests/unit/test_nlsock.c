@@ -69,8 +69,10 @@ static bool count_message(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-/* The kernel treats a family without routes as it treats IPv6 under ipv6.disable=1: it dumps all other
- * families. */
+/*
+ * If routes are dumped for an address family that has no routing support, the kernel returns the routes of
+ * all other families. That also happens for IPv6 under ipv6.disable=1.
+ */
 static void test_routes_of_another_family_are_skipped(void **state)
 {
     const struct rtmsg header = {.rtm_family = AF_APPLETALK};
@@ -84,8 +86,10 @@ static void test_routes_of_another_family_are_skipped(void **state)
     assert_int_equal(n_passed_on, 0);
 }
 
-/* Builds the message by which a kernel describes an interface whose first attribute of IFLA_INFO_DATA is
- * 1010. */
+/*
+ * Builds an RTM_NEWLINK message for an interface of the given kind. The first attribute in IFLA_INFO_DATA
+ * has the value 1010, which is a routing table id only if the interface is a VRF.
+ */
 static struct nl_msg *build_link_message(const char *kind)
 {
     const struct ifinfomsg header = {.ifi_index = 7};
@@ -101,7 +105,7 @@ static struct nl_msg *build_link_message(const char *kind)
     return message;
 }
 
-static void test_only_a_vrf_has_a_table(void **state)
+static void test_routing_table_id_is_parsed_only_for_a_vrf(void **state)
 {
     AUTO_NLMSG struct nl_msg *vrf = build_link_message("vrf");
     AUTO_NLMSG struct nl_msg *bridge = build_link_message("bridge");
@@ -134,7 +138,7 @@ int main(void)
         cmocka_unit_test_setup(test_rejected_route_has_the_kernels_message, enter_new_namespace),
         cmocka_unit_test_setup(test_each_request_of_a_batch_has_its_own_result, enter_new_namespace),
         cmocka_unit_test_setup(test_routes_of_another_family_are_skipped, enter_new_namespace),
-        cmocka_unit_test(test_only_a_vrf_has_a_table),
+        cmocka_unit_test(test_routing_table_id_is_parsed_only_for_a_vrf),
         cmocka_unit_test(test_malformed_messages_are_rejected),
     };
 

@@ -1,5 +1,7 @@
-/* These tests cover how a node measures the time for which the VIPs that it acquires had no holder
- * (ownership/outage.c). The cluster has the nodes a, b and c, and the core under test runs on node a. */
+/*
+ * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/outage.c). The
+ * cluster has the nodes a, b and c, and the ownership state machine under test runs on node a.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -71,7 +73,10 @@ static void test_planned_move_counts_as_short_outage(void **state)
     assert_int_equal(count_outages(), 1);
 }
 
-/* Silences node b until the leader has fenced it, and then commits that its lease has ended. */
+/*
+ * Stops node b's heartbeats until the leader has fenced it, and then commits the log entry saying that its
+ * lease has ended.
+ */
 static void simulate_crash_of_node_b(void)
 {
     cluster->silent[1] = true;
@@ -80,7 +85,10 @@ static void simulate_crash_of_node_b(void)
     }
     struct command clear = {.type = COMMAND_CLEAR,
                             .node = {.node = 1, .since = cluster->table->nodes[1].since}};
-    /* The simulated node c does not report its promises, so the test clears node b itself. */
+    /*
+     * The leader cannot tell that b's lease has ended, because the simulated node c does not report its
+     * lease promises. So the test commits that entry itself.
+     */
     cluster_commit(cluster, &clear);
     cluster_pass(cluster, 300);
 }
@@ -179,8 +187,10 @@ static void test_outage_of_deleted_vip_is_not_proposed_forever(void **state)
     cluster_pass(cluster, 5000);
     cluster->table->vips[0].settings.nodes = 0;
     cluster_move_vip(cluster, "web", 0, REASON_NEW);
-    /* The VIP is held again, but the leader still waits for other VIPs that may recover in the same
-     * second. */
+    /*
+     * The VIP is held again, but the leader has not yet recorded the outage. It waits for other VIPs that
+     * may recover in the same second.
+     */
     cluster_pass(cluster, 600);
     cluster->table->vips[0].deleted = true;
     cluster_pass(cluster, 2000);

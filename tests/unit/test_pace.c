@@ -1,5 +1,7 @@
-/* Tests ownership/pace.c and table/timing.c: a change of the timing, during which some nodes use the new
- * timing and others the previous one. */
+/*
+ * Tests ownership/pace.c and table/timing.c: a change of the timing, which is the profile of heartbeat and
+ * lease times. During the change, some nodes use the new timing and others the previous one.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -63,7 +65,10 @@ static void test_ack_carries_the_lease_length_for_the_senders_timing(void **stat
     assert_in_range(request_lease_us(bed, before), 499000, 505000);
     assert_int_equal(request_lease_us(bed, bed->table->applied), FAST_LEASE_NS / 1000);
     bed_at(bed, (bed->now - bed->start) / MS + 520);
-    /* After one promise, node b gets the short lease even though it has not applied the change. */
+    /*
+     * Once the previous timing's promise time has passed, node b gets the short lease even though it has not
+     * applied the change.
+     */
     assert_int_equal(request_lease_us(bed, before), FAST_LEASE_NS / 1000);
 }
 
@@ -76,8 +81,10 @@ static void test_lease_lasts_as_long_as_the_acks_grant(void **state)
     struct answer answer = bed_answer_of(bed, 1);
     time_ns sent = bed->core->agent.sent[answer.seq % SEND_RING];
     time_ns before = bed->core->agent.lease_end;
-    /* An ack without a lease length, as older versions send it, does not count once the timing has
-     * changed. */
+    /*
+     * Older versions send acks without a lease length. Once the timing has changed, such an ack does not
+     * extend the lease.
+     */
     bed_answer(bed, &answer);
     assert_int_equal(bed->core->agent.lease_end, before);
     answer.lease_us = 119000;
@@ -85,7 +92,7 @@ static void test_lease_lasts_as_long_as_the_acks_grant(void **state)
     assert_int_equal(bed->core->agent.lease_end, sent + 119 * MS);
 }
 
-static void test_heartbeats_keep_the_short_interval_just_after_a_change(void **state)
+static void test_heartbeats_keep_the_short_interval_just_after_a_timing_change(void **state)
 {
     struct bed *bed = *state;
 
@@ -94,11 +101,14 @@ static void test_heartbeats_keep_the_short_interval_just_after_a_change(void **s
     assert_int_equal(core_interval(bed->core), 100 * MS);
     bed_at(bed, 6100);
     assert_true(bed->table->timing_change.open);
-    /* A member that is down keeps the change open, but does not keep the interval short. */
+    /*
+     * A member that is down keeps the timing change from completing, but the heartbeat interval grows to its
+     * new value anyway.
+     */
     assert_int_equal(core_interval(bed->core), 500 * MS);
 }
 
-static void test_release_keeps_the_longer_limit_just_after_a_change(void **state)
+static void test_vip_release_keeps_the_longer_timeout_just_after_a_timing_change(void **state)
 {
     struct bed *bed = *state;
 
@@ -109,7 +119,7 @@ static void test_release_keeps_the_longer_limit_just_after_a_change(void **state
     assert_int_equal(pace_get_release_timeout(bed->core, bed->now), core_lease(bed->core));
 }
 
-static void test_restarted_voter_assumes_the_longest_promise(void **state)
+static void test_restarted_voter_assumes_it_has_promised_the_longest_lease(void **state)
 {
     struct bed *bed = *state;
     time_ns now = bed->now + 1000 * MS;
@@ -122,7 +132,9 @@ static void test_restarted_voter_assumes_the_longest_promise(void **state)
     for (int i = 0; i < 3; i++) {
         assert_true(bed->core->voter.promised[i] >= now + 3000 * MS);
     }
-    /* The restarted voter makes no longer promises, even to a node that has not applied the change. */
+    /*
+     * The restarted voter grants only the new, short lease, even to a node that has not applied the change.
+     */
     assert_int_equal(request_lease_us(bed, 1), FAST_LEASE_NS / 1000);
 }
 
@@ -146,7 +158,10 @@ static void test_timing_change_ends_after_all_members_have_applied_it(void **sta
     assert_true(pace_propose_end_of_change(bed->core, bed->now + 4 * 515 * MS, bed->actions));
     assert_int_equal(bed->core->lead.command.timing_done.index, first);
 
-    /* Another change is committed before the end of the first one, which makes that end stale. */
+    /*
+     * A second timing change is committed before the command that completes the first one, so that command
+     * is stale.
+     */
     change_timing_profile(bed, "default");
     done.timing_done.index = first;
     assert_int_equal(bed_apply(bed, &done), OUTCOME_STALE);
@@ -157,7 +172,7 @@ static void test_timing_change_ends_after_all_members_have_applied_it(void **sta
     assert_int_equal(core_get_nodes_on_old_timing(bed->core), 0);
 }
 
-static void test_timing_cannot_change_in_the_first_format(void **state)
+static void test_timing_cannot_change_in_table_format_1(void **state)
 {
     struct bed *bed = *state;
 
@@ -210,15 +225,15 @@ int main(void)
                                         set_up_three_voters, tear_down_core),
         cmocka_unit_test_setup_teardown(test_lease_lasts_as_long_as_the_acks_grant, set_up_three_voters,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_heartbeats_keep_the_short_interval_just_after_a_change,
+        cmocka_unit_test_setup_teardown(test_heartbeats_keep_the_short_interval_just_after_a_timing_change,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_release_keeps_the_longer_limit_just_after_a_change,
+        cmocka_unit_test_setup_teardown(test_vip_release_keeps_the_longer_timeout_just_after_a_timing_change,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_restarted_voter_assumes_the_longest_promise, set_up_three_voters,
+        cmocka_unit_test_setup_teardown(test_restarted_voter_assumes_it_has_promised_the_longest_lease, set_up_three_voters,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_timing_change_ends_after_all_members_have_applied_it,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_timing_cannot_change_in_the_first_format, set_up_three_voters,
+        cmocka_unit_test_setup_teardown(test_timing_cannot_change_in_table_format_1, set_up_three_voters,
                                         tear_down_core),
         cmocka_unit_test(test_invalid_timings_are_rejected_and_profiles_are_valid),
     };

@@ -21,8 +21,11 @@ static enum plan_step explain_placement(int vip, int node)
 #define assert_step(vip, node, step)                                                                         \
     assert_string_equal(plan_step_text(explain_placement(vip, node)), plan_step_text(step))
 
-/* A VIP moves on until the kernel of every node has rejected its address. After that all nodes are equally
- * bad for it, so rebalancing moves it in preference to other VIPs. */
+/*
+ * A VIP whose address a node's kernel rejects moves to the next node, until every node's kernel has rejected
+ * it. After that all nodes are equally bad for this VIP, so rebalancing moves it in preference to other
+ * VIPs.
+ */
 static void test_vip_moves_on_until_every_kernel_rejects_it(void **state)
 {
     cluster(3);
@@ -121,8 +124,10 @@ static void assert_manual_move_obstacle(int vip, int node, enum plan_step step, 
     assert_int_equal(ret, blocking_vip);
 }
 
-/* Asserts the result of plan_barred(), and that pinning the VIP moves it exactly if plan_barred() allows
- * that. */
+/*
+ * Asserts the result of plan_barred() for a manual move. Also asserts that pinning the VIP to the node moves
+ * it there if and only if plan_barred() allows the move.
+ */
 static void assert_pinned_move_result(int vip, int node, enum plan_step step, int blocking_vip)
 {
     assert_manual_move_obstacle(vip, node, step, blocking_vip);

@@ -1,6 +1,8 @@
-/* The planner has a fast path for VIPs that have no constraints and can stay where they are. This test
- * disables the fast path by giving every VIP a rule without effect: to stay apart from a disabled VIP. The
- * planned moves must be the same as with the fast path. */
+/*
+ * The planner has a fast path for VIPs that have no constraints and can stay where they are. This test
+ * disables the fast path by giving every VIP a constraint that has no effect: it must not share a node with
+ * a VIP that is disabled. The planned moves must be the same as with the fast path.
+ */
 
 #include "plan_bed.h"
 
@@ -116,7 +118,7 @@ static void add_random_vip(int slot, uint32_t n_nodes, uint32_t rarity)
     }
 }
 
-static void add_ineffective_apart_rules(void)
+static void add_anti_affinity_rules_without_effect(void)
 {
     int disabled = table.vips_end;
 
@@ -149,7 +151,7 @@ static void test_fast_path_plans_same_moves_as_full_planner(void **state)
         uint32_t ripe_ms = scratch.ripe_ms;
         bool awaits = scratch.awaits;
         memcpy(fast_path_moves, moves, n * sizeof *moves);
-        add_ineffective_apart_rules();
+        add_anti_affinity_rules_without_effect();
         assert_int_equal(plan(), n);
         for (uint32_t k = 0; k < n; k++) {
             assert_move(k, fast_path_moves[k].vip, fast_path_moves[k].to, fast_path_moves[k].reason);

@@ -70,8 +70,10 @@ static void test_group_is_not_split_across_batches(void **state)
     assert_int_equal(portion(), last + 1);
 }
 
-/* The first VIP moves to the node of the last VIP, from which it must be apart. The last VIP must
- * therefore leave in the same batch. */
+/*
+ * The first VIP moves to the node of the last VIP, but an apart-from rule forbids the two to share a node.
+ * The last VIP must therefore leave in the same batch.
+ */
 static void test_displaced_vip_moves_in_same_batch(void **state)
 {
     int last = PORTION + 1;

@@ -20,8 +20,10 @@
 
 static char dir[64];
 
-/* In each case the intended program is right/p. The directory `own` belongs to the other user, and `shared`
- * is sticky and writable by all. */
+/*
+ * In each case the path should lead to the program right/p. The directory `own` belongs to the other user,
+ * and the directory `shared` is sticky and writable by all.
+ */
 static const struct
 {
     const char *setup_command;
@@ -104,7 +106,10 @@ static void test_path_without_a_program_is_rejected(void **state)
     assert_true(program_verify_trusted("/", why, sizeof why) < 0);
 }
 
-/* The first PATH_MAX - 1 bytes of the path name a trusted program, which must not be checked in its place. */
+/*
+ * The first PATH_MAX - 1 bytes of the path name a trusted program. The path must be rejected, and not
+ * truncated to that name.
+ */
 static void test_overlong_path_is_rejected(void **state)
 {
     char program[192];

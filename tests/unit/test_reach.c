@@ -14,8 +14,10 @@
 
 static enum reach why;
 
-/* Sets up the core of node a, with one VIP that node b holds. The nodes a, c, d and e are able to probe
- * it. */
+/*
+ * Sets up the ownership state machine of node a, with one VIP that node b holds. The nodes a, c, d and e are
+ * able to probe that VIP.
+ */
 static int set_up_vip_on_node_b(void **state)
 {
     struct bed *bed = bed_open_up(NODES);
@@ -76,7 +78,7 @@ static void test_one_reply_makes_a_vip_reachable(void **state)
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
-static void test_prober_that_fails_twice_is_listed_while_others_succeed(void **state)
+static void test_prober_is_listed_as_failing_after_two_failures_while_others_succeed(void **state)
 {
     struct bed *bed = *state;
 
@@ -88,7 +90,7 @@ static void test_prober_that_fails_twice_is_listed_while_others_succeed(void **s
     assert_int_equal(core_get_failing_probers(bed->core, 0), 1 << 2);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
     receive_probe_result(bed, 3, REACH_SILENT);
-    /* If no prober gets a reply, none is listed. */
+    /* If no prober gets a reply, none of them is listed as a failing prober. */
     assert_int_equal(core_get_failing_probers(bed->core, 0), 0);
     receive_probe_result(bed, 3, REACH_ANSWERED);
     receive_probe_result(bed, 2, REACH_ANSWERED);
@@ -102,7 +104,10 @@ static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **
     receive_probe_result(bed, 2, REACH_FILTERED);
     receive_probe_result(bed, 3, REACH_FILTERED);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
-    /* Filtered probes count once the owner reports a fault of its kernel. */
+    /*
+     * Probes that a firewall may have dropped count as failures once the owner reports a fault in its own
+     * kernel.
+     */
     receive_probe_result(bed, 1, REACH_NO_ROUTE);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_NO_ROUTE);
@@ -112,7 +117,10 @@ static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **
     receive_probe_result(bed, 1, REACH_MUTE);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_MUTE);
-    /* The owner's report that it is isolated does not count, as the probers found its hardware address. */
+    /*
+     * The owner's report that it is isolated does not count, because the probers have resolved its MAC
+     * address.
+     */
     receive_probe_result(bed, 1, REACH_ALONE);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     receive_probe_result(bed, 1, REACH_UNKNOWN);
@@ -133,12 +141,14 @@ static void test_vip_moves_only_if_probers_and_owner_agree(void **state)
     assert_false(reach_vip_must_move(&words, 0)); /* No node could take the VIP. */
     /* Only node e could take the VIP, and nothing shows that e reaches the subnet. */
     assert_false(reach_vip_must_move(&words, 16));
-    /* The owner reaches other hosts, so a firewall may drop the probes, or the probers are cut off
-     * together. */
+    /*
+     * The VIP stays, because its owner reaches other hosts. A firewall may be dropping the probes, or the
+     * probers may all be cut off.
+     */
     words.own = REACH_UNKNOWN;
     assert_false(reach_vip_must_move(&words, all));
     words = dead;
-    /* A single failing prober may be faulty itself. */
+    /* One failing prober does not move the VIP, because the fault may be that prober's own. */
     words.failed = c;
     assert_false(reach_vip_must_move(&words, all));
     words.failed = a | c;
@@ -158,7 +168,7 @@ static void test_vip_moves_only_if_probers_and_owner_agree(void **state)
     words.compared = a | c;
     words.answered = d;
     assert_false(reach_vip_must_move(&words, all));
-    /* A firewall may drop the probes, so they do not count. */
+    /* The probes may have been dropped by a firewall, so their failure does not move the VIP. */
     words = (struct reach_words){.askers = all, .filtered = all, .own = REACH_ALONE};
     assert_false(reach_vip_must_move(&words, all));
     words.own = REACH_NO_ROUTE;
@@ -185,8 +195,10 @@ static void test_missing_gateway_counts_only_if_other_nodes_have_one(void **stat
     receive_probe_result(bed, 1, REACH_UNKNOWN);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_YES);
 
-    /* A silent gateway makes the VIP unreachable, but does not move it: the other nodes' gateway may be
-     * silent, too. */
+    /*
+     * A gateway that does not respond makes the VIP count as unreachable, but does not move it, because the
+     * other nodes' gateway may not respond either.
+     */
     receive_probe_result(bed, 1, REACH_GATEWAY_SILENT);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     assert_int_equal(why, REACH_GATEWAY_SILENT);
@@ -204,8 +216,10 @@ static void test_missing_gateway_counts_only_if_other_nodes_have_one(void **stat
     assert_false(reach_vip_must_move(&words, all));
 }
 
-/* The leader records a lasting failure in the table, and the planner then moves the VIP away from that
- * node. */
+/*
+ * If a VIP stays unreachable, the leader records that in the table, and the planner then moves the VIP away
+ * from its node.
+ */
 static void test_leader_moves_an_unreachable_vip(void **state)
 {
     struct bed *bed = *state;
@@ -270,7 +284,10 @@ static void test_failback_to_an_unreachable_node_backs_off(void **state)
     assert_in_range(returns, 2, 4); /* The VIP returns after 10, 20 and 40 minutes. */
 }
 
-/* The probers report different reasons in turn, which must not cause further log entries. */
+/*
+ * The probers report different reasons for the failure in turn, which must not cause further Raft log
+ * entries.
+ */
 static void test_unreachable_vip_is_recorded_once_despite_changing_reasons(void **state)
 {
     struct bed *bed = *state;
@@ -300,9 +317,11 @@ static void test_unreachable_vip_is_recorded_once_despite_changing_reasons(void 
     assert_int_equal(written, 1);
 }
 
-/* Runs the cluster from from_ms to until_ms. All heartbeats arrive, and the first one of the node `failed`
- * reports a failed probe. Returns how many COMMAND_REACHED entries the leader has proposed. */
-static unsigned run_and_count_reach_entries(struct bed *bed, uint64_t from_ms, uint64_t until_ms, int failed)
+/*
+ * Runs the cluster from from_ms to until_ms. All heartbeats arrive, and the first heartbeat from the node
+ * `failed` reports a failed probe. Returns how many COMMAND_REACHED entries the leader has proposed.
+ */
+static unsigned run_cluster_and_count_reachability_log_entries(struct bed *bed, uint64_t from_ms, uint64_t until_ms, int failed)
 {
     struct outcome outcome;
     unsigned n = 0;
@@ -337,24 +356,29 @@ static void test_unreachable_vip_is_recorded_after_one_prober_fails_twice(void *
 
     bed->table->format = 2;
     bed_lead(bed);
-    assert_int_equal(run_and_count_reach_entries(bed, 100, 5000, 2), 0);
+    assert_int_equal(run_cluster_and_count_reachability_log_entries(bed, 100, 5000, 2), 0);
     /* A status query shows the failure although it is not recorded. */
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_NO);
     /* A single failure of another prober is not recorded either. */
-    assert_int_equal(run_and_count_reach_entries(bed, 5100, 6000, 3), 0);
-    assert_int_equal(run_and_count_reach_entries(bed, 6100, 7000, 2), 1);
+    assert_int_equal(run_cluster_and_count_reachability_log_entries(bed, 5100, 6000, 3), 0);
+    assert_int_equal(run_cluster_and_count_reachability_log_entries(bed, 6100, 7000, 2), 1);
 }
 
-/* The VIP does not reply, but its owner does at its own address. A firewall may then drop only the probes,
- * or all of the VIP's traffic. */
-static void test_blocked_vip_is_unreachable_if_it_replied_on_its_last_owner(void **state)
+/*
+ * The VIP does not reply to probes, but its owner replies at the owner's own address. This is ambiguous: a
+ * firewall may be dropping only the probes, or all of the VIP's traffic.
+ */
+static void test_blocked_vip_is_unreachable_if_it_replied_on_its_previous_owner(void **state)
 {
     struct bed *bed = *state;
 
     receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     receive_probe_result(bed, 2, REACH_ANSWERED);
-    /* The VIP has replied on this node before, so a new firewall rule may drop just the probes. */
+    /*
+     * The VIP has replied on its current owner before, so a new firewall rule there may be dropping just the
+     * probes.
+     */
     receive_probe_result(bed, 2, REACH_CLOSED);
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
     bed_move(bed, 0, 3);
@@ -430,7 +454,7 @@ int main(void)
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_one_reply_makes_a_vip_reachable, set_up_vip_on_node_b,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_prober_that_fails_twice_is_listed_while_others_succeed,
+        cmocka_unit_test_setup_teardown(test_prober_is_listed_as_failing_after_two_failures_while_others_succeed,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_filtered_probes_count_only_if_the_owner_reports_a_fault,
                                         set_up_vip_on_node_b, tear_down_core),
@@ -445,7 +469,7 @@ int main(void)
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_unreachable_vip_is_recorded_after_one_prober_fails_twice,
                                         set_up_vip_on_node_b, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_blocked_vip_is_unreachable_if_it_replied_on_its_last_owner,
+        cmocka_unit_test_setup_teardown(test_blocked_vip_is_unreachable_if_it_replied_on_its_previous_owner,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_move_discards_earlier_probe_results, set_up_vip_on_node_b,
                                         tear_down_core),

@@ -1,5 +1,7 @@
-/* Tests notifications: how receivers are parsed and stored, which events they get, how messages are encoded,
- * and how vipd-notify parses a delivery request. */
+/*
+ * Tests notifications: how their receivers (webhooks, mail addresses and programs) are parsed and stored,
+ * which events each receiver gets, how messages are encoded, and how vipd-notify parses a delivery request.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -187,7 +189,10 @@ static struct command make_mail_receiver_command(const char *name, const char *m
     return command;
 }
 
-/* Returns a command that records the step `what` of a delivery to the table's first receiver. */
+/*
+ * Returns a Raft command that records progress in the delivery of a notification to the table's first
+ * receiver. `what` is the step, such as DELIVERY_BEGINS or DELIVERY_DONE.
+ */
 static struct command make_delivery_command(const struct table *table, enum delivery what, uint64_t end)
 {
     struct command command = {
@@ -339,7 +344,7 @@ static void test_receiver_filters_select_events(void **state)
 }
 
 /* Composes the notification that `receiver` would get now. The caller frees the result. */
-static struct notice *compose_test_notice(struct table *table, struct receiver *receiver)
+static struct notice *compose_test_notification(struct table *table, struct receiver *receiver)
 {
     static const struct api_daemon daemon = {.node = "a"};
     static const struct core core; /* A zeroed core has no quorum. */
@@ -347,14 +352,17 @@ static struct notice *compose_test_notice(struct table *table, struct receiver *
     static struct api_view lasting_view;
 
     lasting_view = view;
-    /* The zeroed core cannot report the state of nodes, so the table must not have any. */
+    /*
+     * A zeroed ownership state machine cannot report the state of nodes, so the table must not have any
+     * nodes.
+     */
     table->nodes[0].used = false;
     table->nodes[1].used = false;
     receiver->end = table->n_history;
     return notice_compose_message(&lasting_view, receiver);
 }
 
-static void test_line_breaks_in_names_are_removed_from_notices(void **state)
+static void test_line_breaks_in_names_are_removed_from_notifications(void **state)
 {
     struct table *table = make_two_node_table();
     struct receiver receiver = {.name = "ops", .severity = SEVERITY_INFO};
@@ -362,7 +370,7 @@ static void test_line_breaks_in_names_are_removed_from_notices(void **state)
     (void)state;
     strcpy(table->cluster, "prod");
     append_history_entry(table, HISTORY_APPLY, SLOT_NONE, "a.yaml\r\nBcc: all@example.com");
-    struct notice *notice = compose_test_notice(table, &receiver);
+    struct notice *notice = compose_test_notification(table, &receiver);
     assert_non_null(notice);
     assert_non_null(strstr(notice->title, "a.yaml"));
     assert_null(strpbrk(notice->title, "\r\n"));
@@ -382,7 +390,7 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
     unsigned words = 0;
 
     (void)state;
-    struct notice *notice = compose_test_notice(table, &receiver);
+    struct notice *notice = compose_test_notification(table, &receiver);
     assert_non_null(notice);
     notice->text.used = 0;
     buffer_print(&notice->text, "Now\n\n  ");
@@ -421,8 +429,10 @@ static void test_mail_body_is_wrapped_at_78_columns(void **state)
     free(table);
 }
 
-/* A mail header must be ASCII. An RFC 2047 encoded word has whole characters, in a line of at most 76
- * bytes. */
+/*
+ * A mail header must be ASCII. Each RFC 2047 encoded word must contain only whole characters, and its line
+ * may have at most 76 bytes.
+ */
 static void test_mail_subject_is_encoded_as_ascii(void **state)
 {
     static const char *const cases[][2] = {
@@ -435,7 +445,7 @@ static void test_mail_subject_is_encoded_as_ascii(void **state)
     };
     struct table *table = make_two_node_table();
     struct receiver receiver = {.name = "ops", .target = "ops@example.com", .severity = SEVERITY_INFO};
-    struct notice *notice = compose_test_notice(table, &receiver);
+    struct notice *notice = compose_test_notification(table, &receiver);
 
     (void)state;
     assert_non_null(notice);
@@ -455,7 +465,10 @@ static void test_mail_subject_is_encoded_as_ascii(void **state)
     free(table);
 }
 
-/* If an alert's end lies in Alertmanager's future, Alertmanager keeps the alert firing for another day. */
+/*
+ * If an alert's end time is in the future by Alertmanager's clock, Alertmanager keeps the alert firing for
+ * another day.
+ */
 static void test_resolved_alert_is_dated_before_its_event(void **state)
 {
     struct table *table = make_two_node_table();
@@ -468,7 +481,7 @@ static void test_resolved_alert_is_dated_before_its_event(void **state)
     receiver.told = table->n_history;
     append_history_entry(table, HISTORY_ADMIT, 1, "b");
     table->history[(table->n_history - 1) % HISTORY_MAX].at_ms = 1699999990000;
-    struct notice *notice = compose_test_notice(table, &receiver); /* The time is 1700000000000 ms. */
+    struct notice *notice = compose_test_notification(table, &receiver); /* The time is 1700000000000 ms. */
     assert_non_null(notice);
     notice_write_json(notice, true, &text);
     assert_non_null(strstr(bytes, "VipdNodeDown"));
@@ -490,7 +503,7 @@ static void test_largest_json_message_is_not_truncated(void **state)
 
     (void)state;
     append_history_entry(table, HISTORY_FENCE, 1, "b");
-    struct notice *notice = compose_test_notice(table, &receiver);
+    struct notice *notice = compose_test_notification(table, &receiver);
     assert_true(notice != NULL && text.bytes != NULL);
     notice->n_items = NOTICE_ITEMS_MAX;
     for (unsigned i = 0; i < NOTICE_ITEMS_MAX; i++) {
@@ -518,7 +531,7 @@ static void test_long_message_reaches_chat_untruncated(void **state)
     struct buffer json = {.bytes = bytes, .size = sizeof bytes};
 
     (void)state;
-    struct notice *notice = compose_test_notice(table, &receiver);
+    struct notice *notice = compose_test_notification(table, &receiver);
     assert_non_null(notice);
     for (int i = 0; i < 200; i++) {
         buffer_print(&notice->text, "line %d\n", i);
@@ -668,7 +681,7 @@ int main(void)
         cmocka_unit_test(test_receiver_filters_select_events),
         cmocka_unit_test(test_incomplete_delivery_request_is_rejected),
         cmocka_unit_test(test_only_loopback_hosts_count_as_local),
-        cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notices),
+        cmocka_unit_test(test_line_breaks_in_names_are_removed_from_notifications),
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
         cmocka_unit_test(test_resolved_alert_is_dated_before_its_event),

@@ -9,7 +9,7 @@
 
 #include "table/receiver.h"
 
-static void test_reset_list_loses_its_old_items(void **state)
+static void test_resetting_a_list_attribute_drops_its_old_items(void **state)
 {
     static const int LISTS[] = {RECEIVER_KEY_MAIL, RECEIVER_KEY_VIPS, RECEIVER_KEY_GROUPS,
                                 RECEIVER_KEY_NODES};
@@ -39,7 +39,7 @@ static void test_change_from_webhook_to_mail_drops_the_url(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reset_list_loses_its_old_items),
+        cmocka_unit_test(test_resetting_a_list_attribute_drops_its_old_items),
         cmocka_unit_test(test_change_from_webhook_to_mail_drops_the_url),
     };
 

@@ -1,4 +1,7 @@
-/* Tests that a slow request to the requester's thread does not block the event loop. */
+/*
+ * Tests the requester, which runs kernel requests on a separate thread. A slow request must not block the
+ * event loop.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,13 +26,13 @@ static int increment_argument(void *arg)
     return *value;
 }
 
-static int increment_after_lock(void *arg)
+static int wait_for_lock_and_increment_argument(void *arg)
 {
     uv_sem_wait(&rtnl_lock);
     return increment_argument(arg);
 }
 
-static void on_late_result(void *ud, void *arg, int result)
+static void on_result_after_timeout(void *ud, void *arg, int result)
 {
     assert_int_equal(result, 8);
     assert_ptr_equal(ud, &n_late_results);
@@ -63,7 +66,7 @@ static int close_requester_and_loop(void **state)
     return 0;
 }
 
-static void test_request_in_time_returns_result_and_argument(void **state)
+static void test_request_within_timeout_returns_result_and_updated_argument(void **state)
 {
     int value = 7;
     requester_set_timeout(requester, 60000);
@@ -76,15 +79,15 @@ static void test_request_in_time_returns_result_and_argument(void **state)
     assert_int_equal(n_idle_calls, 0);
 }
 
-static void test_late_request_blocks_others_until_it_completes(void **state)
+static void test_timed_out_request_blocks_others_until_it_completes(void **state)
 {
     int value = 7;
     int other = 1;
 
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
                      REQUESTER_LATE);
-    requester_set_late_callback(requester, on_late_result, &n_late_results);
+    requester_set_late_callback(requester, on_result_after_timeout, &n_late_results);
     assert_true(requester_has_late_request(requester));
     assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other),
                      REQUESTER_BUSY);
@@ -99,24 +102,24 @@ static void test_late_request_blocks_others_until_it_completes(void **state)
     assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other), 2);
 }
 
-static void test_waiting_for_idle_completes_a_late_request(void **state)
+static void test_waiting_for_idle_completes_a_timed_out_request(void **state)
 {
     int value = 7;
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
                      REQUESTER_LATE);
-    requester_set_late_callback(requester, on_late_result, &n_late_results);
+    requester_set_late_callback(requester, on_result_after_timeout, &n_late_results);
     uv_sem_post(&rtnl_lock);
     requester_wait_until_idle(requester);
     assert_int_equal(n_late_results, 1);
     assert_int_equal(n_idle_calls, 1);
 }
 
-static void test_late_request_leaves_callers_argument_unchanged(void **state)
+static void test_timed_out_request_leaves_callers_argument_unchanged(void **state)
 {
     int value = 7;
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, increment_after_lock, &value, sizeof value),
+    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
                      REQUESTER_LATE);
     uv_sem_post(&rtnl_lock);
     requester_wait_until_idle(requester);
@@ -126,13 +129,13 @@ static void test_late_request_leaves_callers_argument_unchanged(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_request_in_time_returns_result_and_argument,
+        cmocka_unit_test_setup_teardown(test_request_within_timeout_returns_result_and_updated_argument,
                                         open_loop_and_requester, close_requester_and_loop),
-        cmocka_unit_test_setup_teardown(test_late_request_blocks_others_until_it_completes,
+        cmocka_unit_test_setup_teardown(test_timed_out_request_blocks_others_until_it_completes,
                                         open_loop_and_requester, close_requester_and_loop),
-        cmocka_unit_test_setup_teardown(test_waiting_for_idle_completes_a_late_request,
+        cmocka_unit_test_setup_teardown(test_waiting_for_idle_completes_a_timed_out_request,
                                         open_loop_and_requester, close_requester_and_loop),
-        cmocka_unit_test_setup_teardown(test_late_request_leaves_callers_argument_unchanged,
+        cmocka_unit_test_setup_teardown(test_timed_out_request_leaves_callers_argument_unchanged,
                                         open_loop_and_requester, close_requester_and_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

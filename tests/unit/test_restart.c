@@ -41,7 +41,7 @@ static void receive_heartbeat_after_restart(struct bed *bed, uint32_t lease_ms)
     bed_hear(bed, &beat);
 }
 
-static void test_node_that_does_not_return_is_silent_after_the_grace_period(void **state)
+static void test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period(void **state)
 {
     struct bed *bed = *state;
 
@@ -66,7 +66,7 @@ static void test_grace_period_ends_when_the_restarted_node_has_a_lease(void **st
     assert_true(core_silent(bed->core, NODE_C, bed->now));
 }
 
-static void test_restart_is_known_when_the_leader_has_acked_it(void **state)
+static void test_restart_announcement_counts_as_delivered_once_the_leader_has_acked_it(void **state)
 {
     struct bed *bed = *state;
 
@@ -84,7 +84,10 @@ static void test_restart_is_known_when_the_leader_has_acked_it(void **state)
     assert_true(core_restart_is_known(bed->core, bed->now));
 }
 
-/* Returns the lease that this voter grants in its reply to a heartbeat of the node. */
+/*
+ * Delivers a heartbeat from `node`, and returns the length in milliseconds of the lease that the voter under
+ * test grants in its reply.
+ */
 static uint32_t request_lease_ms(struct bed *bed, int node, bool restarts)
 {
     struct heartbeat beat = bed_beat(bed, node);
@@ -118,7 +121,7 @@ static void test_longer_lease_needs_log_entry_and_restart_announcement(void **st
     assert_int_equal(request_lease_ms(bed, NODE_B, false), usual_ms);
 }
 
-static void test_longer_promises_for_a_restart_end_after_the_grace_period(void **state)
+static void test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period(void **state)
 {
     struct bed *bed = *state;
     uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
@@ -132,15 +135,15 @@ static void test_longer_promises_for_a_restart_end_after_the_grace_period(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_node_that_does_not_return_is_silent_after_the_grace_period,
+        cmocka_unit_test_setup_teardown(test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period,
                                         set_up_three_voters, tear_down_core),
         cmocka_unit_test_setup_teardown(test_grace_period_ends_when_the_restarted_node_has_a_lease,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_restart_is_known_when_the_leader_has_acked_it,
+        cmocka_unit_test_setup_teardown(test_restart_announcement_counts_as_delivered_once_the_leader_has_acked_it,
                                         set_up_three_voters, tear_down_core),
         cmocka_unit_test_setup_teardown(test_longer_lease_needs_log_entry_and_restart_announcement,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_longer_promises_for_a_restart_end_after_the_grace_period,
+        cmocka_unit_test_setup_teardown(test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period,
                                         set_up_three_voters, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -84,8 +84,10 @@ static void test_route_in_missing_vrf_is_not_added(void **state)
     uint32_t table = 0;
 
     (void)state;
-    /* If the VRF does not exist, its route must not be added to any other table. The interface "blue" is no
-     * VRF. */
+    /*
+     * If the VRF does not exist, its route must not be added to any other table. The interface "blue" is not
+     * a VRF.
+     */
     assert_string_equal(gateway.route.vrf, "blue");
     close(netns_new());
     sh("ip link add blue type veth peer name red");
@@ -207,7 +209,7 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
 
 /* Looks up the route of a packet for 10.0.0.8 that arrives on `dev`. Both interfaces are in the packet's
  * subnet. The kernel replies through the first, so a strict rp_filter drops what arrives on the second. */
-static int look_up_incoming_packet(const char *dev)
+static int look_up_route_of_incoming_packet(const char *dev)
 {
     return route_look_up_next_hop(&(struct route_packet){.from = address("10.0.0.5"),
                                                          .to = address("10.0.0.8"),
@@ -223,16 +225,18 @@ static void test_route_lookup_detects_strict_rp_filter(void **state)
     }
     set_up_veth_pair();
     sh("ip addr add 10.0.0.8/24 dev v1 && sysctl -qw net.ipv4.conf.all.rp_filter=1");
-    assert_int_equal(look_up_incoming_packet("v0"), 0);
-    int err = look_up_incoming_packet("v1");
+    assert_int_equal(look_up_route_of_incoming_packet("v0"), 0);
+    int err = look_up_route_of_incoming_packet("v1");
     assert_true(err == -EINVAL || err == -EXDEV);
     sh("sysctl -qw net.ipv4.conf.v1.rp_filter=2");
-    assert_int_equal(look_up_incoming_packet("v1"), 0);
+    assert_int_equal(look_up_route_of_incoming_packet("v1"), 0);
 }
 
-/* gateway_flush_marked() removes what a killed daemon has left, and keeps the host's own identical routes
- * and rules. */
-static void test_flush_removes_only_marked_routes_and_rules(void **state)
+/*
+ * gateway_flush_marked() removes the routes and rules that a killed daemon has left behind. It keeps the
+ * host's own routes and rules, even if they are otherwise identical.
+ */
+static void test_flush_removes_only_routes_and_rules_added_by_vipd(void **state)
 {
     (void)state;
     if (!netns_available()) {
@@ -269,7 +273,7 @@ int main(void)
         cmocka_unit_test(test_invalid_routes_and_rules_are_rejected),
         cmocka_unit_test(test_route_in_missing_vrf_is_not_added),
         cmocka_unit_test(test_routes_and_rules_are_added_once_and_removed),
-        cmocka_unit_test(test_flush_removes_only_marked_routes_and_rules),
+        cmocka_unit_test(test_flush_removes_only_routes_and_rules_added_by_vipd),
         cmocka_unit_test(test_route_lookup_detects_strict_rp_filter),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

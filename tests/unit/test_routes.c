@@ -1,4 +1,7 @@
-/* Tests of daemon/vip/routes in a real kernel, while another request keeps the requester busy. */
+/*
+ * Tests daemon/vip/routes against the real kernel, while another request occupies the thread that runs
+ * kernel requests (the requester).
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -30,17 +33,17 @@ static int wait_for_rtnl_lock(void *arg)
     return 0;
 }
 
-static void count_late_request(void *ud, uint64_t ms)
+static void count_completed_timed_out_request(void *ud, uint64_t ms)
 {
     n_late_requests_done++;
 }
 
-static bool is_late_request_done(const void *arg)
+static bool is_timed_out_request_done(const void *arg)
 {
     return n_late_requests_done > 0;
 }
 
-static struct daemon_bed *open_bed_with_netlink(void)
+static struct daemon_bed *open_fixture_with_netlink(void)
 {
     static const struct netlink_ops OPS = {
         .links = ignore_notification, .address = ignore_address_change, .resync = ignore_notification};
@@ -49,14 +52,14 @@ static struct daemon_bed *open_bed_with_netlink(void)
     sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 "
        "up");
     assert_int_equal(uv_sem_init(&rtnl_lock, 0), 0);
-    assert_int_equal(requester_open(&bed->context.requester, &bed->loop, count_late_request, NULL), 0);
+    assert_int_equal(requester_open(&bed->context.requester, &bed->loop, count_completed_timed_out_request, NULL), 0);
     assert_int_equal(netlink_init(&bed->context.netlink, &bed->loop, &(struct netlink_config){0}, &OPS, NULL),
                      0);
     assert_int_equal(vip_routes_open(bed->modules.routes), 0);
     return bed;
 }
 
-static void close_bed_with_netlink(struct daemon_bed *bed)
+static void close_fixture_with_netlink(struct daemon_bed *bed)
 {
     vip_routes_remove_all(bed->modules.routes);
     netlink_close(bed->context.netlink);
@@ -65,13 +68,16 @@ static void close_bed_with_netlink(struct daemon_bed *bed)
     daemon_bed_free(bed);
 }
 
-/* This happens on a busy host when its DHCP lease starts over. */
+/*
+ * The interface loses its address in a subnet while the requester's thread is blocked. This happens on a
+ * busy host when its DHCP lease starts over.
+ */
 static void test_route_of_lost_subnet_is_deleted_once_requester_is_free(void **state)
 {
     if (!netns_available()) {
         skip();
     }
-    struct daemon_bed *bed = open_bed_with_netlink();
+    struct daemon_bed *bed = open_fixture_with_netlink();
     struct vip_routes *routes = bed->modules.routes;
     struct requester *requester = bed->context.requester;
     struct lost_subnet lost = {.dev = "v0"};
@@ -90,11 +96,11 @@ static void test_route_of_lost_subnet_is_deleted_once_requester_is_free(void **s
     assert_true(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
 
     uv_sem_post(&rtnl_lock);
-    assert_true(run_for(&bed->loop, is_late_request_done, NULL, NETNS_DEADLINE_MS) >= 0);
+    assert_true(run_for(&bed->loop, is_timed_out_request_done, NULL, NETNS_DEADLINE_MS) >= 0);
     requester_set_timeout(requester, -1);
     vip_routes_reconcile(routes);
     assert_false(says(SHOW_SUBNET_ROUTES, "10.77.0.0/16"));
-    close_bed_with_netlink(bed);
+    close_fixture_with_netlink(bed);
 }
 
 int main(void)

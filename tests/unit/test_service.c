@@ -53,7 +53,7 @@ static void test_backend_added_later_waits_for_first_passed_check(void **state)
                      7);
 }
 
-static void test_after_restart_all_backends_are_used_until_one_passes(void **state)
+static void test_after_restart_all_backends_are_used_until_one_passes_its_check(void **state)
 {
     struct service service = make_service(3);
     bool all_failed = true;
@@ -65,7 +65,7 @@ static void test_after_restart_all_backends_are_used_until_one_passes(void **sta
         service_select_backends_for_new_flows(&service, &(struct service_health){.passing = 4}, NULL), 4);
 }
 
-static void test_all_backends_are_used_and_reported_if_all_fail(void **state)
+static void test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported(void **state)
 {
     struct service service = make_service(3);
     struct service_health health = {.failing = 7, .fresh = true};
@@ -111,8 +111,10 @@ static void test_draining_udp_backend_loses_its_flows(void **state)
     assert_int_equal(service_select_backends_keeping_flows(&service, &health), 7);
 }
 
-/* With HTTP/2 and HTTP/3, or SIP over TCP and UDP, a client's session must stay on one server, in whatever
- * order the two services list their backends. */
+/*
+ * Two services may carry one session, as with HTTP/2 and HTTP/3, or SIP over TCP and UDP. Both must send a
+ * client to the same backend, in whatever order they list their backends.
+ */
 static void test_sticky_services_with_same_backends_hash_alike(void **state)
 {
     static struct table table;
@@ -142,7 +144,10 @@ static void test_sticky_services_with_same_backends_hash_alike(void **state)
     assert_ptr_equal(service_find_shared_hash_source(&table, second), second);
 }
 
-/* Clients cannot use backends of the other address family, so each family falls back separately. */
+/*
+ * Clients cannot use backends of the other address family. So the fallback to failed backends is decided
+ * separately for each family.
+ */
 static void test_backends_are_selected_per_address_family(void **state)
 {
     struct service service = make_service(4);
@@ -335,8 +340,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_backends_of_new_service_are_used_before_first_check),
         cmocka_unit_test(test_backend_added_later_waits_for_first_passed_check),
-        cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes),
-        cmocka_unit_test(test_all_backends_are_used_and_reported_if_all_fail),
+        cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes_its_check),
+        cmocka_unit_test(test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported),
         cmocka_unit_test(test_draining_backend_keeps_flows_but_gets_no_new_ones),
         cmocka_unit_test(test_draining_udp_backend_loses_its_flows),
         cmocka_unit_test(test_sticky_services_with_same_backends_hash_alike),

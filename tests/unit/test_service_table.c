@@ -1,4 +1,7 @@
-/* Tests how the table stores services and their backends, and the reports that nodes send about them. */
+/*
+ * Tests how the cluster table stores services and their backends, and the health reports that nodes send
+ * about the backends.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -220,7 +223,10 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     set_service_backends(table, "10.0.0.11,10.0.0.12"); /* The re-added backend is an ordinary one again. */
     assert_true(web->n_backends == 2 && service_count_backends_including_removed(web) == 2 &&
                 !web->backends[0].draining);
-    /* The service remembers the most recently removed backends, as far as it has capacity. */
+    /*
+     * The service remembers only as many removed backends as it has capacity for, and prefers the most
+     * recently removed ones.
+     */
     set_service_backends(table, format_backend_range(100, 30, text));
     assert_int_equal(service_count_backends_including_removed(web), 32);
     set_service_backends(table, format_backend_range(150, 31, text));
@@ -229,8 +235,10 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     free(table);
 }
 
-/* Asserts the `place` of each backend, its position in the slot hash. `places` has one digit for each
- * backend. */
+/*
+ * Asserts each backend's field `place`, which is its position in the hash that assigns clients to backends.
+ * `places` has one digit for each backend.
+ */
 static void assert_backend_positions(const struct service *service, const char *places)
 {
     assert_int_equal(service->n_backends, strlen(places));

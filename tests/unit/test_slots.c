@@ -1,5 +1,7 @@
-/* These tests cover the assignment of hash slots to backends (placement/slots.c): the shares of the
- * backends, and which clients move when the backends change. */
+/*
+ * Clients are hashed to slots, and each slot is assigned to a backend (placement/slots.c). These tests cover
+ * the share of slots that each backend gets, and which clients move when the backends change.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -55,8 +57,10 @@ static void test_backends_get_even_shares(void **state)
     }
 }
 
-/* The first loop removes every one or two of ten backends. The second loop keeps ten backends of a full
- * pool: every third one, starting at each position in turn. */
+/*
+ * The first loop removes each single backend and each pair from a pool of ten. The second loop keeps only
+ * ten backends of a full pool: every third one, starting at each position in turn.
+ */
 static void test_shares_stay_even_when_backends_are_removed(void **state)
 {
     struct slots_backend all[SLOTS_BACKENDS_MAX], left[10];
@@ -124,7 +128,7 @@ static void test_only_clients_of_removed_backend_move(void **state)
     }
 }
 
-static void test_higher_weight_only_attracts_clients(void **state)
+static void test_raising_a_weight_moves_clients_only_to_that_backend(void **state)
 {
     struct slots_backend backends[5];
     uint8_t before[SLOTS_N], after[SLOTS_N];
@@ -148,8 +152,10 @@ static void test_single_slot_lookup_matches_full_table(void **state)
     }
 }
 
-/* The ports of a few clients must reach every slot. The exact slots are asserted too, because nodes of
- * other versions must compute the same ones. */
+/*
+ * A few clients with many source ports must be hashed to every slot. The exact slots are asserted too,
+ * because nodes of other versions must compute the same ones.
+ */
 static void test_clients_are_spread_over_all_slots(void **state)
 {
     static unsigned hits[SLOTS_N];
@@ -188,7 +194,7 @@ int main(void)
         cmocka_unit_test(test_shares_stay_even_when_backends_are_removed),
         cmocka_unit_test(test_shares_are_proportional_to_weights),
         cmocka_unit_test(test_only_clients_of_removed_backend_move),
-        cmocka_unit_test(test_higher_weight_only_attracts_clients),
+        cmocka_unit_test(test_raising_a_weight_moves_clients_only_to_that_backend),
         cmocka_unit_test(test_single_slot_lookup_matches_full_table),
         cmocka_unit_test(test_clients_are_spread_over_all_slots),
         cmocka_unit_test(test_slot_assignment_is_stable_across_versions),

@@ -22,7 +22,7 @@ static struct sync_meter make_meter_with_equal_samples(uint64_t sync_ms)
     return meter;
 }
 
-static void test_one_slow_sync_is_repeated_and_does_not_count(void **state)
+static void test_one_slow_sync_triggers_a_retest_and_does_not_raise_the_estimate(void **state)
 {
     struct sync_meter meter = make_meter_with_equal_samples(2);
 
@@ -35,7 +35,7 @@ static void test_one_slow_sync_is_repeated_and_does_not_count(void **state)
     assert_false(sync_meter_is_due(&meter, START_MS + 2000));
 }
 
-static void test_one_fast_sync_ends_a_slow_period(void **state)
+static void test_one_fast_sync_lowers_the_estimate_at_once(void **state)
 {
     struct sync_meter meter = make_meter_with_equal_samples(300);
 
@@ -55,7 +55,7 @@ static void test_a_slow_disk_is_tested_less_often_but_within_a_minute(void **sta
     assert_true(sync_meter_is_due(&slow, START_MS + 45000));
 }
 
-static void test_a_failed_write_is_repeated_and_is_no_sample(void **state)
+static void test_a_failed_write_is_retried_and_does_not_change_the_estimate(void **state)
 {
     struct sync_meter meter = make_meter_with_equal_samples(300);
 
@@ -68,10 +68,10 @@ static void test_a_failed_write_is_repeated_and_is_no_sample(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_slow_sync_is_repeated_and_does_not_count),
-        cmocka_unit_test(test_one_fast_sync_ends_a_slow_period),
+        cmocka_unit_test(test_one_slow_sync_triggers_a_retest_and_does_not_raise_the_estimate),
+        cmocka_unit_test(test_one_fast_sync_lowers_the_estimate_at_once),
         cmocka_unit_test(test_a_slow_disk_is_tested_less_often_but_within_a_minute),
-        cmocka_unit_test(test_a_failed_write_is_repeated_and_is_no_sample),
+        cmocka_unit_test(test_a_failed_write_is_retried_and_does_not_change_the_estimate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

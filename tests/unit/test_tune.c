@@ -1,5 +1,7 @@
-/* Tests ownership/tune.c and delay.c: which delays the nodes measure, and which timing the leader chooses
- * for them. */
+/*
+ * Tests ownership/tune.c and delay.c: which delays the nodes measure, and which timing (the profile of
+ * heartbeat and lease times) the leader chooses for those delays.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,8 +20,10 @@
 #define DEFAULT_INTERVAL_MS 100
 #define WAN_INTERVAL_MS 500
 
-/* Lets tune_choose_timing() choose a timing, and makes that the current one in `input`. Returns its heartbeat
- * interval, or 0 if the timing stays. */
+/*
+ * Lets tune_choose_timing() choose a timing, and makes that the current one in `input`. Returns the new
+ * heartbeat interval, or 0 if the timing is unchanged.
+ */
 static uint32_t choose_interval_ms(struct tune_input *input, uint32_t delay_ms, uint64_t calm_ms)
 {
     struct timing timing;
@@ -46,7 +50,10 @@ static void test_timing_slows_down_at_once_and_speeds_up_in_steps(void **state)
 
     (void)state;
     assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS - 1), 0);
-    /* A short time without delays is enough, because no timing has proved too fast yet. */
+    /*
+     * A short time without delays is enough to choose a faster timing, because no timing has proved too fast
+     * yet.
+     */
     assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS), 50);
     assert_int_equal(choose_interval_ms(&input, 0, TUNE_STEP_MIN_MS), FAST_INTERVAL_MS);
     /* The timing is already the fastest of the range. */
@@ -73,7 +80,10 @@ static void test_timing_stays_within_the_configured_range(void **state)
     for (uint32_t interval = 50; interval >= 5; interval = interval == 50 ? 20 : interval / 2) {
         assert_int_equal(choose_interval_ms(&input, 0, TUNE_CALM_MS), interval);
     }
-    /* An administrator had set this timing, which is none of the steps. */
+    /*
+     * An administrator had set this timing, which is not one of the predefined steps of the automatic
+     * timing.
+     */
     input.timing = (struct timing){100, 1200, 1500, 20, 1300};
     assert_int_equal(choose_interval_ms(&input, 0, 0), DEFAULT_INTERVAL_MS);
     assert_int_equal(input.timing.suspect_ms, 400);
@@ -104,7 +114,7 @@ static void test_timing_does_not_oscillate_with_periodic_stalls(void **state)
         }
     }
     assert_in_range(changes, 1, 60);
-    /* Of the 720 stalls, only a few may meet a timing that is too fast. */
+    /* Only a few of the 720 stalls may happen while the timing is too fast for them. */
     assert_in_range(late, 0, 40);
 }
 
@@ -160,7 +170,10 @@ static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state
     assert_in_range(get_longest_delay(bed).ms, 0, 20);
 
     bed_heard(bed, 2);
-    /* Node c is silent for 300 ms without a gap in its sequence numbers, which means that it has stalled. */
+    /*
+     * Node c sends no heartbeat for 300 ms. Its sequence numbers have no gap, so no heartbeat was lost: the
+     * node has stalled.
+     */
     for (int i = 0; i < 15; i++) {
         run_timer_steps(bed, 1);
         bed_heard(bed, 1);
@@ -192,7 +205,7 @@ static void stall_event_loop(struct bed *bed, time_ns how_long)
     run_timer_steps(bed, 10);
 }
 
-static void test_a_single_pause_is_remembered_for_days(void **state)
+static void test_a_single_long_stall_is_remembered_for_days(void **state)
 {
     struct bed *bed = *state;
 
@@ -212,7 +225,7 @@ static void test_a_single_pause_is_remembered_for_days(void **state)
     assert_int_equal(core_get_longest_pause(bed->core, bed->now).cause, DELAY_NONE);
 }
 
-static void test_a_remembered_pause_slows_the_timing(void **state)
+static void test_a_remembered_long_stall_slows_the_timing(void **state)
 {
     struct bed *bed = *state;
 
@@ -264,9 +277,11 @@ static void test_leader_changes_the_timing_only_while_it_is_auto(void **state)
     assert_int_equal(bed->table->tuned.delay.cause, DELAY_NONE);
 }
 
-/* Reports one delay of `late_ms` to the leader, and runs the cluster until the timing has the given
- * heartbeat interval. Returns how many milliseconds that took. */
-static uint64_t measure_ms_until_interval(struct bed *bed, uint32_t interval_ms, uint32_t late_ms)
+/*
+ * Reports one delay of `late_ms` to the leader, and runs the cluster until the automatic timing has reached
+ * the given heartbeat interval. Returns how many milliseconds that took.
+ */
+static uint64_t measure_ms_until_heartbeat_interval(struct bed *bed, uint32_t interval_ms, uint32_t late_ms)
 {
     time_ns begin = bed->now;
     struct heartbeat beat = bed_beat(bed, 2);
@@ -288,16 +303,16 @@ static void test_one_period_without_delays_allows_several_faster_steps(void **st
     bed_lead(bed);
     run_timer_steps(bed, 20);
     enable_auto_timing(bed);
-    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_STEP_MIN_MS,
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_STEP_MIN_MS,
                     3 * TUNE_STEP_MIN_MS);
     /* The delays of a host grow step by step. */
-    assert_in_range(measure_ms_until_interval(bed, DEFAULT_INTERVAL_MS, 100), 0, 100);
-    assert_in_range(measure_ms_until_interval(bed, 200, 200), 0, 100);
-    assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
-    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_STEP_MIN_MS,
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, DEFAULT_INTERVAL_MS, 100), 0, 100);
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, 200, 200), 0, 100);
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_STEP_MIN_MS,
                     TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
-    assert_in_range(measure_ms_until_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
-    assert_in_range(measure_ms_until_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_CALM_MS,
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_CALM_MS,
                     2 * TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
 }
 
@@ -346,9 +361,9 @@ int main(void)
         cmocka_unit_test(test_timing_does_not_oscillate_with_periodic_stalls),
         cmocka_unit_test_setup_teardown(test_stalls_of_peers_and_of_the_event_loop_are_measured,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_a_single_pause_is_remembered_for_days, set_up_three_voters,
+        cmocka_unit_test_setup_teardown(test_a_single_long_stall_is_remembered_for_days, set_up_three_voters,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_a_remembered_pause_slows_the_timing, set_up_three_voters,
+        cmocka_unit_test_setup_teardown(test_a_remembered_long_stall_slows_the_timing, set_up_three_voters,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_leader_changes_the_timing_only_while_it_is_auto,
                                         set_up_three_voters, tear_down_core),

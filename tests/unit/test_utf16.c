@@ -23,7 +23,7 @@ static void assert_converts_to_utf8(const char *bytes, size_t size, const char *
     free(text);
 }
 
-static void test_utf16_is_detected_by_its_mark_or_a_nul_byte(void **state)
+static void test_utf16_is_detected_by_its_byte_order_mark_or_a_nul_byte(void **state)
 {
     assert_true(utf16_has_byte_order_mark("\xff\xfe", 2));
     assert_true(utf16_has_byte_order_mark("\xfe\xff", 2));
@@ -62,7 +62,7 @@ static void test_odd_last_byte_is_dropped(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_utf16_is_detected_by_its_mark_or_a_nul_byte),
+        cmocka_unit_test(test_utf16_is_detected_by_its_byte_order_mark_or_a_nul_byte),
         cmocka_unit_test(test_both_byte_orders_convert_to_the_same_utf8),
         cmocka_unit_test(test_unpaired_surrogate_becomes_the_replacement_character),
         cmocka_unit_test(test_odd_last_byte_is_dropped),

@@ -26,7 +26,7 @@ static void test_reason_is_the_last_line_before_the_statistics(void **state)
     assert_string_equal(reason, "prog 'vipd_in': invalid read from stack off -20+0 size 2");
 }
 
-static void test_other_warnings_and_empty_logs_have_no_reason(void **state)
+static void test_no_rejection_reason_is_found_in_libbpf_warnings_or_empty_logs(void **state)
 {
     char reason[REASON_SIZE] = "as before";
 
@@ -41,7 +41,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reason_is_the_last_line_before_the_statistics),
-        cmocka_unit_test(test_other_warnings_and_empty_logs_have_no_reason),
+        cmocka_unit_test(test_no_rejection_reason_is_found_in_libbpf_warnings_or_empty_logs),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

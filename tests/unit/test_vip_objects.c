@@ -65,7 +65,7 @@ static int free_fixture(void **state)
     return 0;
 }
 
-static void append_object(void *ud, const struct vip_object *object)
+static void append_route_or_rule(void *ud, const struct vip_object *object)
 {
     struct fixture *f = ud;
 
@@ -73,11 +73,11 @@ static void append_object(void *ud, const struct vip_object *object)
     f->objects[f->n_objects++] = *object;
 }
 
-/* Fills f->objects. Returns their number. */
-static int list_objects(struct fixture *f)
+/* Stores in f->objects the kernel routes and rules that the VIP needs, and returns their number. */
+static int list_needed_routes_and_rules(struct fixture *f)
 {
     f->n_objects = 0;
-    vip_objects_list(&f->input, append_object, f);
+    vip_objects_list(&f->input, append_route_or_rule, f);
     return f->n_objects;
 }
 
@@ -91,39 +91,39 @@ static void add_host_rule(struct fixture *f)
         .ifindex = IFINDEX};
 }
 
-static void test_plain_vip_in_subnet_of_host_needs_nothing(void **state)
+static void test_plain_vip_in_subnet_of_host_needs_no_route_or_rule(void **state)
 {
-    assert_int_equal(list_objects(*state), 0);
+    assert_int_equal(list_needed_routes_and_rules(*state), 0);
 }
 
-static void test_vip_in_foreign_subnet_needs_its_route_even_when_not_held(void **state)
+static void test_vip_outside_the_hosts_subnets_needs_a_subnet_route_even_when_not_held(void **state)
 {
     struct fixture *f = *state;
 
     f->vip->address = parse_prefix("10.9.0.100/24");
     f->vip->settings.source = true;
     f->input.is_held = false;
-    assert_int_equal(list_objects(f), 1);
+    assert_int_equal(list_needed_routes_and_rules(f), 1);
     assert_int_equal(f->objects[0].kind, VIP_OBJECT_SUBNET_ROUTE);
     assert_string_equal(PREFIX_TEXT(&f->objects[0].route.to), "10.9.0.0/24");
 }
 
-static void test_host_and_link_local_addresses_need_no_subnet_route(void **state)
+static void test_vips_with_host_prefix_or_link_local_address_need_no_subnet_route(void **state)
 {
     struct fixture *f = *state;
 
     f->vip->address = parse_prefix("10.9.0.100/32");
-    assert_int_equal(list_objects(f), 0);
+    assert_int_equal(list_needed_routes_and_rules(f), 0);
     f->vip->address = parse_prefix("fe80::1/64");
-    assert_int_equal(list_objects(f), 0);
+    assert_int_equal(list_needed_routes_and_rules(f), 0);
 }
 
-static void test_source_vip_needs_default_route_from_its_address(void **state)
+static void test_vip_with_source_option_needs_default_route_with_the_vip_as_source(void **state)
 {
     struct fixture *f = *state;
 
     f->vip->settings.source = true;
-    assert_int_equal(list_objects(f), 1);
+    assert_int_equal(list_needed_routes_and_rules(f), 1);
     assert_int_equal(f->objects[0].kind, VIP_OBJECT_DEFAULT_ROUTE);
     assert_true(addr_equal(&f->objects[0].route.source, &f->vip->address.addr));
 }
@@ -135,7 +135,7 @@ static void test_routed_vip_needs_bgp_route_and_blackhole_rule(void **state)
     f->vip->address = parse_prefix("192.0.2.7/32");
     f->vip->settings.bgp = true;
     f->input.bgp_table = UPLINK_TABLE;
-    assert_int_equal(list_objects(f), 2);
+    assert_int_equal(list_needed_routes_and_rules(f), 2);
     assert_int_equal(f->objects[0].kind, VIP_OBJECT_BGP_ROUTE);
     assert_int_equal(f->objects[0].route.table, UPLINK_TABLE);
     assert_int_equal(f->objects[1].kind, VIP_OBJECT_BLACKHOLE_RULE);
@@ -148,7 +148,7 @@ static void test_rule_of_host_is_copied_with_exception_for_neighbours(void **sta
     struct fixture *f = *state;
 
     add_host_rule(f);
-    assert_int_equal(list_objects(f), 2);
+    assert_int_equal(list_needed_routes_and_rules(f), 2);
     assert_string_equal(PREFIX_TEXT(&f->objects[0].rule.from), "10.0.0.100/32");
     assert_int_equal(f->objects[0].rule.table, UPLINK_TABLE);
     assert_int_equal(f->objects[1].rule.table, ROUTE_TABLE_MAIN);
@@ -162,19 +162,19 @@ static void test_rule_of_host_is_not_copied_if_main_table_uses_same_interface(vo
 
     add_host_rule(f);
     f->host_rules.main[0] = IFINDEX;
-    assert_int_equal(list_objects(f), 0);
+    assert_int_equal(list_needed_routes_and_rules(f), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_plain_vip_in_subnet_of_host_needs_nothing, create_fixture,
+        cmocka_unit_test_setup_teardown(test_plain_vip_in_subnet_of_host_needs_no_route_or_rule, create_fixture,
                                         free_fixture),
-        cmocka_unit_test_setup_teardown(test_vip_in_foreign_subnet_needs_its_route_even_when_not_held,
+        cmocka_unit_test_setup_teardown(test_vip_outside_the_hosts_subnets_needs_a_subnet_route_even_when_not_held,
                                         create_fixture, free_fixture),
-        cmocka_unit_test_setup_teardown(test_host_and_link_local_addresses_need_no_subnet_route,
+        cmocka_unit_test_setup_teardown(test_vips_with_host_prefix_or_link_local_address_need_no_subnet_route,
                                         create_fixture, free_fixture),
-        cmocka_unit_test_setup_teardown(test_source_vip_needs_default_route_from_its_address, create_fixture,
+        cmocka_unit_test_setup_teardown(test_vip_with_source_option_needs_default_route_with_the_vip_as_source, create_fixture,
                                         free_fixture),
         cmocka_unit_test_setup_teardown(test_routed_vip_needs_bgp_route_and_blackhole_rule, create_fixture,
                                         free_fixture),

@@ -1,6 +1,8 @@
-/* Tests arp_announce on the lower interface of virtual MAC addresses (io/net/netlink_vmac.c), in a network
- * namespace. The value is 2 while a macvlan exists, and is restored afterwards, even by a
- * restarted daemon. */
+/*
+ * Tests the sysctl arp_announce on the interface below the macvlans that provide virtual MAC addresses
+ * (io/net/netlink_vmac.c), in a network namespace. The value is 2 while a macvlan exists. The previous value
+ * is restored afterwards, even by a restarted daemon.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -109,7 +111,7 @@ static void remove_vip_and_macvlan(const char *address)
     assert_int_equal(netlink_vmac_tidy(netlink), 0);
 }
 
-static void test_arp_announce_is_restored_with_last_macvlan(void **state)
+static void test_arp_announce_is_restored_when_last_macvlan_is_removed(void **state)
 {
     for (int original = 0; original <= 2; original++) {
         set_arp_announce(original);
@@ -164,7 +166,7 @@ int main(void)
         return 0;
     }
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_with_last_macvlan,
+        cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_when_last_macvlan_is_removed,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
         cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_after_restart,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),

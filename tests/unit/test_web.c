@@ -228,7 +228,10 @@ static void test_password_file_is_parsed_and_enforced(void **state)
                      ACCESS_GRANTED);
     assert_int_equal(users_authenticate(&users, 1, "Basic C", "nobody", "secret", now + ACCESS_LOCKOUT_US),
                      ACCESS_DENIED);
-    /* The lockout affects neither a cached Authorization header nor another client. */
+    /*
+     * The lockout does not affect an Authorization header that was verified earlier and is cached, nor does
+     * it affect another client.
+     */
     assert_int_equal(users_authenticate(&users, 1, "Basic B", "ops", "secret", now + ACCESS_LOCKOUT_US),
                      ACCESS_GRANTED);
     assert_int_equal(users_authenticate(&users, 2, "Basic D", "root", "secret", now + ACCESS_LOCKOUT_US),
@@ -251,7 +254,7 @@ static void test_all_clients_are_locked_out_when_many_guess_passwords(void **sta
                      ACCESS_GRANTED);
 }
 
-static void test_fingerprint_ignores_times_and_counters(void **state)
+static void test_status_fingerprint_ignores_times_and_counters(void **state)
 {
     char one[FINGERPRINT_SIZE], other[FINGERPRINT_SIZE];
     (void)state;
@@ -359,7 +362,7 @@ int main(void)
         cmocka_unit_test(test_password_file_is_parsed_and_enforced),
         cmocka_unit_test(test_all_clients_are_locked_out_when_many_guess_passwords),
         cmocka_unit_test(test_idle_connections_of_one_client_do_not_block_others),
-        cmocka_unit_test(test_fingerprint_ignores_times_and_counters),
+        cmocka_unit_test(test_status_fingerprint_ignores_times_and_counters),
         cmocka_unit_test(test_page_is_self_contained_and_has_a_security_policy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

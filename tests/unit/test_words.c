@@ -1,5 +1,7 @@
-/* Tests the parsing of command lines. Every example in vipctl's help must be accepted. With one mistake in
- * it, the line must be rejected, and the correct line must be suggested. */
+/*
+ * Tests the parsing of command lines. Every example in vipctl's help must be accepted. If one mistake is put
+ * into an example, vipctl must reject it and suggest the correct line.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -81,8 +83,10 @@ static void join_line_words(const struct line *line, char *ret, size_t size)
     }
 }
 
-/* Asserts that the line `typed` is rejected, and that `wanted` is one of the suggestions. `why` labels a
- * failure of the test. */
+/*
+ * Asserts that the line `typed` is rejected, and that `wanted` is one of the suggestions. `why` is printed
+ * if the assertion fails.
+ */
 static void assert_rejected_with_suggestion(struct line *typed, const struct line *wanted, const char *why)
 {
     struct cli cli;

@@ -12,7 +12,10 @@
 
 #define TRACE_SIZE 8
 
-/* A job that appends its letter to the traces. */
+/*
+ * A job that appends its letter to work_trace when it runs, and to done_trace when its completion callback
+ * runs.
+ */
 struct letter_job
 {
     struct job job;
@@ -27,7 +30,7 @@ static char work_trace[TRACE_SIZE];
 static char done_trace[TRACE_SIZE];
 static struct letter_job job_a, job_b, job_c;
 
-static void trace_work(void *data)
+static void record_job_execution(void *data)
 {
     const struct letter_job *job = data;
 
@@ -37,7 +40,7 @@ static void trace_work(void *data)
     work_trace[strlen(work_trace)] = job->letter;
 }
 
-static void trace_done(void *ud)
+static void record_job_completion(void *ud)
 {
     const struct letter_job *job = ud;
 
@@ -46,7 +49,7 @@ static void trace_done(void *ud)
 
 static void queue_letter_job(struct letter_job *job, char letter, bool waits_for_lock)
 {
-    *job = (struct letter_job){.job = {.work = trace_work, .data = job, .done = trace_done, .ud = job},
+    *job = (struct letter_job){.job = {.work = record_job_execution, .data = job, .done = record_job_completion, .ud = job},
                                .letter = letter,
                                .waits_for_lock = waits_for_lock};
     worker_queue(worker, &job->job);

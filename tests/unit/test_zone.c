@@ -1,4 +1,7 @@
-/* These tests cover link-local VIPs in the table, and the zones of their addresses. */
+/*
+ * Tests link-local VIPs in the cluster table, and the zones of their addresses. A zone is a number derived
+ * from the interface's name, which distinguishes equal addresses on different interfaces.
+ */
 
 #include "table_bed.h"
 
@@ -30,7 +33,7 @@ static void test_zone_is_neither_printed_nor_parsed(void **state)
     assert_int_equal(addr_parse("febf:0:1:2::1", &parsed), -EINVAL);
 }
 
-static void test_older_format_has_no_link_local_vips(void **state)
+static void test_older_table_format_rejects_link_local_vips(void **state)
 {
     struct vip_spec spec = make_link_local_spec("eth0");
 
@@ -65,7 +68,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(test_zone_of_an_interface_is_stable),
         T(test_zone_is_neither_printed_nor_parsed),
-        T(test_older_format_has_no_link_local_vips),
+        T(test_older_table_format_rejects_link_local_vips),
         T(test_link_local_address_is_unique_per_interface),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

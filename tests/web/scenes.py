@@ -18,7 +18,8 @@ HOUR = 3600 * 1000
 
 
 class Scene:
-    """The state of a fictitious cluster: its status and its lists. A test may change them while the page is open."""
+    """The state of a fictitious cluster: its status, and its lists of nodes, VIPs and events. A test may
+    change them while the page is open."""
 
     def __init__(self, nodes=3, vips=8, cluster="prod", names=None):
         self.now = int(time.time() * 1000)
