@@ -7,7 +7,10 @@
 #include <stddef.h>
 #include <string.h>
 
-/* Returns true if a number of a dotted IPv4 address has a leading zero. Some programs read it as octal. */
+/*
+ * Returns true if one of the numbers in a dotted IPv4 address has a leading zero. Some programs read such a
+ * number as octal.
+ */
 static bool has_leading_zero(const char *text)
 {
     for (const char *at = text; *at != '\0' && *at != ':'; at++) {

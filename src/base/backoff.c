@@ -4,7 +4,10 @@
 
 #include "base/base.h"
 
-/* After 32 doublings any delay exceeds its 32-bit maximum, and more could overflow 64 bits. */
+/*
+ * The number of doublings is limited. After 32 of them, any delay exceeds the 32-bit `max_delay_ms`, and
+ * more could overflow 64 bits.
+ */
 #define DOUBLINGS_MAX 32
 
 uint32_t backoff_delay_ms(struct backoff rule, uint32_t failures)

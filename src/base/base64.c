@@ -74,7 +74,10 @@ int base64_url_decode(const char *text, uint8_t *ret, size_t size, size_t *ret_l
         ret[len++] = (uint8_t)(bits >> n_bits);
     }
 
-    /* The encoder writes no digit that is wholly unused, and it sets the unused bits to zero. */
+    /*
+     * Input that the encoder cannot have written is rejected: a last digit that contributes to no byte, or
+     * unused bits that are not zero.
+     */
     uint32_t unused_bits = bits & ((1u << n_bits) - 1);
     if (n_bits == BITS_PER_DIGIT || unused_bits != 0) {
         return -EINVAL;

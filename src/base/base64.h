@@ -1,7 +1,10 @@
 #ifndef VIPD_BASE_BASE64_H
 #define VIPD_BASE_BASE64_H
 
-/* Base64 (RFC 4648). OpenSSL's functions are not used, because vipctl and the pure layers do not link it. */
+/*
+ * Base64 (RFC 4648). OpenSSL's functions are not used, because vipctl and the layers that do no I/O do not
+ * link OpenSSL.
+ */
 
 #include "base/base.h"
 
@@ -16,9 +19,11 @@ void base64_encode(const uint8_t *bytes, size_t len, char *ret);
 /* Encodes `len` bytes in the URL-safe alphabet, without padding. `ret` has BASE64_ENCODED_SIZE(len) bytes. */
 void base64_url_encode(const uint8_t *bytes, size_t len, char *ret);
 
-/* Decodes `text` into the `size` bytes at `ret`, and stores the number of bytes in *ret_len. Returns 0,
- * -EINVAL if base64_url_encode() cannot have written `text`, or -ENOBUFS if the result does not fit. After an
- * error, `ret` may hold a part of the result. */
+/*
+ * Decodes the URL-safe base64 string `text` into the `size` bytes at `ret`, and stores the number of bytes
+ * in *ret_len. Returns 0, -EINVAL if `text` is not in exactly the form that base64_url_encode() writes, or
+ * -ENOBUFS if the result does not fit. After an error, `ret` may hold a part of the result.
+ */
 NODISCARD int base64_url_decode(const char *text, uint8_t *ret, size_t size, size_t *ret_len);
 
 #endif

@@ -13,8 +13,10 @@ struct buffer buffer_from_array(char *bytes, size_t size)
     return (struct buffer){.bytes = bytes, .size = size};
 }
 
-/* Extends the string by as many of `n` bytes as fit, without writing them, and counts the rest as lost.
- * Returns the number of bytes that fit. */
+/*
+ * Increases the string's length by `n` bytes, or by as many as fit, without writing those bytes. The bytes
+ * that do not fit are counted in `lost`. Returns the number of bytes that fit.
+ */
 static size_t extend_string_length(struct buffer *buffer, size_t n)
 {
     size_t n_free = buffer->size - 1 - buffer->used;

@@ -23,7 +23,7 @@ void buffer_append_bytes(struct buffer *buffer, const char *bytes, size_t n);
 /* Appends a NUL-terminated string to the buffer. */
 void buffer_append(struct buffer *buffer, const char *text);
 
-/* Appends a string that is formatted as by printf() to the buffer. */
+/* Formats a string as printf() does, and appends it to the buffer. */
 void buffer_print(struct buffer *buffer, const char *format, ...) PRINTF(2, 3);
 
 /* Starts the next item of a list: appends `separator` unless the buffer is empty. Returns `buffer`. */
@@ -35,8 +35,10 @@ void buffer_truncate(struct buffer *buffer, size_t used);
 /* Formats a string into `ret` as snprintf() does. Returns `ret`. */
 char *text_format(char *ret, size_t size, const char *format, ...) PRINTF(3, 4);
 
-/* PHRASE() formats a string as printf() does, into a temporary array that lives until the end of the
- * enclosing block. */
+/*
+ * FORMAT_TEMP() formats a string as printf() does, into a temporary array that lives until the end of the
+ * enclosing block.
+ */
 #define FORMAT_TEMP_SIZE 4096
 #define FORMAT_TEMP(...) text_format((char[FORMAT_TEMP_SIZE]){0}, FORMAT_TEMP_SIZE, __VA_ARGS__)
 

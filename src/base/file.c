@@ -1,4 +1,4 @@
-/* Reading and writing of whole files, and repair of closed standard descriptors. */
+/* Reads and writes whole files, and opens /dev/null in place of a closed stdin, stdout or stderr. */
 
 #include "base/file.h"
 #include "base/heap.h"

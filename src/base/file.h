@@ -18,9 +18,11 @@ int file_write(int fd, const void *bytes, size_t len);
 /* Returns the message for a positive errno as strerror() does, but explains the ENOLINK of file_read(). */
 const char *file_error(int error);
 
-/* Opens /dev/null with `flags` in place of each of stdin, stdout and stderr that is closed. Otherwise a
- * socket could get such a descriptor and receive the program's output, and libuv would abort when it closes
- * the socket. Returns true if stdout was closed. */
+/*
+ * If stdin, stdout or stderr is closed, opens /dev/null with `flags` in its place. Otherwise a socket could
+ * get that descriptor number and receive the program's output, and libuv would abort when it closes the
+ * socket. Returns true if stdout was closed.
+ */
 bool file_open_missing_stdio(int flags);
 
 #endif

@@ -1,7 +1,9 @@
 #ifndef VIPD_BASE_HEAP_H
 #define VIPD_BASE_HEAP_H
 
-/* Automatic release of memory and file descriptors, and growable arrays. The pure layers must not use this.
+/*
+ * Automatic release of memory and file descriptors, and growable arrays. The pure layers, which do no I/O,
+ * must not use this header.
  */
 
 #include <unistd.h>

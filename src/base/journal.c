@@ -1,5 +1,7 @@
-/* Waits until systemd-journald has read this process's messages. journald reads datagrams in order, so the
- * process sends one more and polls until that one has left the socket's queue. */
+/*
+ * Waits until systemd-journald has read this process's messages. journald reads datagrams in order, so the
+ * process sends one extra datagram, and polls until that datagram has left the socket's send queue.
+ */
 
 #include "base/journal.h"
 #include "base/base.h"

@@ -5,7 +5,10 @@
 
 #include <stddef.h>
 
-/* The escape sequence for a newline. Both are valid JSON, and both occur in released output. */
+/*
+ * Selects the escape sequence for a newline. Both forms are valid JSON, and released versions of vipd print
+ * both.
+ */
 enum json_newline
 {
     JSON_NEWLINE_SHORT,   /* a backslash and 'n' */

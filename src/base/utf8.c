@@ -10,7 +10,10 @@
 #define SURROGATE_MAX 0xdfff
 #define LATIN1_LETTERS_MIN 0xc0
 
-/* Returns the length of the UTF-8 sequence that begins with `lead_byte`, or 0 if no sequence begins so. */
+/*
+ * Returns the length of the UTF-8 sequence that begins with `lead_byte`, or 0 if that is not a valid first
+ * byte.
+ */
 static size_t get_sequence_length(unsigned char lead_byte)
 {
     if (lead_byte < 0x80) {

@@ -33,10 +33,12 @@ bool utf8_is_invisible(uint32_t code);
  */
 bool utf8_is_non_ascii_space(uint32_t code);
 
-/* Copies `text` for an error message, making misleading characters visible in the form <U+200B>. These are
- * invisible characters, non-ASCII spaces, and Greek or Cyrillic letters in a word that looks Latin. Other
- * control characters become '?'. A result longer than `size` - 1 bytes is truncated between characters.
- * Returns `ret`. */
+/*
+ * Copies `text` to `ret` for an error message, and writes misleading characters in the form <U+200B>.
+ * Misleading characters are invisible characters, non-ASCII spaces, and Greek or Cyrillic letters in a word
+ * that looks Latin. Other control characters become '?'. A result longer than `size` - 1 bytes is truncated
+ * between characters. Returns `ret`.
+ */
 const char *utf8_escape_misleading(const char *text, char *ret, size_t size);
 
 #endif

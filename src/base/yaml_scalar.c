@@ -23,9 +23,11 @@ static bool is_reserved_word(const char *text)
     return false;
 }
 
-/* Returns true if `text` could be a number or a date. YAML 1.1 has so many notations for them (0x1f, 017,
- * 1_000, 1:30, 2001-12-14) that everything that begins like a number counts, unless it has a second dot as
- * an IPv4 address does. */
+/*
+ * Returns true if a YAML reader could take `text` for a number or a date. YAML 1.1 has many notations for
+ * them (0x1f, 017, 1_000, 1:30, 2001-12-14), so any text that begins like a number counts. The exception is
+ * a text with a second dot, such as an IPv4 address.
+ */
 static bool could_be_number_or_date(const char *text)
 {
     if (text[0] == '+' || text[0] == '-') {

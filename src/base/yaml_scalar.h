@@ -11,7 +11,7 @@
 enum yaml_context
 {
     YAML_CONTEXT_FLOW,  /* inside [] or {}: only names, paths and IPv4 addresses need no quotes */
-    YAML_CONTEXT_BLOCK, /* on a line of its own: words and sentences that begin with a letter need none */
+    YAML_CONTEXT_BLOCK, /* on its own line: words and sentences that start with a letter need no quotes */
 };
 
 /* The size of a buffer that holds any string of `len` bytes with quotes, escapes and a NUL. */

@@ -244,8 +244,10 @@ static bool is_valid_node_or_cluster_name(const char *name)
     return strcasecmp(name, "none") != 0 && strcasecmp(name, "all") != 0;
 }
 
-/* Validates an option, if it was given, as the name of a `kind` ("node" or "cluster"). Returns 0 or an exit
- * code. */
+/*
+ * Validates the value of an option as a node name or cluster name; `kind` is "node" or "cluster". An option
+ * that was not given is valid. Returns 0 or an exit code.
+ */
 static int validate_name_option(struct cli *cli, const char *option, const char *kind)
 {
     const char *name = arguments_option(cli, option);
@@ -259,7 +261,7 @@ static int validate_name_option(struct cli *cli, const char *option, const char 
 }
 
 /* Returns advice for a user who runs init or join on a host that already is a node. */
-static const char *choose_existing_node_hint(const struct host *host)
+static const char *choose_hint_for_host_that_is_a_node(const struct host *host)
 {
     if (access(host->socket, F_OK) == 0) {
         return "vipctl status tells how it is, and vipctl invite prints the line for the next host";
@@ -270,9 +272,11 @@ static const char *choose_existing_node_hint(const struct host *host)
     return "start it with vipd -c and that file";
 }
 
-/* Prints the error that a configuration file already exists, with the node that it names. Returns the exit
- * code. */
-static int report_existing_config(struct cli *cli, const struct host *host)
+/*
+ * Prints the error that a configuration file already exists, and says which node that file configures.
+ * Returns the exit code.
+ */
+static int report_config_file_exists(struct cli *cli, const struct host *host)
 {
     const char *argv[] = {host->vipd, "--check", "-c", host->config, NULL};
     char output[CHECK_OUTPUT_SIZE];
@@ -288,13 +292,15 @@ static int report_existing_config(struct cli *cli, const struct host *host)
         node[strcspn(node, ",\n")] = '\0';
     }
     const char *hint =
-        FORMAT_TEMP("%s; to begin anew, stop vipd and run vipctl reset", choose_existing_node_hint(host));
+        FORMAT_TEMP("%s; to begin anew, stop vipd and run vipctl reset", choose_hint_for_host_that_is_a_node(host));
     return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config,
                     node != NULL ? node : "one");
 }
 
-/* Rejects a vipd that is installed in a home directory: its unit sets ProtectHome=, so systemd would not find
- * the executable. Returns 0 or an exit code. */
+/*
+ * Rejects a vipd that is installed in a home directory, because vipd.service sets ProtectHome= and systemd
+ * would not find the executable. Returns 0 or an exit code.
+ */
 static int check_systemd_can_execute_vipd(struct cli *cli, const struct host *host)
 {
     static const char *const HOME_PREFIXES[] = {"/home/", "/root/", "/run/user/"};
@@ -317,7 +323,7 @@ static int check_systemd_can_execute_vipd(struct cli *cli, const struct host *ho
 static int check_host_is_not_a_node(struct cli *cli, const struct host *host)
 {
     if (access(host->config, F_OK) == 0) {
-        return report_existing_config(cli, host);
+        return report_config_file_exists(cli, host);
     }
     if (host_directory_has_node_data(host->data)) {
         const char *hint =
@@ -443,8 +449,10 @@ void host_print_dry_run(struct cli *cli, const struct host *host, const char *en
     say(cli, ", with %s; nothing was changed (--dry-run)\n", host->config);
 }
 
-/* Appends the quoted value of a field of a log line to `reason`, separated by ": ". `field_prefix` is the
- * text before the value, including the opening quote. */
+/*
+ * Extracts the quoted value of one field from a log line, and appends it to `reason`, separated by ": ".
+ * `field_prefix` is the text before the value, including the opening quote.
+ */
 static void append_log_field(const char *line, const char *field_prefix, char reason[FATAL_REASON_SIZE])
 {
     const char *at = strstr(line, field_prefix);
@@ -466,7 +474,7 @@ static void append_log_field(const char *line, const char *field_prefix, char re
     reason[len] = '\0';
 }
 
-static void read_fatal_reason_from_journal(char reason[FATAL_REASON_SIZE])
+static void read_last_fatal_error_from_journal(char reason[FATAL_REASON_SIZE])
 {
     /* Without --sync, journald may not have read vipd's last messages yet. */
     static const char *const SYNC_ARGV[] = {"journalctl", "--sync", NULL};
@@ -475,8 +483,10 @@ static void read_fatal_reason_from_journal(char reason[FATAL_REASON_SIZE])
         "journalctl", "-q", "-u", "vipd", "--since=-1min", "-rn1", "-ojson", "VIPD_MSG_ID=fatal", NULL};
     char entry[LOG_TAIL_SIZE] = "";
 
-    /* The user's setting of SYSTEMD_COLORS could put escape sequences into the JSON. If one of these steps
-     * fails, the reason stays empty. */
+    /*
+     * The user's setting of SYSTEMD_COLORS could put escape sequences into journalctl's JSON output. If one
+     * of the following calls fails, the reason stays empty.
+     */
     (void)setenv("SYSTEMD_COLORS", "0", 1);
     (void)host_run_program(SYNC_ARGV, NULL, NULL, 0);
     (void)host_run_program(QUERY_ARGV, NULL, entry, sizeof entry);
@@ -484,7 +494,7 @@ static void read_fatal_reason_from_journal(char reason[FATAL_REASON_SIZE])
     append_log_field(entry, "\"VIPD_ERROR\":\"", reason);
 }
 
-static void read_fatal_reason_from_log_file(const char *path, char reason[FATAL_REASON_SIZE])
+static void read_last_fatal_error_from_log_file(const char *path, char reason[FATAL_REASON_SIZE])
 {
     char tail[LOG_TAIL_SIZE];
     AUTO_CLOSE int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -512,13 +522,13 @@ static void read_fatal_reason_from_log_file(const char *path, char reason[FATAL_
 
 /* Reads the last fatal error that vipd logged, such as "listening on 10.1.0.1:7400: Address already in use".
  * The result is empty if vipd logged none. */
-static void read_fatal_reason(const struct host *host, char ret[FATAL_REASON_SIZE])
+static void read_last_fatal_error(const struct host *host, char ret[FATAL_REASON_SIZE])
 {
     ret[0] = '\0';
     if (host->uses_systemd) {
-        read_fatal_reason_from_journal(ret);
+        read_last_fatal_error_from_journal(ret);
     } else {
-        read_fatal_reason_from_log_file(host->log, ret);
+        read_last_fatal_error_from_log_file(host->log, ret);
     }
 }
 
@@ -541,7 +551,9 @@ static bool enable_and_restart_unit(const struct host *host)
     const char *unit = "vipd.service";
     char unit_path[PATH_MAX];
 
-    /* If the reload fails and that matters, the next steps fail as well. */
+    /*
+     * An error of the reload is ignored. If the reload was necessary, the next systemctl commands fail too.
+     */
     (void)host_run_program(RELOAD_ARGV, NULL, NULL, 0);
     if (is_unit_unknown_to_systemd() && host_find_installed_file(host, UNIT_FILE, unit_path)) {
         /* vipd is installed under a prefix that systemd does not search, so the unit is enabled by its path.
@@ -562,7 +574,7 @@ static int start_vipd_with_systemd(struct cli *cli, const struct host *host)
     if (enable_and_restart_unit(host)) {
         return 0;
     }
-    read_fatal_reason(host, reason);
+    read_last_fatal_error(host, reason);
     return complain(cli, VIPD_FAILED,
                     "journalctl -u vipd tells more; the files stay, and systemctl enable --now vipd goes on",
                     "systemd does not start vipd%s%s", reason[0] != '\0' ? ": " : "", reason);
@@ -607,7 +619,7 @@ int host_check_daemon_is_alive(struct cli *cli, struct host *host)
         return 0;
     }
     host->pid = 0;
-    read_fatal_reason(host, reason);
+    read_last_fatal_error(host, reason);
     const char *hint = FORMAT_TEMP("%.1000s tells more; the files stay, and %.1000s -c %.1000s goes on",
                                    host->log, host->vipd, host->config);
     return complain(cli, VIPD_FAILED, hint, "vipd ended at once%s%s", reason[0] != '\0' ? ": " : "", reason);

@@ -27,7 +27,7 @@ struct host
     char log[PATH_MAX];      /* path of vipd's log file, used only without systemd */
     char vipd[PATH_MAX];     /* path of the vipd executable */
     char node[HOST_NAME_SIZE];
-    bool uses_systemd;    /* systemd runs vipd, so the key must belong to the user of the unit */
+    bool uses_systemd;    /* systemd runs vipd, so the key file must belong to the unit's user */
     bool start_requested; /* --start was given: vipctl starts vipd itself, without systemd */
     pid_t pid;            /* process id of the vipd that --start has started, or 0 */
 };
@@ -38,7 +38,7 @@ struct host_config
     const char *cluster;
     const char *listen;
     const char *members; /* endpoints to join, as "A:P, B:P"; NULL to bootstrap a new cluster */
-    const char *timing;  /* name of the timing profile; NULL for the default */
+    const char *timing;  /* name of the profile of heartbeat and lease times; NULL for the default */
     bool witness;
 };
 
@@ -67,8 +67,11 @@ int host_run_program(const char *const *argv, const char *input, char *output, s
  * installed. Returns false if there is no such file. */
 bool host_find_installed_file(const struct host *host, const char *name, char ret[PATH_MAX]);
 
-/* Finds the lines of a program's output that begin with `key` and a space, and copies the rest of line number
- * `index` among them (counted from 0) to `ret`. Returns `ret`, or NULL if there is no such line. */
+/*
+ * Looks up a value in program output whose lines have the form "KEY VALUE". Among the lines that begin with
+ * `key`, it takes number `index` (counted from 0), and copies its value to `ret`. Returns `ret`, or NULL if
+ * there is no such line.
+ */
 const char *host_find_output_value(const char *output, const char *key, unsigned index, char *ret,
                                    size_t size);
 
@@ -86,8 +89,10 @@ int host_check_port_is_free(struct cli *cli, const char *endpoint);
 int host_write_files(struct cli *cli, const struct host *host, const struct host_config *config,
                      const char *keys);
 
-/* Checks that the configuration file could be written, so that a failure shows before a cluster adds this
- * host. Returns 0 or an exit code. */
+/*
+ * Checks that the configuration file can be written. This reveals a failure before the cluster has added
+ * this host as a node. Returns 0 or an exit code.
+ */
 int host_check_config_is_writable(struct cli *cli, const struct host *host);
 
 /* Checks that there is no key file yet, because a joining host receives the cluster's key. Returns 0 or an

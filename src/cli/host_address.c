@@ -69,8 +69,10 @@ static bool get_usable_interface_address(const struct ifaddrs *entry, struct end
     return is_global_address(&ret->addr);
 }
 
-/* Adds all usable addresses of a family (4, 6 or ANY_FAMILY) to `matches`. Global addresses on the loopback
- * interface are skipped: they exist in routed networks, but a user who wants one of them names it explicitly.
+/*
+ * Adds all usable addresses of a family (4, 6 or ANY_FAMILY) to `matches`. Global addresses on the loopback
+ * interface are skipped. Routed networks use such addresses, but a user who wants one has to give it with
+ * --address.
  */
 static void collect_local_addresses(int family, struct address_matches *matches)
 {
@@ -92,7 +94,7 @@ static void collect_local_addresses(int family, struct address_matches *matches)
 }
 
 /* Adds `address` to `matches` if it is a usable address of this host, on any interface. */
-static void match_local_address(const struct addr *address, struct address_matches *matches)
+static void add_address_if_local(const struct addr *address, struct address_matches *matches)
 {
     struct ifaddrs *entries = NULL;
     struct endpoint found;
@@ -124,8 +126,10 @@ static bool get_route_source_address(const char *destination, struct endpoint *r
     if (fd < 0) {
         return false;
     }
-    /* A temporary IPv6 address (RFC 8981) changes every day, so it must not be chosen. An IPv4 socket rejects
-     * this option, which does no harm. */
+    /*
+     * This socket option keeps the kernel from choosing a temporary IPv6 address (RFC 8981), which changes
+     * every day. An IPv4 socket rejects the option, which does no harm.
+     */
     (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &preference, sizeof preference);
     if (connect(fd, (struct sockaddr *)&address, len) != 0) {
         return false;
@@ -153,7 +157,7 @@ static int detect_node_address(struct cli *cli, struct address_matches *matches)
     struct endpoint source;
 
     if (get_default_route_source_address(&source)) {
-        match_local_address(&source.addr, matches);
+        add_address_if_local(&source.addr, matches);
     }
     if (matches->count == 0) {
         collect_local_addresses(4, matches);
@@ -243,8 +247,11 @@ static int report_address_not_local(struct cli *cli, const char *name, const str
                     ADDR_TEXT(address));
 }
 
-/* Resolves a host name, and selects the first of its addresses that this host has. Many hosts resolve their
- * own name to 127.0.1.1; the address is then detected as if no name was given. Returns 0 or an exit code. */
+/*
+ * Resolves a host name, and selects the first of its addresses that this host has. Many hosts resolve their
+ * own name to 127.0.1.1. In that case the address is detected as if --address had not been given. Returns 0
+ * or an exit code.
+ */
 static int resolve_host_name(struct cli *cli, const char *name, struct address_matches *matches)
 {
     struct addrinfo *results = NULL;
@@ -264,7 +271,7 @@ static int resolve_host_name(struct cli *cli, const char *name, struct address_m
         if (is_loopback_address(&found.addr)) {
             resolves_to_loopback = true;
         }
-        match_local_address(&found.addr, matches);
+        add_address_if_local(&found.addr, matches);
     }
     freeaddrinfo(results);
 
@@ -307,7 +314,7 @@ static int resolve_address_option(struct cli *cli, const char *given, struct add
         add_address_match(matches, &address, "lo");
         return 0;
     }
-    match_local_address(&address, matches);
+    add_address_if_local(&address, matches);
     if (matches->count == 0) {
         return report_address_not_local(cli, NULL, &address);
     }

@@ -79,8 +79,10 @@ static void write_join_list(FILE *out, const char *members)
     fputs("]\n", out);
 }
 
-/* Writes the configuration. For a new cluster, the section "peers:" lists only this node. For a joining host,
- * that section is commented out, and "join:" lists the members. */
+/*
+ * Writes the configuration file from the template. For a new cluster, the section "peers:" lists only this
+ * node. For a joining host, that section is commented out, and "join:" lists the members.
+ */
 static void write_config_from_template(FILE *out, const struct host *host, const struct host_config *config)
 {
     const struct template_value values[] = {
@@ -228,8 +230,10 @@ static bool create_service_user(const struct host *host)
     return host_run_program(argv, NULL, NULL, 0) == 0;
 }
 
-/* Finds the user who must own the key file, and creates that user if no package has done so. Without systemd,
- * root starts vipd, and *ret is NULL. Returns 0 or an exit code. */
+/*
+ * Finds the user who must own the key file, and creates that user if no package has done so. Without
+ * systemd, vipd is started by root and needs no such user, so *ret is NULL. Returns 0 or an exit code.
+ */
 static int find_key_file_owner(struct cli *cli, const struct host *host, const struct passwd **ret)
 {
     *ret = NULL;

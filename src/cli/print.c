@@ -26,8 +26,11 @@ void say(struct cli *cli, const char *format, ...)
     va_end(args);
 }
 
-/* Returns the length of the control sequence at `at` if vipctl itself uses that kind, and otherwise 0. vipctl
- * uses newline, tab, carriage return, and the escape sequences that set colours and redraw lines. */
+/*
+ * Returns the length of the terminal control sequence at `at` if it is of a kind that vipctl itself prints,
+ * and otherwise 0. vipctl prints newline, tab, carriage return, and the escape sequences that set colours
+ * and redraw lines.
+ */
 static size_t measure_allowed_control_sequence(const char *at)
 {
     if (at[0] == '\n' || at[0] == '\t' || at[0] == '\r') {
@@ -270,7 +273,7 @@ void print_close(struct cli *cli)
         }
         fputc(level->close, cli->out);
     } else if (!level->any) {
-        /* YAML's block style has no notation for an empty container. */
+        /* YAML's block style has no notation for an empty list or map, so [] or {} is printed. */
         say(cli, "%s%s", level->in_line ? "" : " ", level->close == '}' ? "{}" : "[]");
     }
     cli->depth--;

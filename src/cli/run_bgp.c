@@ -22,7 +22,7 @@ static void print_bgp_sessions(struct cli *cli, const struct vipd_value *result)
     }
 }
 
-/* Returns whether a session has `router` as its neighbor, and the node's address in that session is known. */
+/* Returns whether a BGP session is with `router`, and the node's own address in that session is known. */
 static bool is_session_with_router(const struct vipd_value *session, const char *router)
 {
     return has_text(session, "neighbor", router) && get_text(session, "address")[0] != '\0';

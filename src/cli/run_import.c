@@ -104,8 +104,11 @@ static int report_unreadable_input(struct cli *cli, const char *path, int err)
     return complain(cli, VIPD_NOT_FOUND, hint, "cannot read %s: %s", path, file_error(-err));
 }
 
-/* Passes the file of an argument "FILE" or "NODE=FILE" to the importer. If a file exists whose name is the
- * whole argument, the argument is not split. `node` must outlive the import. Returns 0 or an exit code. */
+/*
+ * Reads the file that a command-line argument "FILE" or "NODE=FILE" names, and passes it to the importer. If
+ * a file exists whose name is the whole argument, the argument is not split at "=". `node` must outlive the
+ * import. Returns 0 or an exit code.
+ */
 static int import_file_argument(struct cli *cli, struct import *import, const char *argument,
                                 char node[IMPORT_NODE_NAME_SIZE])
 {
@@ -134,7 +137,10 @@ static int import_file_argument(struct cli *cli, struct import *import, const ch
     return 0;
 }
 
-/* Returns the name of a note's severity, as it appears in JSON or in a message on standard error. */
+/*
+ * Returns the name for the severity of one of the importer's messages ("notes"), as it appears in JSON or on
+ * standard error.
+ */
 static const char *get_note_severity_name(enum import_severity weight, bool for_json)
 {
     switch (weight) {
@@ -172,7 +178,9 @@ static void print_import_notes(const struct import *import)
     }
 }
 
-/* Returns the note that explains why an import failed: the first error, or else the last note, or else NULL.
+/*
+ * Returns the importer's message that explains why the import failed. That is its first error or, if there
+ * is no error, its last message. Returns NULL if there are no messages.
  */
 static const struct import_note *find_failure_note(const struct import_note *notes, size_t n_notes)
 {
@@ -247,7 +255,10 @@ static int write_node_file(struct cli *cli, const struct import_output_file *fil
         TEXT_PRINT(path, "%s/%.*s", directory, (int)(slash - file->path), file->path);
         err = create_directory_if_missing(cli, path);
     }
-    /* A path that is too long is a usage error, even if it has already made mkdir() fail. */
+    /*
+     * A path that is too long is reported as a usage error, even if mkdir() has already failed because of
+     * it.
+     */
     if (TEXT_PRINT(path, "%s/%s", directory, file->path) >= (int)sizeof path) {
         return complain(cli, VIPD_USAGE, NULL, "%s is too long for a path", directory);
     }
@@ -320,8 +331,11 @@ static int import_and_print_document(struct cli *cli, struct import *import,
     return 0;
 }
 
-/* Returns the cluster name for the generated node files, or NULL if --nodes does not request such files. */
-static const char *get_node_files_cluster_name(struct cli *cli)
+/*
+ * Returns the cluster name to write into the nodes' configuration files, or NULL if --nodes was not given
+ * and no such files are generated.
+ */
+static const char *get_cluster_name_for_node_files(struct cli *cli)
 {
     const char *cluster = arguments_option(cli, "cluster");
 
@@ -339,7 +353,7 @@ int run_import(struct cli *cli)
     if (nodes == NULL) {
         return complain(cli, VIPD_FAILED, NULL, "no memory");
     }
-    struct import *import = import_new(&FILE_ACCESS, get_node_files_cluster_name(cli));
+    struct import *import = import_new(&FILE_ACCESS, get_cluster_name_for_node_files(cli));
     int err = import_and_print_document(cli, import, nodes);
     free(nodes);
     import_free(import);

@@ -118,7 +118,10 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
     }
 }
 
-/* Starts vipd, waits until it leads, and prints an invitation for the next hosts. Returns the exit code. */
+/*
+ * Starts vipd, waits until this node is the leader, and prints an invitation with which other hosts can
+ * join. Returns the exit code.
+ */
 static int start_new_cluster(struct cli *cli, struct host *host, const struct host_config *config)
 {
     AUTO_REPLY struct vipd_reply *invitation = NULL;

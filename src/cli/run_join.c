@@ -17,8 +17,8 @@
 #include "cli/host.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
-#define FIREWALL_HINT_DELAY_MS 3000 /* time without heartbeats before vipctl prints what it waits for */
-/* time to wait for three voters, which includes promotions of other nodes */
+#define FIREWALL_HINT_DELAY_MS 3000 /* vipctl prints a hint about firewalls if the node is not up by then. */
+/* time to wait until the cluster has promoted enough nodes to have three voters */
 #define PROMOTION_TIMEOUT_MS 15000
 #define STATUS_REQUEST_TIMEOUT_MS 1000
 #define STATUS_POLL_INTERVAL_MS 100
@@ -26,7 +26,8 @@
 #define REDUNDANT_VOTERS_MIN 3
 
 #define WRAPPED_LINE_CHARS_MIN 40 /* minimum length of the first line of a line-wrapped invitation */
-#define OPTION_CHARS_MAX 16       /* A longer argument that begins with a dash is a piece of an invitation. */
+/* A longer argument with a leading dash is part of an invitation, not an option. */
+#define OPTION_CHARS_MAX 16
 
 #define JOIN_OUTPUT_SIZE 8192 /* bytes kept of the output of `vipd --join` */
 #define JOIN_VALUE_SIZE 1024  /* bytes kept of one line of the output of `vipd --join` */
@@ -95,7 +96,7 @@ int arguments_merge_wrapped_invitation(int argc, char **argv)
         return argc;
     }
 
-    /* The joined string becomes a part of argv, so it is never freed. */
+    /* The concatenated invitation becomes a part of argv, so it is never freed. */
     char *invitation = calloc(1, size);
     if (invitation == NULL) {
         return argc;
@@ -221,8 +222,10 @@ static void warn_about_clock_skew(const struct join_reply *reply)
     }
 }
 
-/* Returns whether the local daemon reports a quorum. The leader's view is not enough, because the other nodes
- * may receive the heartbeats of a node that receives none itself. */
+/*
+ * Returns whether the local daemon reports a quorum. The leader's view is not enough: a node's heartbeats
+ * may reach the other nodes while it receives nothing from them.
+ */
 static bool local_node_has_quorum(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
@@ -288,7 +291,7 @@ static int wait_until_node_is_up(struct cli *cli, struct host *host, const char 
             }
         } else {
             if (!printed_firewall_hint && now - start_ms > FIREWALL_HINT_DELAY_MS) {
-                /* The join request has passed over TCP, so the hint names only UDP. */
+                /* The join request has already got through over TCP, so the hint mentions only UDP. */
                 fprintf(stderr,
                         "vipctl: waiting for heartbeats between this node and the others: firewalls, here "
                         "and there, have to let UDP pass to port %s\n",

@@ -8,17 +8,17 @@
 /* default timeout of `notify test`, longer than one delivery attempt may take */
 #define TEST_TIMEOUT_MS 40000u
 #define TEST_POLL_INTERVAL_MS 100
-/* If the next retry moves by more than this, another attempt has failed. */
+/* If the time of the next retry has advanced by more than this, another delivery attempt has failed. */
 #define RETRY_TIME_TOLERANCE_MS 1000
 #define DELIVERY_PENDING (-1)
 
-/* Each row has the name of an option and the key that a cluster document uses for it. */
+/* Each row maps a command-line option to the key for the same setting in the cluster's YAML document. */
 static const char *const OPTION_KEYS[][2] = {
     {"mail", "mail"}, {"webhook", "webhook"}, {"exec", "exec"},  {"severity", "severity"},
     {"vip", "vips"},  {"group", "groups"},    {"node", "nodes"},
 };
 
-/* The counters of a notification at the time when a test message was requested. */
+/* The delivery counters of a notification receiver at the time when a test message was requested. */
 struct delivery_baseline
 {
     uint64_t test_event; /* number of the event that carries the test message */
@@ -27,8 +27,10 @@ struct delivery_baseline
     int64_t next_attempt_ms;
 };
 
-/* Replaces a value of --webhook that is a file name, or "-" for standard input, with the URL that is read
- * from there. The URL is stored in `storage`. Returns 0 or an exit code. */
+/*
+ * If the value of --webhook is a file name, or "-" for standard input, reads the URL from there and makes it
+ * the option's value. The URL is stored in `storage`. Returns 0 or an exit code.
+ */
 static int read_webhook_url_from_file(struct cli *cli, char storage[SECRET_SIZE])
 {
     static const struct secret URL = {
@@ -58,9 +60,11 @@ static int read_webhook_url_from_file(struct cli *cli, char storage[SECRET_SIZE]
     return 0;
 }
 
-/* Returns the key for a destination that is given without an option, as in `notify add ops ops@example.com`.
+/*
+ * Returns "mail", "webhook" or "exec", according to the form of a destination that is given without an
+ * option, as in `notify add ops ops@example.com`.
  */
-static const char *classify_destination(const char *destination)
+static const char *guess_destination_type(const char *destination)
 {
     if (strstr(destination, "://") != NULL) {
         return "webhook";
@@ -84,7 +88,7 @@ static int send_notification_definition(struct cli *cli, const char *op, const c
 
     args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
     if (cli->n_args > 1) {
-        vipd_put(args, attributes, classify_destination(cli->args[1]), vipd_new_text(args, cli->args[1]));
+        vipd_put(args, attributes, guess_destination_type(cli->args[1]), vipd_new_text(args, cli->args[1]));
     }
     return cli_define(cli, op, "notification", args, "set", attributes, success_message);
 }
@@ -104,8 +108,11 @@ int run_notify_del(struct cli *cli)
     return cli_delete(cli, "notify.del", "notification", "notify.show");
 }
 
-/* Compares the current row of a notification with the baseline. Returns 0 if the test message was delivered,
- * DELIVERY_PENDING if there is no result yet, or an exit code after printing why the delivery failed. */
+/*
+ * Finds out what became of the test message, by comparing the receiver's current counters in `row` with
+ * `baseline`. Returns 0 if the message was delivered, DELIVERY_PENDING if there is no result yet, or an exit
+ * code after printing why the delivery failed.
+ */
 static int check_test_delivery(struct cli *cli, const char *name, const struct vipd_value *row,
                                const struct delivery_baseline *baseline)
 {

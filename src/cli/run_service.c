@@ -13,7 +13,7 @@
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
 
-/* Each row has the name of an option and the key that a cluster document uses for it. */
+/* Each row maps a command-line option to the key for the same setting in the cluster's YAML document. */
 static const char *const OPTION_KEYS[][2] = {
     {"vip", "vips"},        {"port", "ports"},  {"to", "to"},        {"mode", "mode"}, {"sticky", "sticky"},
     {"on-fail", "on-fail"}, {"allow", "allow"}, {"http", "http"},    {"tcp", "tcp"},   {"exec", "exec"},
@@ -63,8 +63,10 @@ static struct vipd_args *build_wait_args(const char *service, const char *backen
     return args;
 }
 
-/* Polls until a drained backend has no connections, and prints their number whenever it changes. Returns 0 or
- * an exit code. */
+/*
+ * Polls until a drained backend has no connections, and prints the number of connections whenever it
+ * changes. Returns 0 or an exit code.
+ */
 static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t deadline_ms)
 {
     const char *backend = cli->args[1];
@@ -103,8 +105,10 @@ static int wait_for_backend_drain(struct cli *cli, uint64_t index)
     return err;
 }
 
-/* Returns whether the service has a backend that is not draining, in the address family of `drained_backend`.
- * Returns true if the reply did not include the service. */
+/*
+ * Returns whether the service still has a backend that is not draining and has the same address family as
+ * `drained_backend`. Also returns true if the daemon's reply did not include the service.
+ */
 static bool has_active_backend_in_family(const struct vipd_value *service, const char *drained_backend)
 {
     /* "ADDRESS:PORT" has one colon with IPv4, and several with IPv6. */
@@ -318,7 +322,7 @@ int run_service_show(struct cli *cli)
     return cli_show(cli, "service.show", args_named(cli), print_service_details);
 }
 
-static const char *format_explained_backend_cell(const struct vipd_value *row, const char *key,
+static const char *format_cell_of_explain_table(const struct vipd_value *row, const char *key,
                                                  char buf[TEXT_SIZE], enum colour *ret)
 {
     if (streq(key, "address")) {
@@ -344,7 +348,7 @@ static void print_service_explanation(struct cli *cli, const struct vipd_value *
         say(cli, "gets no answer: %s\n\n", get_text_or(result, "why", "no backend is used"));
     }
     table_show(cli, "BACKEND:address USED:used BECAUSE:because", vipd_get(result, "backends"),
-               format_explained_backend_cell);
+               format_cell_of_explain_table);
 }
 
 int run_explain_service(struct cli *cli)
@@ -356,7 +360,7 @@ int run_explain_service(struct cli *cli)
 
 /* Prints one warning if backends of the service are unusable: it gives the reason for the first such backend,
  * and the number of the others. `service` may be NULL. */
-static void print_failing_backends(const struct vipd_value *service)
+static void warn_about_unusable_backends(const struct vipd_value *service)
 {
     const struct vipd_value *first_failing = NULL;
     uint32_t n_others = 0;
@@ -415,11 +419,13 @@ void service_warn_about_failing_backends(struct cli *cli, const struct vipd_repl
 {
     fflush(cli->out);
     if (cli->options.wait) {
-        print_failing_backends(vipd_get(vipd_reply_result(changed), "service"));
+        warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"));
     } else if (has_option(cli, "exec")) {
-        /* The check program may be missing on every node, so its first result is awaited even without --wait.
+        /*
+         * The health check's program may be missing on every node. To warn of that, vipctl waits for the
+         * first result even without --wait.
          */
         AUTO_REPLY struct vipd_reply *reply = wait_for_first_health_check(cli, changed);
-        print_failing_backends(vipd_get(result_of(reply), "service"));
+        warn_about_unusable_backends(vipd_get(result_of(reply), "service"));
     }
 }

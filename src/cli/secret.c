@@ -21,8 +21,10 @@ void secret_hide_arguments(int argc, char **argv)
         char *copy = strdup(argv[i]);
 
         if (redacted != NULL && copy != NULL && !streq(secret_redact(argv[i], redacted, size), argv[i])) {
-            /* `ps` reads the original memory of the argument. The copy becomes a part of argv, and is never
-             * freed. */
+            /*
+             * `ps` shows the argument's original memory, so the secret is moved to a copy. The copy becomes
+             * a part of argv, and is never freed.
+             */
             memset(argv[i], 0, len);
             memcpy(argv[i], redacted, strnlen(redacted, len));
             argv[i] = copy;

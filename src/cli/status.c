@@ -12,7 +12,7 @@
 #define VIPS_REQUESTED_MAX 1000 /* In a cluster with more VIPs, only the moving VIPs are requested. */
 #define VIP_ROWS_MIN 5          /* VIP rows that are printed however small the screen is */
 #define EVENTS_REQUESTED 50     /* number of recent events that are searched for the last moves */
-/* In a larger cluster, only the leader and the nodes that are not up are listed. */
+/* In a cluster with more nodes than this, only the leader and the nodes that are not up are listed. */
 #define NODES_SHOWN_MAX 8
 #define MOVES_SHOWN_MAX 5
 #define LOSSES_SHOWN_MAX 5
@@ -72,7 +72,7 @@ static void print_maintenance_summary(struct cli *cli, const struct vipd_value *
 }
 
 /* Prints what the failure of one node would cost, for example "! without b: nobody could hold web, db". */
-static void print_node_loss_effect(struct cli *cli, const struct vipd_value *loss)
+static void print_effect_of_node_failure(struct cli *cli, const struct vipd_value *loss)
 {
     const struct vipd_value *listed_vips = vipd_get(loss, "vips");
     const char *node = get_text(loss, "node");
@@ -90,8 +90,10 @@ static void print_node_loss_effect(struct cli *cli, const struct vipd_value *los
     }
 }
 
-/* Returns whether one of the problems already states which further node must not fail. The daemon begins the
- * effect of such a problem with "until". */
+/*
+ * Returns whether one of the problems already warns that the failure of a further node would not be
+ * survived. Such a problem is recognised by its "effect" text, which begins with "until".
+ */
 static bool problems_mention_lost_redundancy(const struct vipd_value *problems)
 {
     FOR_EACH(problem, problems) {
@@ -104,7 +106,7 @@ static bool problems_mention_lost_redundancy(const struct vipd_value *problems)
 
 /* Prints whether the cluster would survive the failure of any one node, and which failures it would not
  * survive. */
-static void print_redundancy(struct cli *cli, const struct vipd_value *status)
+static void print_node_failure_tolerance(struct cli *cli, const struct vipd_value *status)
 {
     const struct vipd_value *survives = vipd_get(status, "survives");
     const struct vipd_value *losses = vipd_get(status, "losses");
@@ -127,7 +129,7 @@ static void print_redundancy(struct cli *cli, const struct vipd_value *status)
     }
     for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n_shown < LOSSES_SHOWN_MAX;
          loss = vipd_next(loss)) {
-        print_node_loss_effect(cli, loss);
+        print_effect_of_node_failure(cli, loss);
         n_shown++;
     }
     if (vipd_count(losses) > n_shown) {
@@ -449,8 +451,10 @@ static void print_node_summary(struct cli *cli, const struct vipd_value *nodes)
     }
 }
 
-/* Returns the number of nodes that qualify for the short node list of a large cluster. */
-static unsigned count_notable_nodes(const struct vipd_value *nodes)
+/*
+ * Returns the number of nodes that are the leader or are not up. Only those are listed for a large cluster.
+ */
+static unsigned count_leader_and_nodes_not_up(const struct vipd_value *nodes)
 {
     unsigned count = 0;
 
@@ -462,7 +466,7 @@ static unsigned count_notable_nodes(const struct vipd_value *nodes)
     return count;
 }
 
-/* Returns how many rows of VIPs fit on the screen if other output takes n_used_rows. */
+/* Returns how many rows of VIPs fit on the screen if the other output takes `n_used_rows` rows. */
 static unsigned compute_max_vip_rows(unsigned n_used_rows)
 {
     unsigned screen_rows = get_screen_height();
@@ -478,7 +482,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     uint64_t n_vips = get_uint(vipd_get(status, "vips"), "total");
     bool wide = cli->format == FORMAT_WIDE;
     bool summarises_nodes = !wide && vipd_count(nodes) > NODES_SHOWN_MAX;
-    unsigned n_notable_nodes = count_notable_nodes(nodes);
+    unsigned n_notable_nodes = count_leader_and_nodes_not_up(nodes);
     unsigned n_used_rows = FIXED_ROWS;
 
     print_cluster_summary(cli, status, daemon);
@@ -486,7 +490,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
-    print_redundancy(cli, status);
+    print_node_failure_tolerance(cli, status);
     print_maintenance_summary(cli, vipd_get(status, "maintenance"));
 
     /* The nodes are printed last, but the VIPs must leave space for them. */
@@ -514,11 +518,13 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     }
 }
 
-/* These JSON keys describe the local daemon, so they are taken from its own reply, whichever node supplied
- * the status. */
+/*
+ * These JSON keys describe the local daemon. Their values are taken from the local daemon's reply, even if
+ * another node supplied the rest of the status.
+ */
 static const char *const LOCAL_DAEMON_KEYS[] = {"node", "version", "started_ms", "fence", "fence_why"};
 
-static bool is_local_daemon_key(const char *key)
+static bool is_json_key_about_local_daemon(const char *key)
 {
     FOR_ALL(local_key, LOCAL_DAEMON_KEYS) {
         if (streq(*local_key, key)) {
@@ -533,7 +539,7 @@ static void print_status_as_json(struct cli *cli, const struct vipd_value *statu
 {
     print_open(cli, NULL, '{');
     FOR_EACH(item, status) {
-        if (!is_local_daemon_key(vipd_key(item))) {
+        if (!is_json_key_about_local_daemon(vipd_key(item))) {
             print_value(cli, vipd_key(item), item);
         }
     }
@@ -548,8 +554,11 @@ static void print_status_as_json(struct cli *cli, const struct vipd_value *statu
     print_close(cli);
 }
 
-/* Requests the VIPs and, if they may not fit on the screen, the recent events; then prints the status. Errors
- * of these two requests are ignored, because the rest of the status is useful without them. */
+/*
+ * Requests the list of VIPs, and also the recent events if the VIPs may not fit on the screen. Then prints
+ * the status. Errors of these two requests are ignored, because the rest of the status is useful without
+ * them.
+ */
 static void print_status_as_text(struct cli *cli, const struct vipd_value *status,
                                  const struct vipd_value *daemon)
 {
@@ -578,7 +587,10 @@ int run_status(struct cli *cli)
         return err;
     }
     err = cli_call(cli, "status", NULL, &status);
-    /* The status itself shows that there is no leader, so main() need not add its note about that. */
+    /*
+     * The status output already shows if there is no leader, so main() need not print its usual note about
+     * that.
+     */
     cli->local = false;
     if (err != 0) {
         return err;

@@ -20,7 +20,10 @@
 #define DEFAULT_SCREEN_COLUMNS 80
 #define DATE_PREFIX_LEN 11 /* length of "YYYY-MM-DD " in the result of text_time() */
 
-/* These escape sequences switch to the alternate screen and hide the cursor, and undo both. */
+/*
+ * The first escape sequence switches to the terminal's alternate screen and hides the cursor. The second
+ * undoes both.
+ */
 #define ENTER_ALTERNATE_SCREEN "\033[?1049h\033[?25l"
 #define LEAVE_ALTERNATE_SCREEN "\033[?25h\033[?1049l"
 
@@ -185,7 +188,9 @@ int watch_command(struct cli *cli)
     cli->said = error;
     char *text = capture_command_output(cli);
     if (text == NULL || error[0] != '\0') {
-        /* The first run has failed. The command is repeated in the normal way, so that it prints its error.
+        /*
+         * The first run has failed, and its output was captured. The command is run again without capturing,
+         * so that it prints its error.
          */
         free(text);
         original.client = cli->client;

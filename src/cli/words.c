@@ -15,7 +15,7 @@
 
 #define TEMPLATE_SIZE 256
 #define TEMPLATE_WORDS_MAX 16
-#define SEARCHED_WORDS_MAX 8   /* Command words are searched for only among this many typed words. */
+#define SEARCHED_WORDS_MAX 8   /* The command's name is searched for only in this many typed words. */
 #define SUGGESTION_SCORE_MIN 2 /* A template with a lower score is not suggested. */
 /* A second suggestion is shown if its score is at most this far below the best. */
 #define RUNNER_UP_SCORE_GAP_MAX 2
@@ -33,9 +33,11 @@ enum word_similarity
     SIMILARITY_EQUAL = 4,
 };
 
-/* Each row has the first words of a command line, or an option, and the command or output format that is
- * executed for it. A synonym belongs here only if it is unambiguous to everybody who knows ip, kubectl, pcs
- * or systemctl. */
+/*
+ * Each row maps a synonym to what is executed for it. The synonym is the first words of a command line, or
+ * an option; it stands for a command or an output format. A synonym belongs here only if it is unambiguous
+ * to everybody who knows ip, kubectl, pcs or systemctl.
+ */
 static const struct synonym
 {
     const char *typed;
@@ -83,9 +85,11 @@ static const struct synonym
     {"--yaml", "yaml"},
 };
 
-/* Each row has a command, a word of a command or an option, and the words that users of other tools, or users
- * who type a question, may use for it. These words only lead to suggestions; they never cause a command to be
- * executed. */
+/*
+ * Each row has a term of vipctl (a command, one word of a command, or an option), followed by other words
+ * that users may type for it. Those words come from other tools or from plain questions. They only lead to
+ * suggestions, and never cause a command to be executed.
+ */
 static const struct related_words
 {
     const char *word;
@@ -175,7 +179,7 @@ static const char FILLER_WORDS[] =
     "which how when now there this that cluster vipd all every not many much last night today ago right "
     "again over op show get list make take";
 
-/* A command line for which suggestions are searched, without the program name. */
+/* The command line that the user typed, without the program name. Suggestions are computed for it. */
 struct typed_line
 {
     char **words;
@@ -296,7 +300,7 @@ static bool list_contains_word(const char *list, const char *word)
 
 /* Returns whether a word occurs in RELATED_WORDS, which makes it unlikely to be the name of a VIP or a node.
  */
-static bool is_command_vocabulary(const char *word)
+static bool is_in_related_words(const char *word)
 {
     if (streq(word, "web")) {
         return false;
@@ -350,7 +354,7 @@ static enum word_similarity rate_word_similarity(const char *typed, const char *
         }
     }
     size_t len = strlen(typed);
-    if (len > 1 && differ_by_one_typo(typed, bare_word) && (is_option || !is_command_vocabulary(typed))) {
+    if (len > 1 && differ_by_one_typo(typed, bare_word) && (is_option || !is_in_related_words(typed))) {
         return SIMILARITY_TYPO;
     }
     if (len > 5 && vipd_near(typed, &bare_word, 1) != NULL) {
@@ -380,8 +384,10 @@ static void write_shell_word(FILE *out, const char *word)
     fputc('\'', out);
 }
 
-/* Returns the option of the command, or the global option, that is most similar to `word`. Returns NULL if no
- * option reaches min_similarity. */
+/*
+ * Returns the option that is most similar to `word`, among the command's own options and the global ones.
+ * Returns NULL if no option reaches `min_similarity`.
+ */
 static const struct option_spec *find_most_similar_option(const struct command *command, const char *word,
                                                           enum word_similarity min_similarity)
 {
@@ -403,8 +409,10 @@ static const struct option_spec *find_most_similar_option(const struct command *
     return best;
 }
 
-/* Supplies a value that the user has omitted: the option's first keyword, or else its placeholder from the
- * help. */
+/*
+ * Adds a value to the suggestion for an option that the user typed without one. It is the first keyword that
+ * the option accepts, or else the option's placeholder from the help text.
+ */
 static void suggest_placeholder_value(struct template_match *match, const struct option_spec *option)
 {
     int len = (int)strcspn(option->value, "|[.");
@@ -429,7 +437,7 @@ static void suggest_negated_option(struct template_match *match, const struct op
 }
 
 /* Returns the typed word after the word at `index`, or "--" if there is none. */
-static const char *get_following_word(const struct template_match *match, int index)
+static const char *get_next_typed_word(const struct template_match *match, int index)
 {
     return index + 1 < match->n_typed ? match->typed[index + 1] : "--";
 }
@@ -446,7 +454,7 @@ static void suggest_option_with_value(struct template_match *match, int index,
 {
     const char *word = match->typed[index];
     const char *equals = strchr(word, '=');
-    const char *next = get_following_word(match, index);
+    const char *next = get_next_typed_word(match, index);
 
     match->is_used[index] = true;
     if (is_exact) {
@@ -496,7 +504,7 @@ static bool match_negated_option(struct template_match *match, int index)
 }
 
 /* Matches a typed word that begins with a dash. An unknown option is dropped, and lowers the score. */
-static void match_dashed_option(struct template_match *match, int index)
+static void match_option_typed_with_dashes(struct template_match *match, int index)
 {
     const char *word = match->typed[index];
     const char *name = skip_leading_dashes(word);
@@ -525,11 +533,11 @@ static void match_dashed_option(struct template_match *match, int index)
 
 /* Matches a typed word without dashes that stands for an option, such as "dev" in "ip addr add ... dev eth0".
  */
-static void match_undashed_option(struct template_match *match, int index)
+static void match_option_typed_without_dashes(struct template_match *match, int index)
 {
     const char *word = match->typed[index];
 
-    /* The last word has no value after it, so it is not read as an option. "wait" is the exception. */
+    /* The last typed word has no value after it, so it is not taken for an option, unless it is "wait". */
     if (index + 1 == match->n_typed && !streq(word, "wait")) {
         return;
     }
@@ -537,7 +545,7 @@ static void match_undashed_option(struct template_match *match, int index)
         return;
     }
     const struct option_spec *option = find_most_similar_option(match->command, word, SIMILARITY_RELATED);
-    if (option == NULL || is_command_vocabulary(get_following_word(match, index))) {
+    if (option == NULL || is_in_related_words(get_next_typed_word(match, index))) {
         return;
     }
     if (option->value == NULL && !streq(word, option->name)) {
@@ -555,9 +563,9 @@ static void match_typed_options(struct template_match *match)
             continue;
         }
         if ((word[0] == '-' && word[1] != '\0') || words_has_unicode_dash(word)) {
-            match_dashed_option(match, i);
+            match_option_typed_with_dashes(match, i);
         } else {
-            match_undashed_option(match, i);
+            match_option_typed_without_dashes(match, i);
         }
     }
 }
@@ -590,7 +598,10 @@ static void fill_placeholder(struct template_match *match, const char *placehold
     bool accepts_several = strstr(placeholder, "...") != NULL;
     bool is_filled = false;
 
-    /* The first pass accepts ordinary words. The second pass also accepts command vocabulary as a name. */
+    /*
+     * The typed words are scanned twice. The first pass skips words that occur in RELATED_WORDS, as they are
+     * unlikely to be names. The second pass accepts those words.
+     */
     for (int step = 0; step < 2 * match->n_typed; step++) {
         int index = step % match->n_typed;
         bool is_second_pass = step >= match->n_typed;
@@ -599,7 +610,7 @@ static void fill_placeholder(struct template_match *match, const char *placehold
         if (match->is_used[index]) {
             continue;
         }
-        if (!word_fits_placeholder(word, placeholder) || is_command_vocabulary(word) != is_second_pass) {
+        if (!word_fits_placeholder(word, placeholder) || is_in_related_words(word) != is_second_pass) {
             if (is_filled) {
                 break; /* The words of a list must be adjacent. */
             }
@@ -647,8 +658,10 @@ static int consume_most_similar_word(struct template_match *match, const char *w
     return (int)best_similarity;
 }
 
-/* Returns the penalty for a command word that the user did not type. A more specific word has a higher
- * penalty. */
+/*
+ * Returns the score penalty for a word of a command's name that the user did not type. The penalty is lower
+ * for the common words "vip", "list" and "show".
+ */
 static int get_missing_word_penalty(const char *word)
 {
     if (streq(word, "vip")) {
@@ -785,9 +798,11 @@ static struct suggestion match_template(const char *template, const struct typed
     return result;
 }
 
-/* Matches a template, and keeps the result if it is the best or the second best so far. The two suggestions
- * that are kept belong to different commands. */
-static void rank_template(const char *template, const struct typed_line *line, struct suggestion *best,
+/*
+ * Matches a template against the typed line, and keeps the resulting suggestion if it is the best or the
+ * second best so far. The two suggestions that are kept belong to different commands.
+ */
+static void keep_template_if_among_best_two(const char *template, const struct typed_line *line, struct suggestion *best,
                           struct suggestion *runner_up)
 {
     struct suggestion candidate = match_template(template, line);
@@ -811,8 +826,10 @@ static void rank_template(const char *template, const struct typed_line *line, s
     }
 }
 
-/* Returns one or two suggested lines, or a pointer to the help if there is no suggestion. The caller frees
- * the text. */
+/*
+ * Returns a text with one or two suggested command lines, or with advice to read the help if there is no
+ * suggestion. The caller frees the text.
+ */
 static char *format_suggestions(const struct suggestion *best, const struct suggestion *runner_up,
                                 const char *first_word)
 {
@@ -863,11 +880,11 @@ char *words_suggest_command_lines(int argc, char **argv)
     FOR_FIRST(command, commands, commands_n) {
         /* A command with alternative arguments has one entry in EXTRA_TEMPLATES for each alternative. */
         if (strchr(command->args, '|') == NULL) {
-            rank_template(FORMAT_TEMP("%s %s", command->words, command->args), &line, &best, &runner_up);
+            keep_template_if_among_best_two(FORMAT_TEMP("%s %s", command->words, command->args), &line, &best, &runner_up);
         }
     }
     FOR_ALL(template, EXTRA_TEMPLATES) {
-        rank_template(*template, &line, &best, &runner_up);
+        keep_template_if_among_best_two(*template, &line, &best, &runner_up);
     }
 
     char *text = format_suggestions(&best, &runner_up, first_word);

@@ -57,8 +57,10 @@ static enum vipd_attribute_kind get_public_attribute_kind(enum attribute_type ty
     abort();
 }
 
-/* Converts the row at `index` of an attribute table to its public description. Returns false if there is no
- * such row. */
+/*
+ * Converts the row at `index` of an internal attribute table to the description that the client library's
+ * API returns. Returns false if there is no such row.
+ */
 static bool describe_attribute_row(const struct attribute rows[], int n_rows, unsigned index,
                                    struct vipd_attribute *ret)
 {

@@ -5,8 +5,10 @@
 
 #include "api/request/call.h"
 
-/* Handles "maintenance.plan", which predicts the moves for each node in turn. Returns the result, or NULL
- * after rejecting the request. */
+/*
+ * Handles "maintenance.plan", which predicts the VIP moves that the maintenance of each node would cause.
+ * Returns the result, or NULL after rejecting the request.
+ */
 struct value *api_plan_maintenance(const struct api_call *call);
 
 /* Handles "maintenance.show". Returns the state of the current or last maintenance, with its steps. */
@@ -22,8 +24,10 @@ bool api_begin_maintenance(const struct api_call *call, struct command *command)
  * false after rejecting the request. */
 bool api_change_maintenance(const struct api_call *call, struct command *command);
 
-/* Returns false while a maintenance that was paused or aborted still finishes the step of its current node,
- * and then stores the reason in `why`. Returns true otherwise. */
+/*
+ * Returns whether a change to the maintenance has taken effect. A pause or an abort takes effect only when
+ * the node that is being maintained has finished its step. Until then, `why` receives the reason.
+ */
 bool api_is_maintenance_change_in_effect(const struct api_view *view, char *why, size_t size);
 
 #endif

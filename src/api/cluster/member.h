@@ -14,8 +14,10 @@ bool api_change_node(const struct api_call *call, struct command *command);
 /* Translates "node.remove" into `command`. Returns false after rejecting the request. */
 bool api_remove_node(const struct api_call *call, struct command *command);
 
-/* Returns whether the change of `node` that the "wait" arguments `args` describe has taken effect. If it has
- * not, `why` receives the reason. */
+/*
+ * Returns whether a change to `node` has taken effect. `args` are the arguments of the "wait" request, and
+ * describe the change. If the result is false, `why` receives the reason.
+ */
 bool api_is_node_change_in_effect(const struct api_view *view, const struct value *args, int node, char *why,
                                   size_t size);
 

@@ -18,7 +18,7 @@ static void count_node_fencing(struct api_metrics *metrics, const struct table *
     uint64_t id = table->nodes[node].id;
 
     if (metrics->fences[node].id != id) {
-        /* Another node had this slot before. */
+        /* The count belongs to a node that had this slot in the node table before, so it restarts at 0. */
         metrics->fences[node].id = id;
         metrics->fences[node].n = 0;
     }
@@ -126,7 +126,7 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
     begin_metric_family(writer, "moves_total", "counter",
                         "Moves of VIPs to this node, or from it to none, by their reason.");
     for (int i = 0; i < REASONS_N; i++) {
-        if (i != REASON_DELETED) { /* Deleting a VIP is no move. */
+        if (i != REASON_DELETED) { /* The deletion of a VIP does not count as a move. */
             add_labelled_sample(writer, metrics->moves[i], "reason", reason_text((enum reason)i));
         }
     }
@@ -211,7 +211,10 @@ enum backend_counter
     BACKEND_COUNTERS_N
 };
 
-/* Reads one counter of the backend `at` into `*ret`. Returns false if this node does not have the counter. */
+/*
+ * Reads one counter of the backend with the address and port `at` into `*ret`. Returns false if this node
+ * does not have the counter.
+ */
 static bool read_backend_counter(const struct api_services *services, int service, const struct endpoint *at,
                                  enum backend_counter counter, uint64_t *ret)
 {
@@ -241,8 +244,10 @@ static bool read_backend_counter(const struct api_services *services, int servic
     return known;
 }
 
-/* Adds a sample of `counter` for each backend of the service in `slot` for which this node has the
- * counter. */
+/*
+ * Adds one sample of `counter` for each backend of the service with the index `slot`. A backend is skipped
+ * if this node does not have that counter for it.
+ */
 static void add_backend_samples(struct metrics_writer *writer, int slot, enum backend_counter counter)
 {
     const struct api_services *services = writer->call->daemon->services;

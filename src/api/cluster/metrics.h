@@ -1,10 +1,12 @@
 #ifndef VIPD_API_CLUSTER_METRICS_H
 #define VIPD_API_CLUSTER_METRICS_H
 
-/* The counters behind the "metrics" operation, which start at 0 with the daemon.
+/*
+ * The counters that the "metrics" operation reports. They start at 0 whenever the daemon starts.
  *
  * Exactly one node counts each event, so a sum over all nodes counts the event once. docs/monitoring.md says
- * which node that is. */
+ * which node that is.
+ */
 
 #include "base/histogram.h"
 #include "table/table.h"
@@ -29,7 +31,7 @@ enum api_drop
 /* The counters of one health check on this node. */
 struct api_check_counters
 {
-    char name[NAME_SIZE]; /* the check's name, which reveals when another check reuses the slot */
+    char name[NAME_SIZE]; /* the check's name, used to detect that another check now has this index */
     uint64_t runs;
     uint64_t failures;
     uint64_t changes; /* transitions between passing and failing */
@@ -37,13 +39,13 @@ struct api_check_counters
 
 struct api_metrics
 {
-    uint64_t moves[REASONS_N]; /* VIP moves to this node, or from this node to none, by reason */
+    uint64_t moves[REASONS_N]; /* VIP moves to this node, or from it to no owner, by reason */
 
     /* This array counts, by node slot, how often this node has fenced another node while it was the
      * leader. */
     struct
     {
-        uint64_t id; /* the id of the node that was counted in this slot */
+        uint64_t id; /* the id of the node to which this count belongs */
         uint64_t n;
     } fences[NODES_MAX];
 
@@ -71,12 +73,18 @@ struct api_metrics
     uint64_t dropped[API_DROPS_N]; /* dropped packets of services, by reason */
 };
 
-/* Counts the VIP moves and node fencings that the history has from event number `first_event` on. `self` is
- * this node's slot. `proposed_here` is true if this node proposed the events as the leader. */
+/*
+ * Adds to `metrics` the VIP moves and node fencings in the cluster's history, starting at event number
+ * `first_event`. `self` is this node's index in the node table. Fencings are counted only if `proposed_here`
+ * is true, which means that this node proposed the events as the leader.
+ */
 void api_count_history_events(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
                               int self, bool proposed_here);
 
-/* Returns the counters of the health check in slot `check`. They are reset if another check had the slot. */
+/*
+ * Returns the counters of the health check with the index `check`. If that index belonged to another check
+ * before, the counters are reset first.
+ */
 struct api_check_counters *api_get_check_counters(struct api_metrics *metrics, const struct table *table,
                                                   int check);
 

@@ -11,7 +11,9 @@ struct value *api_show_status(const struct api_call *call);
 /* Handles "leader". Returns {leader, id, quorum}. */
 struct value *api_show_leader(const struct api_call *call);
 
-/* Handles "settings". Returns the cluster's settings, with the timing that is in force. */
+/*
+ * Handles "settings". Returns the cluster's settings, with the heartbeat and lease times that are in force.
+ */
 struct value *api_show_settings(const struct api_call *call);
 
 /* Handles "daemon". Returns the state and the counters of this node's daemon. */

@@ -5,8 +5,11 @@
 
 #include "api/request/call.h"
 
-/* Puts `survives` and `losses` into `result`. `survives` is nil while the analysis is incomplete or stale.
- * `losses` has a row for each node whose loss would cost the quorum or leave VIPs without an owner. */
+/*
+ * Adds the keys `survives` and `losses` to `result`. `survives` says whether the cluster would survive the
+ * failure of any one node, and is nil while the analysis is incomplete or stale. `losses` has a row for each
+ * node whose failure would cost the quorum or leave VIPs without an owner.
+ */
 void api_put_node_loss_analysis(const struct api_call *call, struct value *result);
 
 #endif

@@ -1,4 +1,7 @@
-/* Reports the cluster's timing, and the delays that determine it (docs/design/auto-timing.md). */
+/*
+ * Reports the cluster's timing, which is its profile of heartbeat and lease times, and the measured delays
+ * of nodes that determine it (docs/design/auto-timing.md).
+ */
 
 #include "api/cluster/timing.h"
 
@@ -11,7 +14,10 @@
 #include "table/timing.h"
 #include "wire/value.h"
 
-/* Delays are a problem if this many occur within a minute. A single delay may be an accident. */
+/*
+ * A node's delays are reported as a problem only if this many occur within a minute, because a single delay
+ * may be chance.
+ */
 #define PROBLEM_DELAYS_MIN 3
 
 /* Returns a message like "node c stood still for 230 ms", followed by `suffix`. */
@@ -31,8 +37,11 @@ static const char *describe_delay(const struct api_call *call, const struct dela
     return api_format(call, "node %s waited %u ms for the answers of others%s", node, delay->ms, suffix);
 }
 
-/* Returns the delay that keeps the timing slow. That is a remembered pause of a node if there is one, and
- * otherwise the delay for which the leader slowed the timing down. */
+/*
+ * Returns the measured delay that keeps the automatic timing slow. That is the longest pause of a node in
+ * the last PAUSE_MEMORY_DAYS if there was one, and otherwise the delay that made the leader choose a slower
+ * timing.
+ */
 static struct delay get_limiting_delay(const struct api_call *call)
 {
     struct delay pause = core_get_longest_pause(call->core, call->now);
@@ -107,7 +116,10 @@ void api_add_timing_finding(const struct api_call *call)
     core_get_longest_delay(call->core, call->now, &delay);
     timing_format(&table->timing, timing);
 
-    /* The delays may have been counted under a faster timing, so they are compared with the current limit. */
+    /*
+     * The delays may have been counted while a faster timing was in force. They matter only if they also
+     * exceed what the current timing tolerates.
+     */
     bool too_long = delay.ms > timing_get_max_delay_ms(&table->timing);
     bool can_slow_down = is_auto && table->timing.interval_ms < table->settings.range.slowest_ms;
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
@@ -124,8 +136,10 @@ void api_add_timing_finding(const struct api_call *call)
     }
 }
 
-/* Puts the progress of a timing change into `result`. Promises under the old timing stay valid until every
- * node knows the new timing. */
+/*
+ * Adds to `result` the progress of a change of the heartbeat and lease times. Leases that were promised
+ * under the old times stay valid until every node knows the new times.
+ */
 static void put_timing_change(const struct api_call *call, struct value *result)
 {
     uint64_t unaware_nodes = core_get_nodes_on_old_timing(call->core);

@@ -23,21 +23,32 @@ struct value *api_list_revisions(const struct api_call *call);
 /* Stores in `ret` the name that messages use for the request's document: its file name or "revision N". */
 void api_get_document_name(const struct control_request *request, char ret[API_SOURCE_SIZE]);
 
-/* Writes the table as a YAML document, without secrets if `hides` is true. Returns a buffer whose `bytes` the
- * caller frees; `bytes` is NULL if memory ran out. */
+/*
+ * Writes the cluster's configuration as a YAML document, without secrets if `hides` is true. Returns a
+ * buffer whose `bytes` the caller frees; `bytes` is NULL if memory ran out.
+ */
 struct buffer api_write_document(const struct table *table, bool hides);
 
-/* Puts into `result` a row for each object that the validated `document` adds, changes or deletes. */
+/*
+ * Adds to `result` a row for each part of the configuration, such as a VIP or a service, that the validated
+ * `document` adds, changes or deletes.
+ */
 void api_put_document_changes(const struct api_call *call, const struct cluster_document *document,
                               struct value *result);
 
 /* Puts the revision, changes and warnings of a finished "apply" or "rollback" into `result`. */
 void api_put_apply_result(const struct api_call *call, const struct outcome *outcome, struct value *result);
 
-/* Moves the changes that were saved in the view's `note` into `result`. A second call adds nothing. */
+/*
+ * Moves the list of changes that was saved for this request in call->view->note into `result`. A second call
+ * adds nothing.
+ */
 void api_put_saved_changes(const struct api_call *call, struct value *result);
 
-/* Fills the view's `note` with the result that the table stored when a repeated request was first applied. */
+/*
+ * For a request that a client has repeated: loads the result that was stored when the request was first
+ * applied, and saves it in call->view->note.
+ */
 void api_restore_saved_result(const struct api_call *call);
 
 #endif

@@ -1,4 +1,4 @@
-/* Writes the message for each event of the history. */
+/* Composes the human-readable message for each event in the cluster's history. */
 
 #include "api/events/event.h"
 
@@ -203,8 +203,10 @@ const char *api_get_node_name_at_index(const struct table *table, int node, uint
     return node >= 0 ? "a node that is gone" : "nobody";
 }
 
-/* Finds the failed health check or network fault that made the VIP named `vip` leave `node` at log index
- * `index`. Returns the fault's history entry, or NULL if the history has none. */
+/*
+ * Finds the failed health check or network fault that made the VIP named `vip` leave `node` at Raft log
+ * index `index`. Returns the fault's history entry, or NULL if the history has none.
+ */
 static const struct history *find_fault_before_move(const struct table *table, int node, const char *vip,
                                                     uint64_t index)
 {
@@ -389,7 +391,10 @@ static void describe_outage(const struct history *entry, struct buffer *out)
     }
 }
 
-/* Returns the template from EVENT_KINDS, or a more precise template for a special case of the event. */
+/*
+ * Returns the message template for an event: the one in EVENT_KINDS, or a more precise one for a special
+ * case.
+ */
 static const char *choose_message_template(const struct history *entry, const char *detail, bool planned)
 {
     if (entry->kind == HISTORY_FENCE && planned) {

@@ -15,7 +15,7 @@
 
 enum event_flags
 {
-    /* Notifications report the event. Internal steps of the leader and redundant events lack this flag. */
+    /* The event is sent in notifications. Internal steps of the leader and redundant events are not. */
     EVENT_NOTIFIED = 1,
     EVENT_OF_VIP = 2,         /* The event's subject is a VIP. */
     EVENT_ON_NODE = 4,        /* The event's row in the history names a node. */
@@ -39,9 +39,11 @@ struct event_kind
 /* This table has a row for each value of enum history_kind. */
 extern const struct event_kind EVENT_KINDS[];
 
-/* Writes the message for `entry` to `ret`, without a full stop. `detail` is the entry's string from
- * table_history_was(), or "". `planned` is true if a node left or joined on purpose, not through a
- * failure. */
+/*
+ * Writes the message for `entry` to `ret`, without a full stop. `detail` is the result of
+ * table_history_was() for the entry, such as a VIP's former name, or "". `planned` is true if a node left or
+ * joined on purpose, not through a failure.
+ */
 void api_describe_event(const struct table *table, const struct history *entry, const char *detail,
                         bool planned, char ret[API_EVENT_MESSAGE_SIZE]);
 
@@ -56,8 +58,10 @@ bool api_is_pin_event(const struct history *entry);
  * `separator`. */
 void api_write_changed_attributes(const struct history *entry, const char *separator, struct buffer *out);
 
-/* Explains why the VIP named `vip` left the node `from` at log index `index`. Returns a message that names
- * the node or health check at fault; the message is either static or in `buf`. */
+/*
+ * Explains why the VIP named `vip` left the node `from` at Raft log index `index`. Returns a message that
+ * names the node or health check at fault; the message is either static or in `buf`.
+ */
 const char *api_describe_move_reason(const struct table *table, enum reason reason, int from, const char *vip,
                                      uint64_t index, char buf[API_MOVE_REASON_SIZE]);
 

@@ -8,7 +8,10 @@
 /* Handles "history", one page at a time from the newest event backwards. Returns {rows, next?, missed?}. */
 struct value *api_list_history(const struct api_call *call);
 
-/* Handles "events", by which a client follows the history. Returns {rows, position, quorum, missed?}. */
+/*
+ * Handles "events", with which a client fetches new events as they occur. Returns {rows, position, quorum,
+ * missed?}.
+ */
 struct value *api_list_events(const struct api_call *call);
 
 /* Returns an array with the newest `max` events of the VIP named `vip`, oldest first. */

@@ -14,8 +14,8 @@
 #include "base/utf8.h"
 #include "wire/value.h"
 
-#define ITEM_VIP_NAMES_MAX 8 /* VIPs that one item of a notification names */
-#define LISTED_OWNERS_MAX 20 /* held VIPs up to which a notification lists their owners */
+#define ITEM_VIP_NAMES_MAX 8 /* the most VIPs that one line of a notification names */
+#define LISTED_OWNERS_MAX 20 /* If more VIPs than this are held, a notification omits their owners. */
 #define NOTICE_BODY_SIZE 16384
 
 /* Appends a VIP to the list in item->text, as "web (10.1.0.50)". A VIP whose name is its address appears
@@ -32,7 +32,10 @@ static void append_vip_name(const struct table *table, struct notice_item *item,
     }
 }
 
-/* Returns whether `entry` and `item` are VIP moves with the same source, target and reason. */
+/*
+ * Returns whether the history entry `entry` and the notification line `item` both describe VIP moves, with
+ * the same old owner, new owner and reason.
+ */
 static bool can_merge_move_into_item(const struct notice_item *item, const struct history *entry)
 {
     return entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE &&
@@ -141,7 +144,7 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
     }
 }
 
-static void write_detail_line(const char *line, struct buffer *text)
+static void write_indented_line_if_not_empty(const char *line, struct buffer *text)
 {
     if (line[0] != '\0') {
         buffer_print(text, "    %s\n", line);
@@ -155,14 +158,14 @@ static void write_problem(const struct value *row, struct buffer *text)
     const char *advice = value_get_string(row, "advice", "");
 
     buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
-    write_detail_line(value_get_string(row, "effect", ""), text);
-    write_detail_line(command, text);
+    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
+    write_indented_line_if_not_empty(command, text);
     if (!streq(advice, command)) {
-        write_detail_line(advice, text);
+        write_indented_line_if_not_empty(advice, text);
     }
 }
 
-/* Writes the cluster's current problems, in the words of `vipctl status`. */
+/* Writes the cluster's current problems, with the same wording as `vipctl status`. */
 static void write_current_problems(const struct notice *notice, struct buffer *text)
 {
     struct value_arena arena;
@@ -179,7 +182,7 @@ static void write_current_problems(const struct notice *notice, struct buffer *t
     value_arena_close(&arena);
 }
 
-static void write_current_state(struct notice *notice, struct buffer *text)
+static void write_current_cluster_state(struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "\nNow\n");
     if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
@@ -291,8 +294,11 @@ static void write_notice_title(struct notice *notice)
     }
 }
 
-/* Returns whether the item at `index`, or a later item about the same node, ends a problem. */
-static bool is_item_resolved(const struct notice *notice, unsigned index)
+/*
+ * Returns whether the notification's item at `index`, or a later item about the same node, reports the end
+ * of a problem.
+ */
+static bool is_item_problem_resolved(const struct notice *notice, unsigned index)
 {
     for (unsigned i = index; i < notice->n_items; i++) {
         if (notice->items[i].over && notice->items[i].entry->to == notice->items[index].entry->to) {
@@ -302,9 +308,11 @@ static bool is_item_resolved(const struct notice *notice, unsigned index)
     return false;
 }
 
-/* Derives the notification's `severity`, `test`, `missed` and `over` from its items. A notification counts as
- * resolved if no VIP is unheld and every warning in it has ended. */
-static void classify_notice(struct notice *notice)
+/*
+ * Sets the notification's members `severity`, `test`, `missed` and `over` from its items. A notification
+ * counts as resolved (`over`) if every VIP is held by a node and every problem that it warns of has ended.
+ */
+static void set_notice_severity_and_flags(struct notice *notice)
 {
     bool has_recovery = false;
     bool all_resolved = true;
@@ -324,7 +332,7 @@ static void classify_notice(struct notice *notice)
         if (item->over) {
             has_recovery = true;
         }
-        if (!is_item_resolved(notice, i)) {
+        if (!is_item_problem_resolved(notice, i)) {
             all_resolved = false;
         }
     }
@@ -350,7 +358,10 @@ static void collect_notice_items(struct notice *notice)
         } else {
             api_describe_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
         }
-        /* A document's name may contain any bytes, but the subject of a mail must stay on one line. */
+        /*
+         * The text may include a document's name, which can contain any bytes. The subject of a mail must
+         * stay on one line, so control characters are replaced.
+         */
         utf8_replace_controls(item->text, ' ');
     }
 }
@@ -369,9 +380,9 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
                receiver->name, receiver->told, receiver->end);
     collect_notice_items(notice);
     count_vips_by_state(notice);
-    classify_notice(notice);
+    set_notice_severity_and_flags(notice);
     write_event_list(notice, &notice->text);
-    write_current_state(notice, &notice->text);
+    write_current_cluster_state(notice, &notice->text);
     buffer_print(&notice->text,
                  "\nMore: vipctl status, on any node, like %s\nCluster %s, %s; sent by %s to %s\n",
                  view->daemon->node, view->table->cluster, CLOCK_TEXT(view->wall_ms, "%F %T %Z"),

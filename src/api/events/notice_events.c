@@ -11,8 +11,10 @@
 #define KIND_BIT(kind) (1ull << (kind))
 _Static_assert(HISTORY_KINDS_N <= 64, "a set of event kinds fits into uint64_t");
 
-/* Finds the newest history entry before `number` that is about `node` and has a kind in the bit set `kinds`.
- * Returns the entry and stores its number in `*ret_number`, or returns NULL. */
+/*
+ * Searches the history backwards from the entry before `number`, for an entry about `node` whose kind is in
+ * the bit set `kinds`. Returns the entry and stores its number in `*ret_number`, or returns NULL.
+ */
 static const struct history *find_previous_node_event(const struct table *table, uint64_t number, int node,
                                                       uint64_t kinds, uint64_t *ret_number)
 {
@@ -25,8 +27,10 @@ static const struct history *find_previous_node_event(const struct table *table,
     return NULL;
 }
 
-/* Returns whether `node` was shutting down or being removed before the history entry `number`. The leader
- * also fences such a node, but that should wake nobody. */
+/*
+ * Returns whether `node` was shutting down or being removed before the history entry `number`. The leader
+ * fences such a node as it does a failed one, but that must not raise an alarm.
+ */
 static bool was_node_leaving(const struct table *table, uint64_t number, int node)
 {
     uint64_t kinds = KIND_BIT(HISTORY_LEAVE) | KIND_BIT(HISTORY_RETURN) | KIND_BIT(HISTORY_ADMIT) |
@@ -37,7 +41,7 @@ static bool was_node_leaving(const struct table *table, uint64_t number, int nod
 }
 
 /* Lowers the severity of a HISTORY_FENCE or HISTORY_ADMIT event to info if no failure caused the event. */
-static void downgrade_planned_node_event(const struct table *table, struct notice_event *event)
+static void lower_severity_of_planned_node_event(const struct table *table, struct notice_event *event)
 {
     int8_t node = event->entry->to;
     uint64_t fence_number = event->number;
@@ -47,7 +51,7 @@ static void downgrade_planned_node_event(const struct table *table, struct notic
             table, event->number, node, KIND_BIT(HISTORY_FENCE) | KIND_BIT(HISTORY_NODE_ADD), &fence_number);
 
         if (previous == NULL || previous->kind != HISTORY_FENCE) {
-            /* The node is new, so its admission ends no problem. */
+            /* The node is admitted for the first time, so this event is not a recovery from a failure. */
             event->severity = SEVERITY_INFO;
             event->over = false;
             return;
@@ -71,7 +75,7 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
                                  .severity = kind->severity,
                                  .over = (kind->flags & EVENT_ENDS_PROBLEM) != 0};
     if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
-        downgrade_planned_node_event(table, ret);
+        lower_severity_of_planned_node_event(table, ret);
     }
     if (entry->kind == HISTORY_MOVE && (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH)) {
         ret->severity = SEVERITY_WARNING;
@@ -105,7 +109,9 @@ uint64_t notice_get_first_unsent_entry(const struct table *table, const struct r
 {
     struct history_iterator oldest;
 
-    /* An entry about many VIPs can outlive their names. history_seek_event() skips such incomplete entries.
+    /*
+     * An old entry about many VIPs can still be in the history after the VIPs' names have been overwritten.
+     * history_seek_event() skips such incomplete entries.
      */
     history_seek_event(&oldest, table, 0);
     return MAX(receiver->told, oldest.entry);
@@ -137,7 +143,8 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
         return streq(entry->subject, receiver->name);
     }
     if (entry->kind == HISTORY_NOTIFY_LOST && streq(entry->subject, receiver->name)) {
-        return true; /* A receiver always learns that one of its own messages was lost. */
+        /* No filter hides the event that a notification to this receiver could not be delivered. */
+        return true;
     }
     if (event->severity < receiver->severity) {
         return false;
@@ -190,11 +197,14 @@ static uint32_t count_unheld_vips(const struct api_view *view, const struct rece
     return n_unheld;
 }
 
-/* Returns whether `entry` reports a lost message and should wait for the receiver's next message.
+/*
+ * Returns whether `entry` records an undelivered notification, and must not by itself trigger a notification
+ * to `receiver`. The event is then included in the receiver's next notification.
  *
- * A loss triggers a message only to another receiver whose last delivery worked. Otherwise unreachable
- * receivers would keep producing losses for each other. */
-static bool is_deferred_loss_event(const struct receiver *receiver, const struct history *entry)
+ * Such an event triggers a notification only to other receivers whose last delivery worked. Otherwise two
+ * unreachable receivers would be notified of each other's failed deliveries forever.
+ */
+static bool is_deferred_delivery_failure_event(const struct receiver *receiver, const struct history *entry)
 {
     return entry->kind == HISTORY_NOTIFY_LOST &&
            (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
@@ -206,7 +216,10 @@ void notice_check_pending(const struct api_view *view, const struct receiver *re
     struct notice_event event;
     struct notice_walk walk;
 
-    /* A message is due when more VIPs are unheld, whatever the cause, and when all are held again. */
+    /*
+     * A notification is due, whatever the cause, when more VIPs lack a holder than at the last notification,
+     * and when all VIPs are held again.
+     */
     ret->unheld = count_unheld_vips(view, receiver);
     ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
     notice_start_walk(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver), end);
@@ -215,7 +228,7 @@ void notice_check_pending(const struct api_view *view, const struct receiver *re
             continue;
         }
 
-        if (!is_deferred_loss_event(receiver, event.entry)) {
+        if (!is_deferred_delivery_failure_event(receiver, event.entry)) {
             ret->any = true;
         }
 

@@ -14,7 +14,7 @@
 /* RFC 5322, section 2.1.1, recommends this line length. Servers reject lines of more than 998 bytes. */
 #define MAIL_LINE_COLUMNS_MAX 78
 
-/* This length of an RFC 2047 encoded word keeps its header line within 76 characters. */
+/* An RFC 2047 encoded word of this length keeps its header line within the limit of 76 characters. */
 #define ENCODED_WORD_CHARS_MAX 54
 
 /* The continuation of a wrapped line in a mail's body begins with this indent. */
@@ -191,19 +191,24 @@ static struct value *make_alert_labels(const struct api_call *call, const struct
     if (label != NULL) {
         value_put_string(call->arena, labels, label, entry->subject);
     }
-    /* The label `to` keeps moves to different nodes apart. Address conflicts are always labelled critical, so
-     * that one end resolves a conflict whatever its severity was. */
+    /*
+     * The label `to` makes moves to different nodes separate alerts. An address conflict is always labelled
+     * critical, so that the alert for its end has the same labels as the alert for its start, whatever the
+     * severity of either.
+     */
     return value_fill(
         call->arena, labels, "to %s?, severity %s",
         is_move && entry->to >= 0 ? api_get_node_name_at_index(call->table, entry->to, entry->index) : NULL,
         severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
 
-/* Returns one alert in Alertmanager's format.
+/*
+ * Returns one alert in Alertmanager's format.
  *
- * A resolved alert ends at `at_ms`. Alertmanager ignores an end that lies in its own future, so the caller
- * may pass an earlier time. A firing alert expires after an hour or, if an event should end it, after a
- * day. */
+ * A resolved alert ends at `at_ms`. Alertmanager ignores an end time that is in the future by its own clock,
+ * so the caller may pass an earlier time. A firing alert expires after an hour, or after a day if a later
+ * event is expected to resolve it.
+ */
 static struct value *make_alert(const struct api_call *call, struct value *labels, struct value *annotations,
                                 int64_t at_ms, bool over, bool has_end_event)
 {
@@ -217,7 +222,7 @@ static struct value *make_alert(const struct api_call *call, struct value *label
 }
 
 /* Returns whether the item at `index` starts a problem that a later item of the same notification ends. */
-static bool is_ended_by_later_item(const struct notice *notice, unsigned index)
+static bool is_problem_ended_by_later_item(const struct notice *notice, unsigned index)
 {
     const struct notice_item *item = &notice->items[index];
 
@@ -235,7 +240,10 @@ static bool is_ended_by_later_item(const struct notice *notice, unsigned index)
     return false;
 }
 
-/* Returns the notification's alerts. Resolved alerts are dated `skew_ms` before their event. */
+/*
+ * Returns the notification as an array of Alertmanager alerts. Resolved alerts are dated `skew_ms` before
+ * their event, in case Alertmanager's clock is behind.
+ */
 static struct value *make_alert_list(const struct api_call *call, const struct notice *notice,
                                      int64_t skew_ms)
 {
@@ -245,7 +253,7 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 
-        if (is_ended_by_later_item(notice, i)) {
+        if (is_problem_ended_by_later_item(notice, i)) {
             continue;
         }
         struct value *labels = make_alert_labels(call, item);
@@ -283,7 +291,10 @@ static struct value *make_chat_text(const struct api_call *call, const struct no
     return value_string(call->arena, markdown);
 }
 
-/* Returns the body of a webhook. Its keys from `version` on are those of Alertmanager's own webhooks. */
+/*
+ * Returns the JSON body of a webhook request. The key `version` and the keys after it are the same as in
+ * Alertmanager's own webhooks.
+ */
 static struct value *make_webhook_body(const struct api_call *call, const struct notice *notice)
 {
     const struct receiver *receiver = notice->receiver;

@@ -1,14 +1,16 @@
 #ifndef VIPD_API_EVENTS_NOTICES_H
 #define VIPD_API_EVENTS_NOTICES_H
 
-/* Notifications: selects the events of the history that a receiver gets, and composes the message.
+/*
+ * Notifications: selects the events of the history that a receiver gets, and composes the message.
  *
- * A message covers the history entries from receiver->told up to receiver->end. Its events and its id are
- * the same whichever node sends it. The state of the cluster in a message is the state at the time when the
- * message is composed.
+ * A message covers the history entries from receiver->told, the first that was not delivered, up to
+ * receiver->end. Its events and its id are the same whichever node sends it. A message also describes the
+ * cluster's state, as of the time when the message is composed.
  *
  * These functions run on the event loop, and neither wait nor send. notice_events.c has the severities and
- * filters, notice.c composes the message, and notice_write.c encodes it as mail or JSON. */
+ * filters, notice.c composes the message, and notice_write.c encodes it as mail or JSON.
+ */
 
 #include "api/api.h"
 #include "table/history.h"
@@ -44,7 +46,10 @@ struct notice_event
  * notifications never report this kind of event. */
 bool notice_classify_event(const struct table *table, uint64_t number, struct notice_event *ret);
 
-/* An iterator over the events that notifications report, including those that share a history entry. */
+/*
+ * An iterator over the events that notifications report. If one history entry stands for several events, the
+ * iterator returns each of them.
+ */
 struct notice_walk
 {
     struct history_iterator at;
@@ -59,7 +64,10 @@ void notice_start_walk(struct notice_walk *walk, const struct table *table, uint
  * end of the range. */
 bool notice_get_next_event(struct notice_walk *walk, struct notice_event *ret);
 
-/* Returns the number of the oldest history entry that is still complete and was not sent to `receiver`. */
+/*
+ * Returns the number of the oldest history entry that was not sent to `receiver`. Entries whose VIP names
+ * have already been overwritten are skipped.
+ */
 uint64_t notice_get_first_unsent_entry(const struct table *table, const struct receiver *receiver);
 
 /* Returns whether `event` passes the receiver's filters for severity, VIPs, groups and nodes. */
@@ -73,15 +81,18 @@ bool notice_filter_matches_vip(const struct table *table, const struct receiver 
 struct notice_due
 {
     bool any;        /* true if there is something to send */
-    uint32_t unheld; /* number of the receiver's VIPs that no node holds, or that an unsent outage affected */
+    /* the receiver's VIPs that no node holds, or that were down in an outage not yet reported */
+    uint32_t unheld;
 };
 
 /* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */
 void notice_check_pending(const struct api_view *view, const struct receiver *receiver, uint64_t end,
                           struct notice_due *ret);
 
-/* Returns whether the history entries from `from` up to `end` contain a test of `receiver`. The daemon sends
- * a test without delay. */
+/*
+ * Returns whether the history entries from `from` up to `end` contain a test event ("notify.test") for
+ * `receiver`. The daemon sends a test notification without delay.
+ */
 bool notice_has_test_event(const struct table *table, const struct receiver *receiver, uint64_t from,
                            uint64_t end);
 
@@ -121,7 +132,7 @@ struct notice
     uint32_t unheld;
     uint32_t disabled;
 
-    uint32_t missed;    /* number of VIPs in the largest past outage that the message reports */
+    uint32_t missed;    /* number of VIPs that were down in the largest reported past outage */
     struct buffer text; /* the message's body, as plain text */
 };
 

@@ -18,14 +18,16 @@
 #include "table/upgrade.h"
 #include "wire/value.h"
 
-/* A lost message counts as a problem for one day. */
+/* A notification that could not be delivered is reported as a problem for one day. */
 #define LOSS_REPORT_PERIOD_MS (24 * 60 * 60 * 1000)
 
 /* This is the first data format that can store receivers of notifications. */
 #define FORMAT_WITH_NOTIFICATIONS 2
 
-/* Stores the delivery state of the receiver in `slot` in `*ret`. Returns false if this node does not know
- * it. */
+/*
+ * Stores the delivery state of the receiver with the index `slot` in `*ret`. Returns false if this node does
+ * not know that state.
+ */
 static bool get_delivery_state(const struct api_view *view, int slot, struct api_delivery_state *ret)
 {
     const struct api_notices *notices = view->daemon->notices;
@@ -79,8 +81,11 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
     return row;
 }
 
-/* Checks that each name without a wildcard in the receiver's filter `key` exists, to catch typing errors. A
- * filter that the request does not set is not checked. Returns false after rejecting the request. */
+/*
+ * Catches typing errors in the receiver's filter `key`: each name in it that has no wildcard must exist in
+ * the cluster. A filter that the request does not set is not checked. Returns false after rejecting the
+ * request.
+ */
 static bool validate_filter_names(const struct api_call *call, const struct receiver *receiver, int key,
                                   enum api_object_type type)
 {

@@ -1,7 +1,7 @@
 #ifndef VIPD_API_EVENTS_RECEIVER_H
 #define VIPD_API_EVENTS_RECEIVER_H
 
-/* Reports and changes the receivers of notifications. */
+/* Shows and changes the receivers of notifications, such as mail addresses, webhooks and programs. */
 
 #include "api/request/call.h"
 
@@ -14,7 +14,7 @@ bool api_validate_receiver_command(const struct api_call *call, struct command *
 /* Translates "notify.test" into `command`. Returns false after rejecting the request. */
 bool api_send_test_notification(const struct api_call *call, struct command *command);
 
-/* Returns whether the COMMAND_NOTIFY_SET `command` would leave the table unchanged. */
+/* Returns whether the COMMAND_NOTIFY_SET `command` would leave the cluster's configuration unchanged. */
 bool api_is_noop_receiver_command(const struct table *table, const struct command *command);
 
 /* Puts into `result` the number of the history entry that a "notify.test" request created, if there is
@@ -22,7 +22,10 @@ bool api_is_noop_receiver_command(const struct table *table, const struct comman
 void api_put_test_event_number(const struct api_call *call, const struct outcome *outcome,
                                struct value *result);
 
-/* Adds a finding for each receiver whose deliveries fail, or that lost a message within the last day. */
+/*
+ * Adds a diagnostic result for each receiver whose deliveries fail, or for which a notification was given up
+ * within the last day.
+ */
 void api_add_notification_findings(const struct api_call *call);
 
 #endif

@@ -5,7 +5,10 @@
 
 #include "api/request/call.h"
 
-/* Handles "doctor". Returns {healthy, node, rows}, with the problems before the confirmations. */
+/*
+ * Handles "doctor". Returns {healthy, node, rows}. The rows list the problems first, and then the things
+ * that were found to be in order.
+ */
 struct value *api_run_doctor(const struct api_call *call);
 
 /* Returns an array of all current problems, with causes before their effects. If `receiver` is not NULL,

@@ -1,4 +1,7 @@
-/* Collects findings by category, so that users see causes before their effects. */
+/*
+ * Collects findings, the results of the diagnostics of `vipctl doctor`. They are grouped by category, so
+ * that users see causes before their effects.
+ */
 
 #include "api/problems/finding.h"
 

@@ -6,7 +6,7 @@
 
 #include "api/request/call.h"
 
-/* There is a category for each row of the table in finding.c, and a last one for all other findings. */
+/* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
 #define FINDING_CATEGORIES_N 22
 
 /* The findings that have been collected so far. */
@@ -30,10 +30,16 @@ struct finding
     const char *advice;  /* what the user should do; the default is `command` */
 };
 
-/* Adds a finding. `message` begins with the affected object and has no full stop. */
+/*
+ * Adds a diagnostic result to call->findings. `message` begins with what is affected, such as a node or a
+ * VIP, and has no full stop.
+ */
 void api_add_finding(const struct api_call *call, const char *message, const struct finding *finding);
 
-/* Adds a problem of the category `check` that has only a formatted message and `advice`. */
+/*
+ * Adds a problem of the category `check` to call->findings. It has a printf-formatted message and `advice`,
+ * and no other details.
+ */
 void api_add_problem(const struct api_call *call, const char *check, const char *advice, const char *format,
                      ...) PRINTF(4, 5);
 
@@ -43,10 +49,16 @@ void api_add_ok_finding(const struct api_call *call, const char *check, const ch
 /* Returns the row of the first problem in the category `check`, or NULL if the category has no problem. */
 struct value *api_get_first_problem(const struct api_call *call, const char *check);
 
-/* Adds the default confirmation for each category that has such a message and no finding yet. */
+/*
+ * Confirms that a category is in order, for each category that has no finding yet and has an `ok_message` in
+ * CATEGORIES.
+ */
 void api_add_default_ok_findings(const struct api_call *call);
 
-/* Moves the collected confirmations (if `ok`) or problems to the end of the array `rows`, by category. */
+/*
+ * Moves collected findings to the end of the array `rows`, ordered by category. It moves the confirmations
+ * if `ok` is true, and otherwise the problems.
+ */
 void api_move_findings_to_rows(const struct api_call *call, bool ok, struct value *rows);
 
 /* Returns the names of the nodes in the bit set `nodes` as a string like "a, b and 3 more". The list is cut

@@ -1,7 +1,9 @@
-/* The diagnostics that a node runs on itself.
+/*
+ * The diagnostics that a node runs on itself.
  *
  * They cover what only this node can know: its kernel, its files and its runs of health checks. The node
- * sends the findings to the leader in a report. */
+ * sends the results to the leader.
+ */
 
 #include "api/problems/own.h"
 
@@ -12,8 +14,10 @@
 #include "ownership/core.h"
 #include "wire/value.h"
 
-/* Free disk space below the first limit is always a problem; a node's data takes about 14 MiB. Up to the
- * second limit it is a problem if it is less than a twentieth of the disk. */
+/*
+ * Less free disk space than FREE_DISK_MIN_BYTES is always a problem; a node's data takes about 14 MiB. Less
+ * than FREE_DISK_AMPLE_BYTES is a problem if it is also less than a twentieth of the disk.
+ */
 #define FREE_DISK_MIN_BYTES ((uint64_t)16 << 20)
 #define FREE_DISK_AMPLE_BYTES ((uint64_t)256 << 20)
 
@@ -23,8 +27,10 @@
 #define LISTED_SILENT_NODES_MAX 8
 #define SUGGESTED_NODES_MAX 2
 
-/* Adds a problem if this node, in slot `self`, listens at another address than the cluster has for it.
- * Returns whether a problem was added. */
+/*
+ * Adds a problem if this node listens at a different address from the one that the cluster has on record for
+ * it. `self` is this node's index in the node table. Returns whether a problem was added.
+ */
 static bool diagnose_listen_address_mismatch(const struct api_call *call, int self)
 {
     const struct endpoint *here = call->daemon->listen;
@@ -135,8 +141,10 @@ static void diagnose_lost_quorum(const struct api_call *call)
     add_no_quorum_problem(call, others, since_ms);
 }
 
-/* Adds problems for addresses and rules of the host that interfere with vipd, and for services that cannot
- * run. */
+/*
+ * Adds problems for IP addresses and rules on the host that interfere with vipd, and for load-balancing
+ * services that cannot run.
+ */
 static void diagnose_host_network(const struct api_call *call)
 {
     const struct api_daemon *daemon = call->daemon;
@@ -207,11 +215,14 @@ static void diagnose_packet_fence(const struct api_call *call)
     }
 }
 
-/* Adds a problem for each interface that the node's configuration names and that is down or missing.
- * Otherwise a typing error there would show only when the other nodes have failed.
+/*
+ * Adds a problem for each interface that the node's configuration names and that is down or missing.
+ * Otherwise a mistyped name would be noticed only when the other nodes have failed.
  *
- * `report` comes from the local kernel, because a node without a quorum cannot update the table. */
-static void diagnose_configured_links(const struct api_call *call, const struct report *report)
+ * `report` has the interfaces as the local kernel sees them. The replicated table may be stale, because a
+ * node without a quorum cannot update it.
+ */
+static void diagnose_configured_interfaces(const struct api_call *call, const struct report *report)
 {
     const struct api_daemon *daemon = call->daemon;
 
@@ -236,14 +247,17 @@ static void diagnose_configured_links(const struct api_call *call, const struct 
     }
 }
 
-/* Adds a problem if the node has more interfaces than its report can list. */
-static void diagnose_link_limit(const struct api_call *call, const struct report *report)
+/* Adds a problem if the node has more interfaces than fit into its health report to the leader. */
+static void diagnose_too_many_interfaces(const struct api_call *call, const struct report *report)
 {
     if (!report->links_full) {
         return;
     }
     if (call->table->format >= FORMAT_WITH_MORE_LINKS) {
-        /* A configuration cannot name more than LINKS_MAX interfaces, so no named interface is missing. */
+        /*
+         * A configuration cannot name more than LINKS_MAX interfaces. So if it names any, all of those fit
+         * into the report, and there is no problem.
+         */
         if (!call->daemon->names_interfaces) {
             api_add_problem(call, "interfaces", CLUSTER_LINK_LIMIT_ADVICE,
                             "this node has more than %d interfaces: only %d can carry VIPs, first those with "
@@ -259,7 +273,10 @@ static void diagnose_link_limit(const struct api_call *call, const struct report
             n_with_subnet++;
         }
     }
-    /* Older versions ignore interfaces without a subnet. A problem about those would hold up an upgrade. */
+    /*
+     * Older versions ignore interfaces without a subnet. It is no problem if only such interfaces are left
+     * out, and reporting one would hold up an upgrade.
+     */
     if (call->daemon->names_interfaces || n_with_subnet == LINKS_MAX_FORMAT_5) {
         api_add_problem(call, "interfaces", CLUSTER_OLD_LINK_LIMIT_ADVICE,
                         "only %d interfaces of this node can carry VIPs while the cluster uses format %u",
@@ -274,8 +291,8 @@ static void diagnose_interfaces(const struct api_call *call)
     if (node_faults_include_packet_fence(&report->faults)) {
         return; /* Without the packet fence, every interface is reported as down. */
     }
-    diagnose_configured_links(call, report);
-    diagnose_link_limit(call, report);
+    diagnose_configured_interfaces(call, report);
+    diagnose_too_many_interfaces(call, report);
 }
 
 /* Adds a finding about the free space for the data directory. The daemon exits when its disk is full. */
@@ -304,7 +321,7 @@ static void diagnose_disk_space(const struct api_call *call)
 }
 
 /* Adds a problem if a rotation of the cluster's key was started and not finished. */
-static void diagnose_key_rotation(const struct api_call *call)
+static void diagnose_unfinished_key_rotation(const struct api_call *call)
 {
     if (call->daemon->n_keys > 1) {
         api_add_problem(call, "key",
@@ -316,9 +333,11 @@ static void diagnose_key_rotation(const struct api_call *call)
     }
 }
 
-/* If any VIP wants its connections reset on a planned move, adds a finding that says whether this node
- * can. */
-static void diagnose_connection_reset(const struct api_call *call)
+/*
+ * If any VIP is configured to reset its connections on a planned move, adds a diagnostic result that says
+ * whether this node is able to reset connections.
+ */
+static void diagnose_connection_reset_support(const struct api_call *call)
 {
     FOR_VIPS(slot, vip, call->table) {
         if (vip->settings.no_reset) {
@@ -372,10 +391,10 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     diagnose_host_network(&call);
     diagnose_packet_fence(&call);
     diagnose_disk_space(&call);
-    diagnose_key_rotation(&call);
+    diagnose_unfinished_key_rotation(&call);
     diagnose_interfaces(&call);
     api_add_hook_findings(&call);
-    diagnose_connection_reset(&call);
+    diagnose_connection_reset_support(&call);
     api_move_findings_to_rows(&call, false, rows);
     api_move_findings_to_rows(&call, true, rows);
     return value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));

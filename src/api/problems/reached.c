@@ -1,4 +1,7 @@
-/* Reports whether VIPs that are held can be reached, and the likely cause if they cannot. */
+/*
+ * Reports whether the VIPs that a node holds respond to the probes of other nodes, and the likely cause if
+ * they do not.
+ */
 
 #include "api/problems/reached.h"
 
@@ -10,7 +13,10 @@
 #include "placement/plan.h"
 #include "wire/value.h"
 
-/* An interface that has just come up has had no reply yet, so it is reported as dead only after this time. */
+/*
+ * An interface counts as dead if no other host replies on it. One that has just come up has had no reply
+ * yet, so an interface is reported as dead only after this time.
+ */
 #define DEAD_LINK_GRACE_MS 5000
 
 /* This advice is for a node that cannot reach a VIP which other nodes reach. */
@@ -87,8 +93,10 @@ enum reached api_get_vip_reachability(const struct api_call *call, int slot, enu
     return reached;
 }
 
-/* Returns the bit set of the nodes that cannot reach the VIP in `slot` although other nodes can. Returns 0
- * for a VIP that is not held, because the probe results of a failed owner's VIPs are stale. */
+/*
+ * Returns the bit set of the nodes that cannot reach the VIP with the index `slot` although other nodes can.
+ * Returns 0 if no node holds the VIP, because the probe results are stale after the VIP's owner has failed.
+ */
 static uint64_t get_nodes_not_reaching_vip(const struct api_call *call, int slot)
 {
     uint64_t nodes = core_get_failing_probers(call->core, slot);
@@ -149,8 +157,11 @@ static void diagnose_partly_reachable_vips(const struct api_call *call)
     }
 }
 
-/* Adds a problem for each interface of an admitted node on which no other host responds. */
-static void diagnose_dead_links(const struct api_call *call)
+/*
+ * Adds a problem for each interface on which no other host responds. Only nodes in the state NODE_ADMITTED
+ * are considered.
+ */
+static void diagnose_interfaces_without_replies(const struct api_call *call)
 {
     FOR_EACH_NODE(slot, node, call->table) {
         if (node->status != NODE_ADMITTED) {
@@ -158,8 +169,10 @@ static void diagnose_dead_links(const struct api_call *call)
         }
 
         FOR_FIRST(link, node->links, node->n_links) {
-            /* The two times come from the clocks of different nodes, so a negative difference means
-             * nothing. */
+            /*
+             * The two times come from the clocks of different nodes. A negative difference only shows that
+             * the clocks differ, so the grace period is skipped then.
+             */
             int64_t silent_ms = call->view->wall_ms - link->alone_ms;
 
             if ((silent_ms < 0 || silent_ms >= DEAD_LINK_GRACE_MS) &&
@@ -218,8 +231,11 @@ void api_add_reachability_findings(const struct api_call *call)
     int first_slot[NODES_MAX] = {0};
     char why[API_EXPLANATION_SIZE];
 
-    /* Dead interfaces come first, because they may be the cause of unreachable VIPs. */
-    diagnose_dead_links(call);
+    /*
+     * Interfaces on which no host responds are reported first, because they may be the cause of unreachable
+     * VIPs.
+     */
+    diagnose_interfaces_without_replies(call);
 
     FOR_VIPS(slot, vip, call->table) {
         if (vip->owner < 0) {

@@ -1,12 +1,17 @@
 #ifndef VIPD_API_PROBLEMS_REACHED_H
 #define VIPD_API_PROBLEMS_REACHED_H
 
-/* Reports whether VIPs that are held can be reached, and the likely cause if they cannot. */
+/*
+ * Reports whether the VIPs that a node holds respond to the probes of other nodes, and the likely cause if
+ * they do not.
+ */
 
 #include "api/request/call.h"
 
-/* Returns whether probes reach the VIP in `slot`, whose current state is `state`. Only for REACHED_NO,
- * `ret_why` receives a message, which begins with "not reached". */
+/*
+ * Returns whether probes reach the VIP with the index `slot`, whose current state is `state`. If the result
+ * is REACHED_NO, `ret_why` receives a message that begins with "not reached".
+ */
 enum reached api_get_vip_reachability(const struct api_call *call, int slot, enum vip_state state,
                                       char ret_why[API_EXPLANATION_SIZE]);
 
@@ -19,7 +24,10 @@ const char *api_describe_dead_link(const struct api_call *call, int node, const 
 /* Returns a string value that says which nodes probe the VIP in `slot`, and with what result. */
 struct value *api_explain_reachability(const struct api_call *call, int slot);
 
-/* Adds findings for dead interfaces, and for VIPs that are held but unreachable from some or all nodes. */
+/*
+ * Adds diagnostic results for interfaces on which no other host responds, and for VIPs that a node holds but
+ * that some or all other nodes cannot reach.
+ */
 void api_add_reachability_findings(const struct api_call *call);
 
 #endif

@@ -49,7 +49,10 @@ uint32_t api_get_row_limit(const struct api_call *call)
     return (uint32_t)MIN(max, API_ROWS_MAX);
 }
 
-/* Returns a hint that names the help of the request's command: "vipctl vip set --help" for "vip.set". */
+/*
+ * Returns a hint that tells the user how to get help on the request's command, for example "vipctl vip set
+ * --help" for "vip.set".
+ */
 static const char *format_help_hint(const struct api_call *call)
 {
     const char *op = call->request->op;
@@ -108,7 +111,7 @@ bool api_parse_new_name(const struct api_call *call, const char *name, const cha
 
     value_fill(call->arena, map, "name %s", name != NULL ? name : "");
     if (value_first(map) == NULL) {
-        return false; /* The arena is full. */
+        return false; /* The call's arena has run out of memory. */
     }
 
     return api_parse_attributes(call, "", map, parse_name_attribute, &into);

@@ -1,4 +1,4 @@
-/* Converts the attributes of objects into the values of a reply. */
+/* Converts the configuration attributes of VIPs, health checks and other objects into values for a reply. */
 
 #include "api/request/attribute.h"
 

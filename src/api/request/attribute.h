@@ -1,7 +1,10 @@
 #ifndef VIPD_API_REQUEST_ATTRIBUTE_H
 #define VIPD_API_REQUEST_ATTRIBUTE_H
 
-/* Converts the attributes of objects (table/attribute.h) into the values of a reply. */
+/*
+ * Converts the configuration attributes of VIPs, health checks and other objects (table/attribute.h) into
+ * values for a reply.
+ */
 
 #include "api/request/call.h"
 #include "table/attribute.h"
@@ -20,7 +23,7 @@ struct value *api_list_node_names(const struct api_call *call, uint64_t nodes);
 /* Returns an array with the names of the health checks in the bit set `checks`. */
 struct value *api_list_check_names(const struct api_call *call, uint64_t checks);
 
-/* Returns a map from hook point to {run, timeout_ms}, for those user hooks that have a program. */
+/* Returns a map from each event that has a user hook program to that hook's {run, timeout_ms}. */
 struct value *api_make_hooks_map(const struct api_call *call, const struct hook hooks[HOOK_POINTS_N]);
 
 #endif

@@ -8,7 +8,7 @@
 #include "api/api.h"
 #include "wire/value.h"
 
-#define FORMATTED_STRING_SIZE 1024 /* the limit that value_format() has, too */
+#define FORMATTED_STRING_SIZE 1024 /* the same limit as in value_format() */
 
 const char *api_vformat(const struct api_call *call, const char *format, va_list args)
 {

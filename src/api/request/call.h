@@ -1,11 +1,14 @@
 #ifndef VIPD_API_REQUEST_CALL_H
 #define VIPD_API_REQUEST_CALL_H
 
-/* The state of one request while the API handles it, which nearly every function of api/ takes.
+/*
+ * The state of one request while the API handles it. Nearly every function in api/ takes it as an argument.
  *
  * Everything in api/ runs on the event loop and does no I/O. Unless a comment says otherwise, a returned
- * value or string lives in the call's arena or in the table, and the caller frees nothing. When the arena is
- * full, functions that build a value return NULL and value_failed() reports the error at the end. */
+ * value or string lives in the call's arena or in the table (the replicated cluster state), and the caller
+ * frees nothing. When the arena is full, functions that build a value return NULL and value_failed() reports
+ * the error at the end.
+ */
 
 #include "api/api.h"
 
@@ -32,12 +35,14 @@ struct api_call
     struct findings *findings; /* the diagnostic results collected so far, or NULL */
 };
 
-/* Returns the state for handling `request`. The result points to all four arguments. */
+/* Returns a new struct api_call for handling `request`. It keeps pointers to all four arguments. */
 struct api_call api_make_call(const struct api_view *view, const struct control_request *request,
                               struct value_arena *arena, struct control_reply *reply);
 
-/* Makes a call with an empty request, for work that no client asked for. The call is valid until the
- * enclosing block ends. */
+/*
+ * Creates a struct api_call with an empty request, for work that no client asked for. It is valid until the
+ * enclosing block ends.
+ */
 #define API_INTERNAL_CALL(view, arena)                                                                       \
     api_make_call(view, &(struct control_request){.op = ""}, arena,                                          \
                   &(struct control_reply){.code = CONTROL_DONE})

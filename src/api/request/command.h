@@ -32,7 +32,10 @@ bool api_change_settings(const struct api_call *call, struct command *command);
 bool api_rebalance_vips(const struct api_call *call, struct command *command);
 
 #if VIPD_PRETEND_FORMAT
-/* Translates "mark", which exists only in builds that test upgrades, into `command`. Returns true. */
+/*
+ * Translates the operation "mark" into `command`. That operation exists only in builds that test upgrades.
+ * Always returns true.
+ */
 bool api_set_test_mark(const struct api_call *call, struct command *command);
 #endif
 

@@ -1,5 +1,7 @@
-/* The entry points for requests: finds the handler of an operation, and does what all replies have in
- * common. */
+/*
+ * The entry points for requests. They find the handler of an operation, and complete the parts that all
+ * replies have in common.
+ */
 
 #include <string.h>
 
@@ -45,7 +47,10 @@ void api_read(const struct api_view *view, const struct control_request *request
                    view->daemon->node, VIPD_VERSION, request->op);
     } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") &&
                !streq(request->op, "doctor")) {
-        /* Before the bootstrap, a reply would present the empty table as the cluster's state. */
+        /*
+         * The cluster has not been bootstrapped yet. The request is rejected, because a reply would present
+         * the still empty table as the cluster's state.
+         */
         api_no_quorum(view, &reply);
         reply.retry = false;
     } else {
@@ -65,10 +70,13 @@ void api_read(const struct api_view *view, const struct control_request *request
     *ret = reply;
 }
 
-/* Replies to a request that the cluster has already applied, or may have. Returns false if the request is
- * new.
+/*
+ * Replies to a request that the cluster has already applied, or may have applied. Returns false if the
+ * request is new.
  *
- * Checking the table is enough. The log holds too few unapplied entries to evict a client's session. */
+ * It is enough to check the client sessions in the table, which cover only applied log entries. The entries
+ * that are not applied yet are too few to evict a client's session.
+ */
 static bool reply_if_repeated_request(const struct api_call *call)
 {
     struct outcome outcome = {.code = OUTCOME_DONE};
@@ -148,8 +156,10 @@ static bool is_noop_command(const struct table *table, const struct command *com
     return false;
 }
 
-/* Translates the request into `command`. Returns false if there is nothing to propose; the call's reply is
- * complete in that case. */
+/*
+ * Translates the request into `command`. Returns false if there is no command to propose to Raft; the reply
+ * to the client is then already complete.
+ */
 static bool translate_request(const struct api_call *call, struct command *command)
 {
     const struct api_operation *operation = api_find_operation(call->request->op);

@@ -1,5 +1,7 @@
-/* Looks up the objects of the table by name, and lists, shows, adds, changes and deletes checks, services and
- * notifications. */
+/*
+ * Looks up VIPs, nodes, groups, health checks, services and notifications by name; this file calls them all
+ * objects. It also lists, shows, adds, changes and deletes health checks, services and notifications.
+ */
 
 #include "api/request/object.h"
 
@@ -26,7 +28,7 @@ struct object_type_info
 {
     const char *name;         /* the type's name in messages and replies */
     const char *command;      /* the type's command in vipctl, and the prefix of its operations */
-    size_t first_name_offset; /* offset in struct table of the name of the object in slot 0 */
+    size_t first_name_offset; /* offset in struct table of the name of the type's first object */
     size_t object_size;
     int n_slots;
 
@@ -142,8 +144,10 @@ int api_find_vip_slot(const struct table *table, const char *name)
     return slot;
 }
 
-/* Returns the name of the object in `slot`. Except for a node, that is also the start of the object's
- * struct. */
+/*
+ * Returns the name of the object with the index `slot`. For every type except nodes, the name is the first
+ * member, so the result also points to the object's struct.
+ */
 static const char *get_object_name(const struct table *table, enum api_object_type type, int slot)
 {
     const struct object_type_info *info = &OBJECT_TYPES[type];
@@ -151,7 +155,7 @@ static const char *get_object_name(const struct table *table, enum api_object_ty
     return (const char *)table + info->first_name_offset + (size_t)slot * info->object_size;
 }
 
-static bool is_slot_used(const struct table *table, enum api_object_type type, int slot)
+static bool object_exists_at_index(const struct table *table, enum api_object_type type, int slot)
 {
     switch (type) {
     case OBJECT_VIP:
@@ -167,7 +171,7 @@ static bool is_slot_used(const struct table *table, enum api_object_type type, i
     return get_object_name(table, type, slot)[0] != '\0';
 }
 
-static int find_slot_by_name(const struct table *table, enum api_object_type type, const char *name)
+static int find_object_index_by_name(const struct table *table, enum api_object_type type, const char *name)
 {
     if (name[0] == '\0') {
         return SLOT_NONE;
@@ -180,7 +184,7 @@ static int find_slot_by_name(const struct table *table, enum api_object_type typ
     return SLOT_NONE;
 }
 
-static int find_slot_by_name_or_address(const struct table *table, enum api_object_type type,
+static int find_object_index_by_name_or_address(const struct table *table, enum api_object_type type,
                                         const char *name)
 {
     switch (type) {
@@ -194,17 +198,17 @@ static int find_slot_by_name_or_address(const struct table *table, enum api_obje
     case OBJECT_GROUP:
         break;
     }
-    return find_slot_by_name(table, type, name);
+    return find_object_index_by_name(table, type, name);
 }
 
 /* Returns the existing name that the user most likely meant by `name`, or NULL if no name is similar. */
-static const char *find_similar_name(const struct table *table, enum api_object_type type, const char *name)
+static const char *find_similar_object_name(const struct table *table, enum api_object_type type, const char *name)
 {
     const char *names[SIMILAR_NAMES_MAX];
     size_t n_names = 0;
 
     for (int slot = 0; slot < OBJECT_TYPES[type].n_slots && n_names < SIMILAR_NAMES_MAX; slot++) {
-        if (is_slot_used(table, type, slot)) {
+        if (object_exists_at_index(table, type, slot)) {
             names[n_names++] = get_object_name(table, type, slot);
         }
     }
@@ -212,7 +216,7 @@ static const char *find_similar_name(const struct table *table, enum api_object_
 }
 
 /* Rejects a request that names no existing object of `type`, with the most helpful message available. */
-static void reject_unknown_name(const struct api_call *call, enum api_object_type type, const char *name)
+static void reject_unknown_object_name(const struct api_call *call, enum api_object_type type, const char *name)
 {
     const struct table *table = call->table;
     const struct object_type_info *info = &OBJECT_TYPES[type];
@@ -226,7 +230,7 @@ static void reject_unknown_name(const struct api_call *call, enum api_object_typ
     }
 
     for (enum api_object_type other = 0; other < LENGTH(OBJECT_TYPES); other++) {
-        if (find_slot_by_name_or_address(table, other, name) == SLOT_NONE) {
+        if (find_object_index_by_name_or_address(table, other, name) == SLOT_NONE) {
             continue;
         }
         bool is_node_for_vip = type == OBJECT_VIP && other == OBJECT_NODE;
@@ -238,7 +242,7 @@ static void reject_unknown_name(const struct api_call *call, enum api_object_typ
     }
 
     char suggestion[NEAR_HINT_SIZE];
-    const char *similar = find_similar_name(table, type, name);
+    const char *similar = find_similar_object_name(table, type, name);
     api_reject(call, CONTROL_NOT_FOUND, api_format(call, "vipctl %s list shows what there is", info->command),
                "there is no %s \"%.100s\"%s", info->name, name, near_hint(similar, '"', suggestion));
 }
@@ -250,14 +254,17 @@ int api_resolve_name(const struct api_call *call, enum api_object_type type, con
         return SLOT_NONE;
     }
 
-    int slot = find_slot_by_name_or_address(call->table, type, name);
+    int slot = find_object_index_by_name_or_address(call->table, type, name);
     if (slot == SLOT_NONE && type == OBJECT_NODE && streq(name, "self")) {
-        /* "self" means the node to which the client is connected, which may have forwarded the request. */
+        /*
+         * "self" means the node to which the client is connected. That is not this node if the request was
+         * forwarded.
+         */
         const char *client_node = call->view->asked != NULL ? call->view->asked : call->daemon->node;
         slot = table_node_by_name(call->table, client_node);
     }
     if (slot == SLOT_NONE) {
-        reject_unknown_name(call, type, name);
+        reject_unknown_object_name(call, type, name);
     }
     return slot;
 }
@@ -290,7 +297,7 @@ int api_resolve_owner_node(const struct api_call *call, const char *name)
 
 const void *api_find_object(const struct table *table, enum api_object_type type, const char *name)
 {
-    int slot = find_slot_by_name(table, type, name);
+    int slot = find_object_index_by_name(table, type, name);
 
     if (slot == SLOT_NONE) {
         return NULL;
@@ -343,7 +350,7 @@ struct value *api_list_objects(const struct api_call *call)
 
     _Static_assert(CHECKS_MAX <= SERVICES_MAX && RECEIVERS_MAX <= SERVICES_MAX, "slots[] fits each type");
     for (int slot = 0; slot < OBJECT_TYPES[type].n_slots; slot++) {
-        if (is_slot_used(call->table, type, slot)) {
+        if (object_exists_at_index(call->table, type, slot)) {
             slots[n_objects++] = slot;
         }
     }
@@ -372,7 +379,7 @@ void api_put_changed_object(const struct api_call *call, struct value *result, e
     const struct object_type_info *info = &OBJECT_TYPES[type];
     const struct value *args = call->request->args;
     const char *name = value_get_string(args, "rename", value_get_string(args, "name", ""));
-    int slot = find_slot_by_name(call->table, type, name);
+    int slot = find_object_index_by_name(call->table, type, name);
 
     if (slot != SLOT_NONE) {
         value_put(call->arena, result, info->name, info->make_row(call, slot));
@@ -381,19 +388,24 @@ void api_put_changed_object(const struct api_call *call, struct value *result, e
     }
 }
 
-/* Returns the object's specification within `command`. A specification begins with the object's name. */
-static char *get_command_spec(struct command *command, enum api_object_type type)
+/*
+ * Returns a pointer to the definition of the check, service or notification within `command`. The definition
+ * begins with the name.
+ */
+static char *get_object_spec_in_command(struct command *command, enum api_object_type type)
 {
     return (char *)command + OBJECT_TYPES[type].spec_offset;
 }
 
-/* Parses the request's attributes on top of the specification that `command` already has. Returns false after
- * rejecting the request. */
+/*
+ * Parses the request's attributes into the definition in `command`. Attributes that the request omits keep
+ * their values. Returns false after rejecting the request.
+ */
 static bool parse_object_attributes(const struct api_call *call, enum api_object_type type,
                                     struct command *command)
 {
     const struct object_type_info *info = &OBJECT_TYPES[type];
-    char *spec = get_command_spec(command, type);
+    char *spec = get_object_spec_in_command(command, type);
 
     command->type = info->set_command;
     if (!api_parse_attributes(call, spec, api_get_arg(call, info->attributes_arg), info->parse, spec)) {
@@ -405,7 +417,7 @@ static bool parse_object_attributes(const struct api_call *call, enum api_object
     return info->complete(call, command);
 }
 
-static void set_default_spec(struct command *command, enum api_object_type type)
+static void set_default_object_spec(struct command *command, enum api_object_type type)
 {
     switch (type) {
     case OBJECT_CHECK:
@@ -428,13 +440,13 @@ bool api_add_object(const struct api_call *call, struct command *command)
 {
     enum api_object_type type = get_requested_object_type(call);
     const struct object_type_info *info = &OBJECT_TYPES[type];
-    char *name = get_command_spec(command, type);
+    char *name = get_object_spec_in_command(command, type);
 
-    set_default_spec(command, type);
+    set_default_object_spec(command, type);
     if (!api_parse_new_name(call, api_get_string_arg(call, "name"), info->name_with_article, name)) {
         return false;
     }
-    if (find_slot_by_name(call->table, type, name) != SLOT_NONE) {
+    if (find_object_index_by_name(call->table, type, name) != SLOT_NONE) {
         api_reject(call, CONTROL_CONFLICT,
                    api_format(call, "vipctl %s set %s changes it", info->command, name),
                    "there is %s %s already", info->name_with_article, name);
@@ -463,7 +475,7 @@ static bool copy_object_to_command(const struct api_call *call, enum api_object_
     if (type != OBJECT_CHECK) {
         memcpy(command->service.name, object, sizeof command->service.name);
     }
-    memcpy(get_command_spec(command, type), object, info->spec_size);
+    memcpy(get_object_spec_in_command(command, type), object, info->spec_size);
     return true;
 }
 
@@ -483,7 +495,7 @@ bool api_change_object(const struct api_call *call, struct command *command)
         return false;
     }
     if (new_name != NULL &&
-        !api_parse_new_name(call, new_name, info->name_with_article, get_command_spec(command, type))) {
+        !api_parse_new_name(call, new_name, info->name_with_article, get_object_spec_in_command(command, type))) {
         return false;
     }
     return parse_object_attributes(call, type, command);

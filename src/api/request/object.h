@@ -1,8 +1,13 @@
 #ifndef VIPD_API_REQUEST_OBJECT_H
 #define VIPD_API_REQUEST_OBJECT_H
 
-/* Looks up the objects of the table by name, and handles the operations that checks, services and
- * notifications have in common: list, show, add, set and del. */
+/*
+ * Looks up VIPs, nodes, groups, health checks, services and notifications by name; this module calls them
+ * all objects. An object's slot is its index in the table's array for its type.
+ *
+ * The module also handles the operations that health checks, services and notifications have in common:
+ * list, show, add, set and del.
+ */
 
 #include "api/request/call.h"
 
@@ -32,8 +37,10 @@ int api_resolve_node(const struct api_call *call, const char *name);
 /* Returns the slot of the service `name`, or SLOT_NONE after rejecting the request. */
 int api_resolve_service(const struct api_call *call, const char *name);
 
-/* Looks up a node that is to own a VIP. Returns its slot, or SLOT_NONE after rejecting the request because
- * the node is unknown or a witness. */
+/*
+ * Looks up a node that the request names as the owner of a VIP. Returns its slot, or SLOT_NONE after
+ * rejecting the request because the node is unknown or is a witness, which cannot hold VIPs.
+ */
 int api_resolve_owner_node(const struct api_call *call, const char *name);
 
 /* Returns the slot of the VIP with this name or address, or SLOT_NONE if the VIP is unknown or deleted. */

@@ -1,7 +1,9 @@
-/* The table of all operations of the control protocol.
+/*
+ * The table of all operations of the control protocol.
  *
- * A row has the operation's name, its kind (api.h says where each kind is handled) and its handler. The
- * daemon itself handles the operations without a handler, because they wait or involve another node. */
+ * A row has the operation's name, its kind (api.h says where each kind is handled) and its handler. An
+ * operation that waits or involves another node has no handler here, because the daemon itself handles it.
+ */
 
 #include "api/request/operation.h"
 

@@ -5,7 +5,7 @@
 
 #include "api/api.h"
 
-/* Puts the predicted moves, effects on services, and warnings of a change into `result`. */
+/* Adds to `result` what a change is predicted to cause: VIP moves, effects on services, and warnings. */
 void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects);
 
 /* Puts the array `warnings` into `result`, unless the array is NULL or empty. */

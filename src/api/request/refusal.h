@@ -10,12 +10,16 @@
 void api_reject(const struct api_call *call, enum control_code code, const char *hint, const char *format,
                 ...) PRINTF(4, 5);
 
-/* Turns the "not found" error in the call's reply into a retryable "no quorum" error. A node without a
- * leader may have a stale table, so the object may exist after all. */
+/*
+ * Turns the "not found" error in the call's reply into a retryable "no quorum" error. A node without a
+ * leader may have a stale copy of the configuration, so what the request names may exist after all.
+ */
 void api_reject_without_leader(const struct api_call *call);
 
-/* Checks that the cluster uses at least data format `min_format`, which `feature` needs. Returns false after
- * rejecting the request. */
+/*
+ * Checks that the cluster's data format is at least version `min_format`, which `feature` needs. Returns
+ * false after rejecting the request.
+ */
 bool api_require_format(const struct api_call *call, uint32_t min_format, const char *feature);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "api/request/call.h"
 
-/* Explains why a node is not simply up. */
+/* Says what is wrong with a node, and since when. */
 struct node_diagnosis
 {
     int64_t since_ms; /* Unix time at which the node entered its state, or 0 if unknown */
@@ -33,13 +33,17 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
 /* Stores in `*ret` what is wrong with the node in `slot`, and since when. */
 void api_diagnose_node(const struct api_call *call, int slot, struct node_diagnosis *ret);
 
-/* Returns ": " followed by the reason why this node and the node in `slot` reject each other's connections,
- * or "" if they do not. */
+/*
+ * If this node and the node with the index `slot` reject each other's connections, returns ": " followed by
+ * the reason. Returns "" otherwise.
+ */
 const char *api_format_peer_rejection(const struct api_call *call, int slot);
 
-/* Returns whether the node in `slot` has no lease although it is no witness. For a node whose heartbeats
- * arrive, this means that it receives from no majority. Returns false unless this node leads with a
- * quorum. */
+/*
+ * Returns whether the node with the index `slot` lacks the lease that it needs to hold VIPs. If the node's
+ * heartbeats do arrive, this means that it gets no replies from a majority. Returns false for a witness, and
+ * unless this node is the leader and has a quorum.
+ */
 bool api_node_lacks_lease(const struct api_view *view, int slot);
 
 /* Returns whether at least one of the node's interfaces that may carry VIPs is up. */

@@ -1,4 +1,7 @@
-/* Dry runs: applies a command to a copy of the table, and asks the planner which VIPs it would then move. */
+/*
+ * Dry runs: applies a command to a copy of the cluster's state, and runs the placement planner to find out
+ * which VIPs would then move.
+ */
 
 #include "api/request/trial.h"
 
@@ -16,13 +19,19 @@
 #include "table/vip_texts.h"
 #include "wire/value.h"
 
-/* Above this many VIP slots, copying the table and planning take longer than the log entry that they save. */
+/*
+ * Choosing the owners of new VIPs in advance saves one Raft log entry. If the VIP table has more entries
+ * than this, copying it and planning take longer than that log entry would.
+ */
 #define DRY_RUN_VIPS_MAX 1000
 
 /* The first data format in which COMMAND_VIP_ADD can carry the owners of the new VIPs. */
 #define FORMAT_WITH_INITIAL_OWNERS 5
 
-/* Plans the moves for the table `after` into call->scratch->moves. Returns the moves as an array of rows. */
+/*
+ * Computes which VIPs would move if the cluster's state were `after`, and stores the moves in
+ * call->scratch->moves. Returns the moves as an array of rows.
+ */
 static struct value *predict_moves(const struct api_call *call, const struct table *after)
 {
     struct plan_input input = api_make_plan_input(call->view);
@@ -38,8 +47,10 @@ static struct value *predict_moves(const struct api_call *call, const struct tab
     return rows;
 }
 
-/* Returns how the change affects services directly or, if it does not, how the predicted `moves` affect
- * them. */
+/*
+ * Returns the direct effects of a change on services. If it has none, returns the effects that the predicted
+ * VIP `moves` have on services.
+ */
 static struct value *predict_service_effects(const struct api_call *call, const struct table *after,
                                              const struct value *moves)
 {
@@ -56,8 +67,11 @@ static struct value *predict_service_effects(const struct api_call *call, const 
     return api_predict_move_effects_on_services(call, call->scratch->moves, moves->n, unheld_vips, 0);
 }
 
-/* Returns whether a dry run treats the interface `name` of `node` as up. A reported state is used if there is
- * one. Other interfaces count as up, except for the loopback interface, which is no uplink. */
+/*
+ * Returns whether a dry run treats the interface `name` of `node` as up. If the node has reported the
+ * interface's state, that state is used. Any other interface counts as up, except for the loopback
+ * interface, which cannot be an uplink.
+ */
 static bool guess_link_is_up(const struct node *node, const char *name)
 {
     bool up = !streq(name, "lo");
@@ -75,8 +89,10 @@ static bool guess_link_is_up(const struct node *node, const char *name)
     return up;
 }
 
-/* Gives each node in `after` a state for every tracked interface. Nodes report a newly tracked interface only
- * after the change is committed, so a dry run has to guess. */
+/*
+ * Gives each node in `after` an up or down state for every interface that a VIP tracks. Nodes report a newly
+ * tracked interface only after the change is committed, so a dry run has to guess its state.
+ */
 static void guess_tracked_link_states(struct table *after)
 {
     char names[TRACKED_MAX][DEV_SIZE];

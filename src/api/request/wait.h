@@ -5,11 +5,16 @@
 
 #include "api/request/call.h"
 
-/* Handles "wait". Returns {settled}, with the reason if the change is not in effect yet and with the affected
- * objects if it is. Returns NULL after rejecting the request. */
+/*
+ * Handles "wait". Returns {settled}, which says whether the change has taken effect. If it has, the result
+ * also describes what was changed; if not, it gives the reason. Returns NULL after rejecting the request.
+ */
 struct value *api_show_wait_state(const struct api_call *call);
 
-/* Returns the arguments of the "wait" request that a client sends to wait for the change `request`. */
+/*
+ * Returns the arguments that a client has to send in a "wait" request, in order to wait until the change
+ * made by `request` has taken effect.
+ */
 struct value *api_make_wait_args(struct value_arena *arena, const struct control_request *request);
 
 #endif

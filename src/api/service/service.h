@@ -11,7 +11,7 @@
 
 #define API_BACKEND_WHY_SIZE 128
 
-/* The health of a backend. The numbers are sent in reports. */
+/* The health of a backend. The numeric values are sent to other nodes in reports. */
 enum api_backend_health
 {
     API_BACKEND_UNCHECKED = 0, /* The backend has not been checked yet. */
@@ -36,9 +36,10 @@ struct api_backend_report
 struct api_service_report
 {
     uint64_t created; /* the log index that created the service, which identifies it */
-    uint64_t changed; /* the service's `changed` index when the node last counted connections */
-    uint64_t checked; /* the service's `changed` index that the node's health checks are based on */
-    bool fresh;       /* true if the node saw the service being created; see struct service_health */
+    uint64_t changed; /* log index of the service's definition when the node last counted connections */
+    uint64_t checked; /* log index of the service's definition that the node's health checks use */
+    /* true if the node was running when the service was created; see struct service_health */
+    bool fresh;
     uint8_t n;        /* number of entries in `backends` */
     struct api_backend_report backends[BACKENDS_MAX];
 };
@@ -59,8 +60,11 @@ struct api_backend_checks
     uint64_t changes; /* transitions between passing and failing */
 };
 
-/* The callbacks by which the API queries the daemon about services. The daemon knows its own results and, on
- * the leader, the reports of the other nodes. `node` and `service` are slots. */
+/*
+ * The callbacks by which the API queries the daemon about services. The daemon knows its own results and, on
+ * the leader, the reports of the other nodes. `node` and `service` are indexes into the node table and the
+ * service table.
+ */
 struct api_services
 {
     const void *ud;
@@ -71,8 +75,10 @@ struct api_services
     /* Stores the traffic to the backend `at` in `*ret`. Returns false if this node has no counters for it. */
     bool (*traffic)(const void *ud, int service, const struct endpoint *at, struct api_traffic *ret);
 
-    /* Stores the check counters of the backend `at` in `*ret`. Returns false if this node does not check
-     * it. */
+    /*
+     * Stores the health check counters of the backend `at` in `*ret`. Returns false if this node runs no
+     * health checks on that backend.
+     */
     bool (*checks)(const void *ud, int service, const struct endpoint *at, struct api_backend_checks *ret);
 };
 
@@ -81,12 +87,17 @@ struct api_services
 const struct api_backend_report *api_find_backend_report(const struct api_service_report *report,
                                                          const struct endpoint *at);
 
-/* Returns which backends pass and fail according to `report`, which may be NULL. The result's bits are
- * indexes into `service->backends`. */
+/*
+ * Returns which backends pass and which fail their health check according to `report`, which may be NULL.
+ * Bit N in the result's bit sets stands for service->backends[N].
+ */
 struct service_health api_get_service_health(const struct service *service,
                                              const struct api_service_report *report);
 
-/* Encodes `report` on the service `name`. Returns the arguments of a "service.report" request, in `arena`. */
+/*
+ * Encodes `report`, which describes the service `name`, as the arguments of a "service.report" request.
+ * Returns the arguments, which are allocated in `arena`.
+ */
 const struct value *api_encode_service_report(struct value_arena *arena, const char *name,
                                               const struct api_service_report *report);
 

@@ -41,8 +41,10 @@ static int find_backend_by_string(const struct service *service, const char *str
     return service_find_backend(service, ret_endpoint);
 }
 
-/* Rejects a request that names no single backend. `index` is the negative result of
- * find_backend_by_string(). */
+/*
+ * Rejects a request whose backend is unknown or ambiguous. `index` is the negative result of
+ * find_backend_by_string().
+ */
 static void reject_unknown_backend(const struct api_call *call, const struct service *service, int index,
                                    const char *string)
 {
@@ -95,7 +97,10 @@ static bool add_backend(const struct api_call *call, struct service *service, co
         return false;
     }
 
-    /* A bare address is a new backend if the existing backend with that address has a port. */
+    /*
+     * An address without a port or weight adds a new backend if the existing backend at that address has a
+     * port.
+     */
     bool exists = index >= 0 && (has_weight || at.port != 0 || service->backends[index].at.port == 0);
     if (!exists) {
         return parse_backend(call, service, string);
@@ -113,7 +118,7 @@ static bool add_backend(const struct api_call *call, struct service *service, co
 
 /* Calls `change` for each backend in the request's argument `key`, an array of comma-separated lists. Returns
  * false after rejecting the request. */
-static bool change_listed_backends(const struct api_call *call, struct service *service, const char *key,
+static bool apply_change_to_each_listed_backend(const struct api_call *call, struct service *service, const char *key,
                                    bool (*change)(const struct api_call *, struct service *, const char *))
 {
     const struct value *lists = api_get_arg(call, key);
@@ -159,11 +164,11 @@ bool api_complete_service_command(const struct api_call *call, struct command *c
 {
     struct service *service = &command->service.spec;
 
-    if (!change_listed_backends(call, service, "remove", remove_backend)) {
+    if (!apply_change_to_each_listed_backend(call, service, "remove", remove_backend)) {
         return false;
     }
 
-    if (!change_listed_backends(call, service, "add", add_backend)) {
+    if (!apply_change_to_each_listed_backend(call, service, "add", add_backend)) {
         return false;
     }
     const char *missing = find_missing_service_option(call, service);
@@ -197,8 +202,10 @@ void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena
     }
 }
 
-/* Returns whether another backend of the same address family as the backend `self` accepts new connections.
- * Backends in the bit set `failing` do not count. */
+/*
+ * Returns whether a backend other than `self`, in the same address family, accepts new connections. Backends
+ * in the bit set `failing` do not count.
+ */
 static bool has_other_active_backend(const struct service *service, int self, uint32_t failing)
 {
     for (int i = 0; i < service->n_backends; i++) {

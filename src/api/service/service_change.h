@@ -13,7 +13,7 @@ bool api_complete_service_command(const struct api_call *call, struct command *c
  * request. */
 bool api_set_backend_draining(const struct api_call *call, struct command *command);
 
-/* Returns whether a COMMAND_SERVICE_SET or COMMAND_SERVICE_DRAIN would leave the table unchanged. */
+/* Returns whether a COMMAND_SERVICE_SET or COMMAND_SERVICE_DRAIN would leave the service unchanged. */
 bool api_is_noop_service_command(const struct table *table, const struct command *command);
 
 /* Appends a message to `warnings` for each backend whose IPv6 address seems to end in a port, as in

@@ -1,4 +1,4 @@
-/* Explains which backend a client of a service gets, and why. */
+/* Explains to which backend a service forwards a given client, and why. */
 
 #include "api/service/service_explain.h"
 
@@ -17,8 +17,11 @@
 
 #define IPV4_LOOPBACK_NET 127
 
-/* Explains why a backend does or does not get new connections. `used` is the bit set of those that do. */
-static const char *explain_backend_use(const struct service *service, const struct service_health *health,
+/*
+ * Explains why a backend does or does not get new connections. `used` is the bit set of the backends that
+ * get them.
+ */
+static const char *explain_whether_backend_is_used(const struct service *service, const struct service_health *health,
                                        uint32_t used, int index)
 {
     if (service->backends[index].draining) {
@@ -43,8 +46,11 @@ static bool is_client_allowed(const struct service *service, const struct addr *
     return service->n_allow == 0;
 }
 
-/* Returns the reason why `client` would get no backend, or NULL if the client would get one. */
-static const char *explain_missing_backend(const struct table *table, const struct service *service,
+/*
+ * Returns the reason why a connection from `client` would not be forwarded to any backend, or NULL if it
+ * would be.
+ */
+static const char *explain_why_client_gets_no_backend(const struct table *table, const struct service *service,
                                            const struct addr *client, bool allowed, unsigned n_used)
 {
     bool has_vip = false;
@@ -100,8 +106,10 @@ static bool is_loopback_address(const struct addr *addr)
     return memcmp(addr->bytes, IPV6_LOOPBACK, sizeof IPV6_LOOPBACK) == 0;
 }
 
-/* A loopback address stands for a process on the owner of the service's VIPs. Replaces such a `*client` by
- * the address from which the process would connect. */
+/*
+ * If `*client` is a loopback address, replaces it with the source address that a local process would really
+ * use. The process is assumed to run on the node that owns the service's VIPs.
+ */
 static void resolve_loopback_client(const struct table *table, const struct service *service,
                                     struct addr *client)
 {
@@ -143,7 +151,7 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
     const char *client_arg = api_get_string_arg(call, "client");
     int slot = api_resolve_service(call, name);
     int pool_to_index[BACKENDS_MAX];
-    struct slots_backend pool[BACKENDS_MAX]; /* the backends that can get this client */
+    struct slots_backend pool[BACKENDS_MAX]; /* the backends to which this client can be forwarded */
     struct endpoint client;
     char backend_string[ENDPOINT_TEXT_MAX];
     unsigned n_pool = 0;
@@ -177,15 +185,18 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         }
         const char *reason = api_describe_unanswered_connections(call, slot, i);
         if (reason == NULL) {
-            reason = explain_backend_use(service, &health, used, i);
+            reason = explain_whether_backend_is_used(service, &health, used, i);
         }
         value_push(call->arena, rows,
                    value_row(call->arena, "address %s, port %u, used %d, because %s",
                              ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
                              has_bit(used, i), reason));
     }
-    const char *why = explain_missing_backend(table, service, &client.addr, allowed, n_pool);
-    /* The choice depends on the client's address and, unless the service is sticky, on the client's port. */
+    const char *why = explain_why_client_gets_no_backend(table, service, &client.addr, allowed, n_pool);
+    /*
+     * The choice of backend depends on the client's address and, unless the service is sticky, on the
+     * client's port.
+     */
     bool is_client_vague = client_arg == NULL || (!service->sticky && client.port == 0);
     bool any_backend = why == NULL && is_client_vague && n_pool > 1;
     struct value *result = value_row(

@@ -1,4 +1,7 @@
-/* Predicts what happens to the connections of services when VIPs move, nodes fail or the table changes. */
+/*
+ * Predicts what happens to the connections of services when VIPs move, nodes fail or the configuration
+ * changes.
+ */
 
 #include "api/service/service_plan.h"
 
@@ -28,7 +31,7 @@ static uint64_t count_service_connections(const struct api_call *call, int slot)
     return n_open;
 }
 
-static void add_effect_row(const struct api_call *call, struct value *rows, int slot, uint64_t n_ended,
+static void add_service_effect_row(const struct api_call *call, struct value *rows, int slot, uint64_t n_ended,
                            unsigned moved_percent, struct value *text)
 {
     value_push(call->arena, rows,
@@ -47,7 +50,7 @@ static const struct move *find_move_of_vip(const struct move *moves, uint32_t n_
     return NULL;
 }
 
-/* The assignment of hash slots to the backends of one address family. */
+/* Maps each hash bucket to a backend of one address family. A client's hash selects the bucket. */
 struct backend_assignment
 {
     unsigned n_backends;
@@ -55,7 +58,7 @@ struct backend_assignment
     uint8_t slots[SLOTS_N]; /* indexes into `backends`; unset if there is no backend */
 };
 
-/* Distributes the hash slots among those backends of `family` that are in the bit set `used`. */
+/* Distributes the hash buckets among the backends of `family` that are in the bit set `used`. */
 static void assign_hash_slots(const struct service *service, uint32_t used, unsigned family,
                               struct backend_assignment *ret)
 {
@@ -75,7 +78,7 @@ static void assign_hash_slots(const struct service *service, uint32_t used, unsi
 
 /* Returns the percentage of the new connections of `family` that would go to another backend after a
  * change. */
-static unsigned compute_family_moved_percent(const struct service *before, uint32_t used_before,
+static unsigned compute_remapped_percent_for_family(const struct service *before, uint32_t used_before,
                                              const struct service *after, uint32_t used_after,
                                              unsigned family)
 {
@@ -103,11 +106,11 @@ static unsigned compute_family_moved_percent(const struct service *before, uint3
 }
 
 /* Returns the larger of the percentages of new IPv4 and IPv6 connections that would change their backend. */
-static unsigned compute_moved_percent(const struct service *before, uint32_t used_before,
+static unsigned compute_remapped_connections_percent(const struct service *before, uint32_t used_before,
                                       const struct service *after, uint32_t used_after)
 {
-    unsigned ipv4 = compute_family_moved_percent(before, used_before, after, used_after, 4);
-    unsigned ipv6 = compute_family_moved_percent(before, used_before, after, used_after, 6);
+    unsigned ipv4 = compute_remapped_percent_for_family(before, used_before, after, used_after, 4);
+    unsigned ipv6 = compute_remapped_percent_for_family(before, used_before, after, used_after, 6);
 
     return MAX(ipv4, ipv6);
 }
@@ -120,7 +123,7 @@ struct move_impact
     uint32_t lost_backends; /* bit set of the backends that run on failed nodes */
 };
 
-static struct move_impact assess_move_impact(const struct table *table, const struct service *service,
+static struct move_impact compute_move_impact_on_service(const struct table *table, const struct service *service,
                                              const struct move *moves, uint32_t n_moves,
                                              const uint64_t *unheld_vips, uint64_t failed_nodes)
 {
@@ -154,13 +157,13 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
     uint64_t n_open = count_service_connections(call, slot);
 
     if (impact->unheld_vip != NULL) {
-        add_effect_row(call, rows, slot, n_open, 0,
+        add_service_effect_row(call, rows, slot, n_open, 0,
                        value_format(call->arena, "nobody would hold %s: %s would end", impact->unheld_vip,
                                     format_connection_count(call, n_open)));
         return;
     }
     if (impact->lost_backends == 0) {
-        add_effect_row(call, rows, slot, 0, 0,
+        add_service_effect_row(call, rows, slot, 0, 0,
                        value_format(call->arena, "%s would go on by way of %s",
                                     format_connection_count(call, n_open), new_owner));
         return;
@@ -178,8 +181,8 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
     struct service_health health =
         api_get_service_health(service, api_get_primary_service_report(call, slot));
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
-    unsigned percent = compute_moved_percent(service, used, service, used & ~impact->lost_backends);
-    add_effect_row(call, rows, slot, n_ended, percent,
+    unsigned percent = compute_remapped_connections_percent(service, used, service, used & ~impact->lost_backends);
+    add_service_effect_row(call, rows, slot, n_ended, percent,
                    value_format(call->arena, "%s to %s would end, %s would go on%s%s",
                                 format_connection_count(call, n_ended), lost,
                                 format_connection_count(call, n_open - n_ended),
@@ -200,7 +203,7 @@ struct value *api_predict_move_effects_on_services(const struct api_call *call, 
             continue;
         }
         struct move_impact impact =
-            assess_move_impact(table, service, moves, n_moves, unheld_vips, failed_nodes);
+            compute_move_impact_on_service(table, service, moves, n_moves, unheld_vips, failed_nodes);
         if (impact.new_owner != NULL || impact.unheld_vip != NULL || impact.lost_backends != 0) {
             add_move_impact_row(call, rows, slot, &impact);
         }
@@ -208,9 +211,11 @@ struct value *api_predict_move_effects_on_services(const struct api_call *call, 
     return rows;
 }
 
-/* Returns whether the connections to the backend `at` survive in `service`. A removed backend keeps its
- * connections as long as the service has capacity to remember it. */
-static bool service_remembers_backend(const struct service *service, const struct endpoint *at)
+/*
+ * Returns whether `service` has an entry for the backend `at`, so that connections to that backend survive.
+ * A removed backend keeps its entry as long as the service's list of backends has space for it.
+ */
+static bool has_current_or_removed_backend(const struct service *service, const struct endpoint *at)
 {
     FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         if (service_compare_endpoints(&backend->at, at) == 0) {
@@ -220,7 +225,10 @@ static bool service_remembers_backend(const struct service *service, const struc
     return false;
 }
 
-/* How many of its VIPs or ports a service keeps in a change. A larger value means a larger loss. */
+/*
+ * Says whether a service keeps all, some or none of its VIPs or ports after a change. A larger value means a
+ * larger loss.
+ */
 enum kept
 {
     KEPT_ALL = 0,
@@ -228,7 +236,7 @@ enum kept
     KEPT_NONE,
 };
 
-static enum kept classify_kept_items(const uint16_t *before, unsigned n_before, const uint16_t *after,
+static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned n_before, const uint16_t *after,
                                      unsigned n_after)
 {
     unsigned n_kept = 0;
@@ -249,10 +257,10 @@ static enum kept classify_kept_items(const uint16_t *before, unsigned n_before, 
     return n_kept > 0 ? KEPT_PART : KEPT_NONE;
 }
 
-static enum kept classify_kept_vips_and_ports(const struct service *before, const struct service *after)
+static enum kept classify_how_many_vips_and_ports_remain(const struct service *before, const struct service *after)
 {
-    enum kept vips = classify_kept_items(before->vips, before->n_vips, after->vips, after->n_vips);
-    enum kept ports = classify_kept_items(before->ports, before->n_ports, after->ports, after->n_ports);
+    enum kept vips = classify_how_many_items_remain(before->vips, before->n_vips, after->vips, after->n_vips);
+    enum kept ports = classify_how_many_items_remain(before->ports, before->n_ports, after->ports, after->n_ports);
 
     if (before->protocol != after->protocol) {
         return KEPT_NONE;
@@ -271,7 +279,10 @@ static const struct service *find_service_by_creation_index(const struct table *
     return NULL;
 }
 
-/* Adds the row for the service in `slot`, which a change would replace by `after`. */
+/*
+ * Adds a row that describes what happens to the connections of the service with the index `slot` if its
+ * definition is replaced with `after`.
+ */
 static void add_changed_service_row(const struct api_call *call, struct value *rows, int slot,
                                     const struct service *after)
 {
@@ -280,18 +291,18 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
     struct service_health health_before = api_get_service_health(before, report);
     struct service_health health_after = api_get_service_health(after, report);
     unsigned percent =
-        compute_moved_percent(before, service_select_backends_for_new_flows(before, &health_before, NULL),
+        compute_remapped_connections_percent(before, service_select_backends_for_new_flows(before, &health_before, NULL),
                               after, service_select_backends_for_new_flows(after, &health_after, NULL));
     uint64_t n_open = count_service_connections(call, slot);
 
-    switch (classify_kept_vips_and_ports(before, after)) {
+    switch (classify_how_many_vips_and_ports_remain(before, after)) {
     case KEPT_NONE:
-        add_effect_row(call, rows, slot, n_open, percent,
+        add_service_effect_row(call, rows, slot, n_open, percent,
                        value_format(call->arena, "%s would end: the service would be elsewhere",
                                     format_connection_count(call, n_open)));
         return;
     case KEPT_PART:
-        add_effect_row(
+        add_service_effect_row(
             call, rows, slot, n_open, percent,
             value_format(call->arena,
                          "up to %s would end: those to VIPs and ports that it would not have any more",
@@ -303,11 +314,11 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
 
     uint64_t n_ended = 0;
     for (int i = 0; i < service_count_backends_including_removed(before); i++) {
-        if (!service_remembers_backend(after, &before->backends[i].at)) {
+        if (!has_current_or_removed_backend(after, &before->backends[i].at)) {
             n_ended += api_sum_backend_load(call, slot, i).open;
         }
     }
-    add_effect_row(
+    add_service_effect_row(
         call, rows, slot, n_ended, percent,
         value_format(call->arena,
                      "%s would go on, %s would end; %u %% of new ones would go to another backend than now",
@@ -328,7 +339,7 @@ struct value *api_predict_change_effects_on_services(const struct api_call *call
         const struct service *changed = find_service_by_creation_index(after, current->created);
         if (changed == NULL) {
             uint64_t n_open = count_service_connections(call, slot);
-            add_effect_row(call, rows, slot, n_open, 100,
+            add_service_effect_row(call, rows, slot, n_open, 100,
                            value_format(call->arena, "%s would end", format_connection_count(call, n_open)));
         } else if (changed->changed != current->changed) {
             add_changed_service_row(call, rows, slot, changed);

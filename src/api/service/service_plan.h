@@ -1,10 +1,13 @@
 #ifndef VIPD_API_SERVICE_SERVICE_PLAN_H
 #define VIPD_API_SERVICE_SERVICE_PLAN_H
 
-/* Predicts what happens to the connections of services when VIPs move, nodes fail or the table changes.
+/*
+ * Predicts what happens to the connections of services when VIPs move, nodes fail or the configuration
+ * changes.
  *
  * Both functions return an array with a row for each affected service: {name, connections, ended,
- * moved_percent, text}. `moved_percent` is the share of new connections that would go to another backend. */
+ * moved_percent, text}. `moved_percent` is the share of new connections that would go to another backend.
+ */
 
 #include "api/request/call.h"
 

@@ -9,9 +9,12 @@
  * recent report. */
 const struct api_service_report *api_get_service_report(const struct api_call *call, int node, int slot);
 
-/* Returns whether `backend` runs on a node that may own a VIP of the service in `slot`, and that node has not
- * checked the backend yet. Such a backend receives the clients' packets unchanged, so it works only after its
- * node has loaded the service. */
+/*
+ * Returns whether `backend` cannot serve clients yet because its node is not ready. That is the case if the
+ * backend runs on a node that may own a VIP of the service with the index `slot`, and that node has not run
+ * a health check on the backend yet. Such a backend receives the clients' packets unchanged, so it works
+ * only after its node has loaded the service.
+ */
 bool api_is_backend_node_unready(const struct api_call *call, int slot, const struct backend *backend);
 
 #endif

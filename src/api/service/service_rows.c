@@ -16,7 +16,10 @@
 #include "table/service_text.h"
 #include "wire/value.h"
 
-/* A client that waits for a change does not wait for health checks whose timeout is longer than this. */
+/*
+ * A "wait" request for a changed service waits for the first health checks only if their timeout is at most
+ * this long.
+ */
 #define AWAITED_CHECK_TIMEOUT_MAX_MS 5000u
 
 uint64_t api_get_service_owners(const struct table *table, const struct service *service)
@@ -62,9 +65,11 @@ static const char *backend_health_to_string(enum api_backend_health verdict)
     return "unknown";
 }
 
-/* Puts into `row` the nodes that also check the backend `at` and disagree with the primary node, as a map
- * like {b: "down"}. */
-static void put_disagreeing_nodes(const struct api_call *call, struct value *row, int slot,
+/*
+ * Adds to `row` a map like {b: "down"}. It lists the nodes whose health check of the backend `at` has a
+ * different result from that of the service's primary node (see service_rows.h).
+ */
+static void put_nodes_with_other_check_result(const struct api_call *call, struct value *row, int slot,
                                   const struct endpoint *at, int primary_node,
                                   enum api_backend_health verdict)
 {
@@ -235,11 +240,11 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
         why = api_format(call, "%s; its connections wait for it (--on-fail keep)", why);
     }
     value_fill(call->arena, row, "why %s", why);
-    put_disagreeing_nodes(call, row, slot, &backend->at, primary_node, verdict);
+    put_nodes_with_other_check_result(call, row, slot, &backend->at, primary_node, verdict);
     return row;
 }
 
-static struct value *make_backend_check_row(const struct api_call *call, const struct service *service)
+static struct value *make_health_check_settings_row(const struct api_call *call, const struct service *service)
 {
     static const char *const KIND_NAMES[] = {
         [SERVICE_CHECK_PORT] = "port",
@@ -322,13 +327,13 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         value_fill(call->arena, row, "allow %p", allow);
     }
     return value_fill(call->arena, row, "check %p, unheld %p?, leaving %p?",
-                      make_backend_check_row(call, service), list_unowned_service_vips(call, service),
+                      make_health_check_settings_row(call, service), list_unowned_service_vips(call, service),
                       list_removed_backends_with_connections(call, slot));
 }
 
 /* Returns the open connections of a drained backend, summed over the owners of the service's VIPs. Returns -1
  * if an owner has not counted them since the change at log index `index`. */
-static int64_t count_remaining_connections(const struct api_call *call, int slot, int backend, uint64_t index)
+static int64_t count_drained_backend_connections(const struct api_call *call, int slot, int backend, uint64_t index)
 {
     const struct service *service = &call->table->services[slot];
     int64_t open = 0;
@@ -346,8 +351,11 @@ static int64_t count_remaining_connections(const struct api_call *call, int slot
     return open;
 }
 
-/* Returns whether an undrained backend passes its check according to one owner's `report`, or has been
- * drained again. If not, `why` has the reason. */
+/*
+ * Returns whether "service.undrain" has taken effect for a backend: it passes its health check according to
+ * `report`, which is from one owner of the service's VIPs. Also returns true if the backend has been drained
+ * again. If the result is false, `why` has the reason.
+ */
 static bool is_undrain_in_effect(const struct service *service, int backend,
                                  const struct api_service_report *report, char *why, size_t size)
 {
@@ -362,8 +370,11 @@ static bool is_undrain_in_effect(const struct service *service, int backend,
            (backend_report != NULL && backend_report->verdict == API_BACKEND_PASSES);
 }
 
-/* Returns whether the reporting node has checked every backend with the service's current settings. A client
- * that waits for a change can then be warned of failing backends. If not, `why` has the reason. */
+/*
+ * Returns whether the node that sent `report` has run a health check on every backend with the service's
+ * current settings. If not, `why` has the reason. A client waits for this after a change, so that it can
+ * warn of failing backends.
+ */
 static bool are_all_backends_checked(const struct service *service, const struct api_service_report *report,
                                      char *why, size_t size)
 {
@@ -371,7 +382,7 @@ static bool are_all_backends_checked(const struct service *service, const struct
         return true;
     }
     if (report->checked == 0) {
-        return true; /* Older versions of vipd do not report this index. */
+        return true; /* Older versions of vipd do not report which settings their checks used. */
     }
     FOR_FIRST(backend, service->backends, service->n_backends) {
         const struct api_backend_report *result = api_find_backend_report(report, &backend->at);
@@ -395,7 +406,7 @@ static bool is_backend_drain_finished(const struct api_call *call, int slot, int
     int64_t left = 0;
 
     if (service->backends[backend].draining) {
-        left = count_remaining_connections(call, slot, backend, index);
+        left = count_drained_backend_connections(call, slot, backend, index);
     }
     if (left < 0) {
         snprintf(why, size, "the owner has not said yet how many connections remain");

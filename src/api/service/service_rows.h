@@ -19,8 +19,10 @@ struct value *api_make_service_row(const struct api_call *call, int slot);
 /* Returns the bit set of the nodes that own a VIP of `service`. */
 uint64_t api_get_service_owners(const struct table *table, const struct service *service);
 
-/* Returns the slot of the service's primary node, whose report of the backends' health counts. That is the
- * owner of the first of the service's VIPs that has an owner, or else this node. */
+/*
+ * Returns the index of the service's primary node, which is the node whose health check results are shown
+ * for the backends. It is the owner of the first of the service's VIPs that has an owner, or else this node.
+ */
 int api_get_primary_service_node(const struct api_call *call, const struct service *service);
 
 /* Returns the primary node's report on the service in `slot`, or NULL if there is no recent report. */
@@ -36,8 +38,10 @@ enum api_backend_health api_get_backend_health(const struct api_call *call, int 
  * Returns NULL otherwise. */
 const char *api_describe_unanswered_connections(const struct api_call *call, int slot, int backend_index);
 
-/* Returns whether the change of a service that the "wait" arguments `args` describe has taken effect. If it
- * has not, `why` receives the reason. */
+/*
+ * Returns whether a change to a service has taken effect. `args` are the arguments of the "wait" request,
+ * and describe the change. If the result is false, `why` receives the reason.
+ */
 bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
                                      size_t size);
 

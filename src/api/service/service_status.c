@@ -1,4 +1,4 @@
-/* Summarises services for `vipctl status`, and adds their problems to the findings. */
+/* Summarises services for `vipctl status`, and adds their problems to the results of the diagnostics. */
 
 #include "api/service/service_status.h"
 
@@ -13,11 +13,14 @@
 
 #define LISTED_DOWN_BACKENDS_MAX 5
 
-/* Fewer unanswered connections than this are no problem, because a few clients vanish with any backend. */
+/*
+ * A backend is reported only if it leaves at least this many connections unanswered. A few occur with any
+ * backend, because some clients vanish.
+ */
 #define UNANSWERED_CONNECTIONS_MIN 3
 
 /* Appends a string like "web 10.0.0.11:443" to the array `down`, unless the array is full. */
-static void list_down_backend(const struct api_call *call, struct value *down, const struct service *service,
+static void append_down_backend_to_list(const struct api_call *call, struct value *down, const struct service *service,
                               const struct backend *backend)
 {
     struct endpoint at = {.addr = backend->at.addr, .port = service_get_backend_port(service, backend)};
@@ -51,7 +54,7 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
                 n_up++;
                 break;
             case API_BACKEND_FAILS:
-                list_down_backend(call, down, service, &service->backends[i]);
+                append_down_backend_to_list(call, down, service, &service->backends[i]);
                 break;
             case API_BACKEND_UNCHECKED:
                 break;
@@ -80,7 +83,7 @@ static void add_service_problem(const struct api_call *call, const struct servic
 }
 
 /* Adds a problem if all backends of the address family `family` are drained, or all fail their check. */
-static void diagnose_backend_pool(const struct api_call *call, int slot, unsigned family)
+static void diagnose_all_backends_drained_or_failing(const struct api_call *call, int slot, unsigned family)
 {
     const struct service *service = &call->table->services[slot];
     struct service_health health =
@@ -154,8 +157,8 @@ void api_add_service_findings(const struct api_call *call)
     diagnose_flow_table_usage(call);
     for (int slot = 0; slot < call->table->services_end; slot++) {
         if (call->table->services[slot].name[0] != '\0') {
-            diagnose_backend_pool(call, slot, 4);
-            diagnose_backend_pool(call, slot, 6);
+            diagnose_all_backends_drained_or_failing(call, slot, 4);
+            diagnose_all_backends_drained_or_failing(call, slot, 6);
             diagnose_unanswered_connections(call, slot);
         }
     }

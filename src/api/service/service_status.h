@@ -9,7 +9,10 @@
  * service. */
 void api_put_service_summary(const struct api_call *call, struct value *result);
 
-/* Adds findings for a nearly full flow table, and for backends that are drained, fail or do not respond. */
+/*
+ * Adds diagnostic results for a nearly full flow table, and for backends that are drained, fail their health
+ * check or do not respond to clients.
+ */
 void api_add_service_findings(const struct api_call *call);
 
 #endif

@@ -92,8 +92,10 @@ const char *api_describe_missing_bgp_session(const struct api_call *call, int sl
                       describe_session_error(neighbor));
 }
 
-/* Adds a finding if routed VIPs have left `node` because its routers did not forward their traffic. Only
- * moving a VIP back could show whether the fault persists. */
+/*
+ * Adds a problem if BGP-routed VIPs were moved away from `node` because its routers did not forward their
+ * traffic. The fault may be gone by now, but only moving a VIP back could show that.
+ */
 static void add_rejected_routes_finding(const struct api_call *call, int node)
 {
     const char *node_name = call->table->nodes[node].name;

@@ -8,20 +8,27 @@
 /* Handles "bgp". Returns the BGP settings, and a row for each session of each node. */
 struct value *api_list_bgp_sessions(const struct api_call *call);
 
-/* Returns a message that says why the node in `slot` has no session with its router number `neighbor_index`.
- * Returns NULL if the session is up or not needed. */
+/*
+ * Returns a message that says why the node with the index `slot` has no BGP session with its neighbour
+ * number `neighbor_index`. Returns NULL if the session is up or not needed.
+ */
 const char *api_describe_missing_bgp_session(const struct api_call *call, int slot, unsigned neighbor_index);
 
-/* Returns a message if `vip` is routed, and lies in a subnet of some node but not of its owner. Hosts in that
- * subnet cannot reach the VIP. Returns NULL otherwise. */
+/*
+ * Returns a message if `vip` is announced by BGP, and its address lies in a subnet to which some node is
+ * attached but its owner is not. Hosts in that subnet cannot reach the VIP. Returns NULL otherwise.
+ */
 const char *api_describe_routed_vip_in_subnet(const struct api_call *call, const struct vip *vip);
 
 /* Adds findings for the missing BGP sessions of the node in `slot`, and for routes that its routers
  * rejected. */
 void api_add_bgp_findings(const struct api_call *call, int slot);
 
-/* Adds a finding for the first routed VIP that lies in a subnet of some node but not of its owner. "vip.add"
- * rejects such a VIP, so either the user forced it or the subnet appeared later. */
+/*
+ * Adds a problem for the first BGP-routed VIP whose address lies in a subnet to which some node is attached
+ * but its owner is not. "vip.add" rejects such a VIP, so either the user forced it or the subnet appeared
+ * later.
+ */
 void api_add_routed_in_subnet_finding(const struct api_call *call);
 
 #endif

@@ -1,7 +1,7 @@
 #ifndef VIPD_API_VIP_EXPLAIN_H
 #define VIPD_API_VIP_EXPLAIN_H
 
-/* Asks the planner why VIPs are where they are, and where they would move. */
+/* Runs the placement planner to explain why each VIP is on its node, and to predict where VIPs would move. */
 
 #include "api/request/call.h"
 #include "placement/plan.h"
@@ -17,7 +17,10 @@ struct value *api_explain_object(const struct api_call *call);
  * NULL after rejecting the request. */
 struct value *api_preview_moves(const struct api_call *call);
 
-/* Returns the row that describes `move`. `table` has the VIP's owner before the move. */
+/*
+ * Returns the row that describes `move`. `table` must be the state before the move, because the VIP's old
+ * owner is read from it.
+ */
 struct value *api_make_move_row(const struct api_call *call, const struct table *table,
                                 const struct move *move);
 

@@ -1,4 +1,4 @@
-/* Lists and shows groups of VIPs, and warns of groups that cannot move together. */
+/* Lists and shows groups of VIPs, and warns of groups whose VIPs cannot all be placed on one node. */
 
 #include "api/vip/group.h"
 
@@ -85,7 +85,7 @@ struct value *api_show_group(const struct api_call *call)
     return value_fill(call->arena, make_group_row(call, group, &summary), "members %p", names);
 }
 
-static bool has_row_in_group(const struct value *vip_rows, const char *group)
+static bool is_any_listed_vip_in_group(const struct value *vip_rows, const char *group)
 {
     FOR_ITEMS(row, vip_rows) {
         if (streq(value_get_string(row, "group", ""), group)) {
@@ -108,7 +108,7 @@ struct value *api_warn_of_split_groups(const struct table *table, struct value_a
         }
     }
     for (int i = 0; i < GROUPS_MAX; i++) {
-        if (common_nodes[i] == 0 && (vip_rows == NULL || has_row_in_group(vip_rows, table->groups[i].name))) {
+        if (common_nodes[i] == 0 && (vip_rows == NULL || is_any_listed_vip_in_group(vip_rows, table->groups[i].name))) {
             value_say(arena, warnings,
                       "group %s: its VIPs have no node in common (--nodes), so they do not move together: "
                       "each goes its own way",

@@ -11,8 +11,10 @@ struct value *api_list_groups(const struct api_call *call);
 /* Handles "group.show". Returns the group's row with its members, or NULL after rejecting the request. */
 struct value *api_show_group(const struct api_call *call);
 
-/* Returns an array with a warning for each group whose VIPs have no permitted node in common. If `vip_rows`
- * is not NULL, only the groups of these VIPs are considered. */
+/*
+ * Returns an array with a warning for each group that has no node on which all its VIPs are allowed. If
+ * `vip_rows` is not NULL, only the groups of the VIPs in that array are considered.
+ */
 struct value *api_warn_of_split_groups(const struct table *table, struct value_arena *arena,
                                        const struct value *vip_rows);
 

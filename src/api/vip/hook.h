@@ -8,7 +8,7 @@
 /* Handles "hook.own". Returns the latest run of each hook of one VIP, or NULL after rejecting the request. */
 struct value *api_list_local_hook_runs(const struct api_call *call);
 
-/* Adds findings for user hooks that cannot run on this node, have failed, or were dropped. */
+/* Adds diagnostic results for user hooks that cannot run on this node, have failed, or were dropped. */
 void api_add_hook_findings(const struct api_call *call);
 
 #endif

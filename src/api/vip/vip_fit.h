@@ -1,7 +1,7 @@
 #ifndef VIPD_API_VIP_VIP_FIT_H
 #define VIPD_API_VIP_VIP_FIT_H
 
-/* Validates a new or changed VIP against the rest of the table. */
+/* Validates a new or changed VIP against the rest of the cluster's configuration. */
 
 #include "api/request/call.h"
 
@@ -13,12 +13,17 @@ bool api_parse_new_vip(const struct api_call *call, const struct value *given, s
  * request. */
 bool api_require_free_vip_name(const struct api_call *call, const char *name, int self);
 
-/* Checks that the VIP need not stay apart from a member of its own group, as a group moves together. `self`
- * is the VIP's slot, or SLOT_NONE for a new VIP. Returns false after rejecting the request. */
+/*
+ * Checks that no --apart-from rule separates the VIP from another member of its own group, because a group
+ * stays on one node. `self` is the VIP's index, or SLOT_NONE for a new VIP. Returns false after rejecting
+ * the request.
+ */
 bool api_validate_vip_group(const struct api_call *call, const struct vip_spec *spec, int self);
 
-/* Checks that some node that may own the VIP has an interface or a router for it. --force skips the check.
- * Returns false after rejecting the request. */
+/*
+ * Checks that at least one of the nodes that may own the VIP has an interface or a BGP router for it.
+ * --force skips the check. Returns false after rejecting the request.
+ */
 bool api_require_node_for_vip(const struct api_call *call, const struct vip_spec *spec);
 
 /* Puts a warning into `result` if the request makes a VIP track an interface that no node has reported. */

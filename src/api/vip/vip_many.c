@@ -17,8 +17,10 @@
 #include "placement/plan.h"
 #include "wire/value.h"
 
-/* From this data format on, a COMMAND_APPLY without a name creates no history event of its own. With older
- * formats, clients send a request for each VIP. */
+/*
+ * From this data format on, one request can change several VIPs, because a COMMAND_APPLY without a document
+ * name creates no history event of its own. With older formats, clients send a request for each VIP.
+ */
 #define FORMAT_WITH_BULK_CHANGES 2
 
 /* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
@@ -33,7 +35,7 @@ static const struct value *get_first_requested_vip(const struct api_call *call)
 }
 
 /* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */
-static void save_unchanged_vips(const struct api_call *call, struct value *unchanged)
+static void save_unchanged_vip_names_for_reply(const struct api_call *call, struct value *unchanged)
 {
     struct api_note *note = call->view->note;
 
@@ -44,8 +46,10 @@ static void save_unchanged_vips(const struct api_call *call, struct value *uncha
     }
 }
 
-/* Builds a COMMAND_APPLY that changes the attributes in the mask `set` for each VIP from `first` on. Returns
- * false after rejecting the request. */
+/*
+ * Builds a COMMAND_APPLY that changes the attributes in the mask `set`, for the VIP `first` and all VIPs
+ * after it in the request. Returns false after rejecting the request.
+ */
 static bool build_bulk_vip_command(const struct api_call *call, const struct value *first,
                                    struct command *command, uint32_t set, get_settings_fn *get_settings)
 {
@@ -85,12 +89,12 @@ static bool build_bulk_vip_command(const struct api_call *call, const struct val
     command->apply = (struct apply_command){
         .revision = table->revision, .n_vips = n_changed, .vips = scratch->document.items};
     if (n_changed > 0) {
-        save_unchanged_vips(call, unchanged);
+        save_unchanged_vip_names_for_reply(call, unchanged);
     }
     return true;
 }
 
-static bool get_enabled_setting(const struct api_call *call, int slot, struct vip_settings *ret)
+static bool get_requested_enabled_setting(const struct api_call *call, int slot, struct vip_settings *ret)
 {
     ret->enabled = streq(call->request->op, "vip.enable");
     return true;
@@ -104,7 +108,7 @@ bool api_enable_or_disable_vips(const struct api_call *call, struct command *com
         return false;
     }
     if (first->next != NULL) {
-        return build_bulk_vip_command(call, first, command, VIP_SET_ENABLED, get_enabled_setting);
+        return build_bulk_vip_command(call, first, command, VIP_SET_ENABLED, get_requested_enabled_setting);
     }
 
     int slot = api_begin_vip_set(call, command);
@@ -112,12 +116,15 @@ bool api_enable_or_disable_vips(const struct api_call *call, struct command *com
         return false;
     }
     command->vip_set.set = VIP_SET_ENABLED;
-    return get_enabled_setting(call, slot, &command->vip_set.spec.settings);
+    return get_requested_enabled_setting(call, slot, &command->vip_set.spec.settings);
 }
 
-/* Returns the node that the planner would choose for the VIP in `slot` if its owner were drained. Returns
- * SLOT_NONE if there is no such node, or if a VIP that has to move along cannot go there. */
-static int choose_other_node(const struct api_view *view, int slot)
+/*
+ * Returns the node that the placement planner would choose for the VIP with the index `slot` if its owner
+ * were drained. Returns SLOT_NONE if there is no such node, or if another VIP that must move with this one
+ * cannot go there.
+ */
+static int choose_new_owner_for_vip(const struct api_view *view, int slot)
 {
     struct plan_candidate candidates[NODES_MAX];
     struct plan_input current = api_make_plan_input(view);
@@ -146,7 +153,7 @@ static int choose_other_node(const struct api_view *view, int slot)
 
 /* Checks that the optional argument `from` names the current owner of `vip`. Returns false after rejecting
  * the request. */
-static bool validate_from_node(const struct api_call *call, const struct vip *vip)
+static bool validate_from_arg_is_owner(const struct api_call *call, const struct vip *vip)
 {
     const char *name = api_get_string_arg(call, "from");
 
@@ -190,7 +197,7 @@ static int resolve_move_target(const struct api_call *call, int slot)
     const char *name = api_get_string_arg(call, "to");
     const struct vip *vip = &call->table->vips[slot];
 
-    if (!validate_from_node(call, vip)) {
+    if (!validate_from_arg_is_owner(call, vip)) {
         return SLOT_NONE;
     }
     if (!vip->settings.enabled) {
@@ -206,7 +213,7 @@ static int resolve_move_target(const struct api_call *call, int slot)
             return SLOT_NONE;
         }
     } else {
-        to = choose_other_node(call->view, slot);
+        to = choose_new_owner_for_vip(call->view, slot);
         if (to == SLOT_NONE) {
             reject_move_without_target(call, vip);
             return SLOT_NONE;
@@ -222,9 +229,12 @@ static int resolve_move_target(const struct api_call *call, int slot)
     return to;
 }
 
-/* Pins one VIP of a bulk move. A VIP that is in a group or must stay apart from others needs a request of its
- * own, because its move depends on the moves before it. Returns false after rejecting the request. */
-static bool get_pin_setting(const struct api_call *call, int slot, struct vip_settings *ret)
+/*
+ * Stores in `*ret` the node to which one VIP of a bulk move is to be pinned. A VIP that is in a group or
+ * must stay apart from others is rejected: its move depends on the moves before it, so it needs a request of
+ * its own. Returns false after rejecting the request.
+ */
+static bool get_requested_pin_setting(const struct api_call *call, int slot, struct vip_settings *ret)
 {
     const struct vip *vip = &call->table->vips[slot];
 
@@ -243,7 +253,7 @@ static bool build_bulk_move_command(const struct api_call *call, const struct va
     struct plan_input input = api_make_plan_input(call->view);
     int barred_vip;
 
-    if (!build_bulk_vip_command(call, first, command, VIP_SET_PINNED, get_pin_setting)) {
+    if (!build_bulk_vip_command(call, first, command, VIP_SET_PINNED, get_requested_pin_setting)) {
         return false;
     }
     if (call->request->force) {

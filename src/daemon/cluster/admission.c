@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define CREDENTIALS_FORMAT 2 /* From this format on, the table has the members' public keys. */
+#define CREDENTIALS_FORMAT 2 /* From this data format on, the table has the members' public keys. */
 
 struct admission
 {
@@ -12,8 +12,10 @@ struct admission
     const struct admission_ops *ops;
     void *ud;
     uint64_t founding_digest;
-    uint64_t joined_ms;               /* when the process started or, if that was later, learnt its id */
-    uint64_t excluders[EXCLUSIONS_N]; /* for each reason, the slots of the voters that have given it */
+    /* when the process started, or when it got its node id if that was later */
+    uint64_t joined_ms;
+    /* for each reason, the bit set of the voters that exclude this node for it */
+    uint64_t excluders[EXCLUSIONS_N];
     bool was_in_table;
     bool has_logged_address;
 };
@@ -42,9 +44,9 @@ void admission_note_joined(struct admission *admission)
     admission->joined_ms = daemon_now_ms();
 }
 
-/* ---------------------------------------------------------------- The input of the decisions */
+/* ---------------------------------------------------------------- The input for admission_rules.c */
 
-static struct admission_self describe_self(const struct admission *admission)
+static struct admission_self collect_own_admission_state(const struct admission *admission)
 {
     const struct context *context = admission->context;
     const struct replica *replica = fsm_replica(admission->deps.fsm);
@@ -67,8 +69,10 @@ static struct admission_self describe_self(const struct admission *admission)
     };
 }
 
-/* Returns the end of a peer's log as its last heartbeat had it, or zeros. */
-static struct log_position find_last_seen_log(const struct context *context, uint64_t id)
+/*
+ * Returns the end of a peer's Raft log, as reported in its last heartbeat. Returns zeros if that is unknown.
+ */
+static struct log_position get_peer_last_log_position(const struct context *context, uint64_t id)
 {
     struct log_position position;
 
@@ -79,13 +83,16 @@ static struct log_position find_last_seen_log(const struct context *context, uin
     return position;
 }
 
-/* A member whose public key is not known yet must connect from its own address, which somebody who only has
- * the cluster's key cannot do. Returns whether the peer violates that; `ret_info` then has the address. */
+/*
+ * A member whose public key is not known yet must connect from its recorded address. This keeps out an
+ * attacker who has only the cluster's shared key. Returns true if the peer is such a member and connects
+ * from another address; `ret_info` then has the recorded address.
+ */
 static bool is_from_wrong_address(const struct admission *admission, const struct hello *hello,
                                   const struct addr *from, struct peer_info *ret_info)
 {
     if (storage_format(admission->deps.storage) == 1) {
-        return false; /* In that format no node has a key. */
+        return false; /* In data format 1, nodes have no key pairs, so the rule does not apply. */
     }
     if (credentials_has_key_of(admission->deps.credentials, hello->from)) {
         return false;
@@ -96,14 +103,14 @@ static bool is_from_wrong_address(const struct admission *admission, const struc
     return ret_info->at.port != 0 && !addr_equal(&ret_info->at.addr, from);
 }
 
-static struct admission_decision decide_on_member(const struct admission *admission,
+static struct admission_decision decide_admission_of_member(const struct admission *admission,
                                                   const struct hello *hello, const struct addr *from)
 {
-    const struct admission_self self = describe_self(admission);
+    const struct admission_self self = collect_own_admission_state(admission);
     struct admission_peer peer = {
         .name = context_node_name(admission->context, hello->from),
         .identity = members_identity(admission->deps.members, hello->from),
-        .log = find_last_seen_log(admission->context, hello->from),
+        .log = get_peer_last_log_position(admission->context, hello->from),
         .matches_credential = credentials_match_hello(admission->deps.credentials, hello),
         .is_unknown = credentials_is_unknown_peer(admission->deps.credentials, hello->from),
     };
@@ -115,10 +122,10 @@ static struct admission_decision decide_on_member(const struct admission *admiss
     return admission_decide(&self, &peer, hello);
 }
 
-static struct admission_decision decide_on_joining_node(const struct admission *admission,
+static struct admission_decision decide_admission_of_joining_node(const struct admission *admission,
                                                         const struct hello *hello, uint64_t *ret_id)
 {
-    const struct admission_self self = describe_self(admission);
+    const struct admission_self self = collect_own_admission_state(admission);
     int slot = table_node_by_name(self.table, hello->name);
     uint64_t identity = 0;
 
@@ -130,7 +137,7 @@ static struct admission_decision decide_on_joining_node(const struct admission *
 
 /* ---------------------------------------------------------------- The exclusion of this node */
 
-static const char *describe_exclusion(enum exclusion exclusion)
+static const char *describe_exclusion_reason(enum exclusion exclusion)
 {
     switch (exclusion) {
     case EXCLUSION_REMOVED:
@@ -148,7 +155,10 @@ static const char *describe_exclusion(enum exclusion exclusion)
     abort();
 }
 
-/* `by` names the peer that has reported the removal, and is "" if this node's own table has. */
+/*
+ * Stops the daemon because this node was removed from the cluster. `by` is the name of the peer that
+ * reported the removal, or "" if this node found it in its own table.
+ */
 static void stop_after_removal(struct admission *admission, const char *by)
 {
     const struct context *context = admission->context;
@@ -199,9 +209,12 @@ static void stop_after_exclusion(struct admission *admission, enum exclusion exc
     }
 }
 
-/* Counts a peer's claim that this node is excluded, and ends the daemon if that settles it. Only the claims
- * of members count, so the cluster's key alone cannot end a node. */
-static void handle_exclusion(struct admission *admission, enum exclusion exclusion, const struct hello *hello)
+/*
+ * Records a peer's claim that this node is excluded from the cluster, and stops the daemon if enough peers
+ * make that claim. Only claims from members count, so the cluster's shared key alone is not enough to stop a
+ * node.
+ */
+static void count_exclusion_claim_and_maybe_stop(struct admission *admission, enum exclusion exclusion, const struct hello *hello)
 {
     const struct context *context = admission->context;
     uint64_t *excluders = &admission->excluders[exclusion];
@@ -212,7 +225,7 @@ static void handle_exclusion(struct admission *admission, enum exclusion exclusi
     }
     bool must_stop = admission_count_exclusion(context->table, context->self, hello, excluders);
     if (*excluders != excluders_before) {
-        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, describe_exclusion(exclusion));
+        log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, describe_exclusion_reason(exclusion));
     }
     if (must_stop) {
         stop_after_exclusion(admission, exclusion, hello);
@@ -221,27 +234,30 @@ static void handle_exclusion(struct admission *admission, enum exclusion exclusi
 
 bool admission_handle_newer_format(struct admission *admission, const struct hello *hello)
 {
-    const struct admission_self self = describe_self(admission);
+    const struct admission_self self = collect_own_admission_state(admission);
 
     if (!admission_is_outdated(&self, hello)) {
         return false;
     }
-    handle_exclusion(admission, EXCLUSION_OUTDATED, hello);
+    count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_OUTDATED, hello);
     return true;
 }
 
 void admission_handle_refusal(struct admission *admission, const struct hello *reply)
 {
-    const struct admission_self self = describe_self(admission);
+    const struct admission_self self = collect_own_admission_state(admission);
 
     if (admission_handle_newer_format(admission, reply) || context_is_stopping(admission->context)) {
         return;
     }
     if (self.cluster_id == 0 && admission_is_wiped(&self, reply)) {
-        /* The node must end before it bootstraps a second cluster with other wiped nodes. */
-        handle_exclusion(admission, EXCLUSION_WIPED, reply);
+        /*
+         * This node's data directory was wiped. The daemon must stop before it can bootstrap a second
+         * cluster together with other wiped nodes.
+         */
+        count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_WIPED, reply);
     } else if (reply->gone) {
-        handle_exclusion(admission, EXCLUSION_REMOVED, reply);
+        count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_REMOVED, reply);
     }
 }
 
@@ -273,7 +289,7 @@ void admission_table_changed(struct admission *admission)
 void admission_complete_hello(const struct admission *admission, uint64_t to, struct hello *hello)
 {
     const struct replica *replica = fsm_replica(admission->deps.fsm);
-    const struct log_position seen = find_last_seen_log(admission->context, to);
+    const struct log_position seen = get_peer_last_log_position(admission->context, to);
 
     hello->pinned = to != 0 ? members_identity(admission->deps.members, to) : 0;
     hello->last_term = replica->last_term;
@@ -292,12 +308,12 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
     uint64_t joining_id;
 
     if (hello->from == HELLO_JOINING) {
-        decision = decide_on_joining_node(admission, hello, &joining_id);
+        decision = decide_admission_of_joining_node(admission, hello, &joining_id);
     } else {
-        decision = decide_on_member(admission, hello, from);
+        decision = decide_admission_of_member(admission, hello, from);
     }
     if (decision.exclusion != EXCLUSION_NONE) {
-        handle_exclusion(admission, decision.exclusion, hello);
+        count_exclusion_claim_and_maybe_stop(admission, decision.exclusion, hello);
     }
     if (decision.is_unlisted_member) {
         if (peers_welcome(members_peers(members), hello->from) != 0) {
@@ -325,7 +341,8 @@ void admission_complete_refusal(const struct admission *admission, const struct 
     const struct context *context = admission->context;
 
     if (hello->from == HELLO_JOINING) {
-        (void)decide_on_joining_node(admission, hello, &reply->to); /* The reply has the reason already. */
+        /* Only the node id is needed here, because the reply already has the reason for the refusal. */
+        (void)decide_admission_of_joining_node(admission, hello, &reply->to);
         if (reply->to != 0) {
             credentials_list_voters(admission->deps.credentials, reply);
         }

@@ -1,8 +1,11 @@
 #ifndef VIPD_DAEMON_CLUSTER_ADMISSION_H
 #define VIPD_DAEMON_CLUSTER_ADMISSION_H
 
-/* Admits or refuses the connections of other nodes, and ends this node when the cluster has excluded it.
- * cluster/admission_rules.h has the decisions. */
+/*
+ * Admits or refuses the connections of other nodes, based on the hello message with which each connection
+ * begins. Also stops the daemon when the cluster has excluded this node. The rules for both are in
+ * cluster/admission_rules.h.
+ */
 
 #include "daemon/cluster/admission_rules.h"
 #include "daemon/cluster/credentials.h"
@@ -33,31 +36,51 @@ struct admission *admission_new(const struct context *context, const struct admi
                                 const struct admission_ops *ops, void *ud);
 void admission_free(struct admission *admission);
 
-/* Records that this node has just learnt its id. */
+/* Records the time at which this node joined the cluster and received its node id. */
 void admission_note_joined(struct admission *admission);
 
-/* Adds to an outgoing hello what this node has on record about the node `to`, and the end of its own log. */
+/*
+ * Fills in an outgoing hello message: the end of this node's Raft log, and what this node has on record
+ * about the recipient `to`.
+ */
 void admission_complete_hello(const struct admission *admission, uint64_t to, struct hello *hello);
 
-/* Decides on a peer's hello. Returns 0 if the peer is admitted, or a negative errno with the reason. */
+/*
+ * Decides whether to admit the peer that sent `hello`. Returns 0 if the peer is admitted. Otherwise returns
+ * a negative errno and writes the cause to `reason`.
+ */
 int admission_check_hello(struct admission *admission, const struct hello *hello, const struct addr *from,
                           char reason[HELLO_REASON_SIZE]);
 
-/* Completes the reply to a refused hello: with a joining node's id, or with the cause of an exclusion. */
+/*
+ * Fills in the reply to a hello that was refused. A joining node gets its node id, and an excluded node gets
+ * the cause of its exclusion.
+ */
 void admission_complete_refusal(const struct admission *admission, const struct hello *hello,
                                 struct hello *reply);
 
-/* Handles the reply with which a peer has refused this node. It may end the daemon. */
+/*
+ * Handles the reply with which a peer has refused this node's connection. Stops the daemon if enough peers
+ * report that this node is excluded.
+ */
 void admission_handle_refusal(struct admission *admission, const struct hello *reply);
 
-/* Returns whether the hello shows that this version cannot read its cluster's format. If enough peers say so,
- * it ends the daemon. */
+/*
+ * Returns whether the hello shows that the cluster uses a data format that this version of vipd cannot read.
+ * Stops the daemon if enough peers report that.
+ */
 bool admission_handle_newer_format(struct admission *admission, const struct hello *hello);
 
-/* Logs that connections were refused, unless the reason passes by itself. */
+/*
+ * Logs that connections were refused, unless the reason is a temporary one that is normal while a node
+ * joins.
+ */
 void admission_log_refusal(const char *who, const char *reason, uint32_t times);
 
-/* Ends the daemon if this node has left the table, and warns if the table has another address for it. */
+/*
+ * Reacts to a change of the replicated table. Stops the daemon if this node is no longer a member, and logs
+ * a warning if the node's address in the table differs from the one at which it listens.
+ */
 void admission_table_changed(struct admission *admission);
 
 #endif

@@ -35,15 +35,20 @@ bool admission_was_removed(const struct table *table, const struct hello *hello)
     if (hello->cluster_id != 0 && table_was(table, hello->cluster_id)) {
         return true;
     }
-    /* A founding node that has never been started knows no cluster id yet. */
+    /*
+     * One of the cluster's initial nodes that has never run before does not know the cluster id yet, and
+     * sends 0.
+     */
     bool is_own_cluster = hello->cluster_id == 0 || hello->cluster_id == table->cluster_id;
     return table->cluster_id != 0 && is_own_cluster && !table_may_have(table, hello->from);
 }
 
-/* Returns whether a node's disk has lost entries that an earlier incarnation had. Such a node may have voted
- * and promised since. The end of a log only ever grows, by term and then by index, however the log is
- * truncated. */
-static bool has_log_gone_back(const struct log_position *now, const struct log_position *earlier)
+/*
+ * Returns whether a node's Raft log now ends earlier than it did in a previous run of its daemon, as after a
+ * restore from a backup. Such a node may have forgotten votes and lease promises. In normal operation the
+ * end of a log only advances, compared by term and then by index, even when Raft truncates the log.
+ */
+static bool has_raft_log_regressed(const struct log_position *now, const struct log_position *earlier)
 {
     if (earlier->incarnation == 0 || earlier->incarnation == now->incarnation) {
         return false;
@@ -51,9 +56,12 @@ static bool has_log_gone_back(const struct log_position *now, const struct log_p
     return now->term < earlier->term || (now->term == earlier->term && now->index < earlier->index);
 }
 
-/* Each of the following checks returns whether the hello passes. If not, it has set the decision's reason. */
+/*
+ * Each of the following functions returns whether the hello passes its check. If it does not, the function
+ * sets decision->reason.
+ */
 
-static bool check_formats(const struct admission_self *self, const struct hello *hello,
+static bool check_data_formats_compatible(const struct admission_self *self, const struct hello *hello,
                           struct admission_decision *decision)
 {
     uint32_t format = self->table->cluster_id != 0 ? self->table->format : 0;
@@ -72,7 +80,7 @@ static bool check_formats(const struct admission_self *self, const struct hello 
     return true;
 }
 
-static bool check_data_directories(const struct admission_self *self, const struct admission_peer *peer,
+static bool check_no_data_directory_wiped_or_restored(const struct admission_self *self, const struct admission_peer *peer,
                                    const struct hello *hello, struct admission_decision *decision)
 {
     const struct log_position own_as_seen = {hello->seen_run, hello->seen_term, hello->seen_index};
@@ -84,9 +92,9 @@ static bool check_data_directories(const struct admission_self *self, const stru
         return false;
     }
     bool is_self_restored =
-        peer->matches_credential && self->runs_raft && has_log_gone_back(&self->log, &own_as_seen);
+        peer->matches_credential && self->runs_raft && has_raft_log_regressed(&self->log, &own_as_seen);
     bool is_same_directory = peer->identity == 0 || peer->identity == hello->identity;
-    bool is_peer_restored = is_same_directory && has_log_gone_back(&peer_now, &peer->log);
+    bool is_peer_restored = is_same_directory && has_raft_log_regressed(&peer_now, &peer->log);
     if (is_self_restored) {
         decision->exclusion = EXCLUSION_RESTORED;
     }
@@ -98,7 +106,7 @@ static bool check_data_directories(const struct admission_self *self, const stru
     return true;
 }
 
-static bool check_founding_configuration(const struct admission_self *self, const struct hello *hello,
+static bool check_bootstrap_configs_match(const struct admission_self *self, const struct hello *hello,
                                          struct admission_decision *decision)
 {
     if ((!self->is_member || !hello->founded) && hello->founders != self->founding_digest) {
@@ -119,7 +127,10 @@ static bool check_membership(const struct admission_self *self, const struct adm
         return false;
     }
     if (!awaits_first_table && (!self->is_member || is_in_table)) {
-        /* A node that was renamed while it was down learns its new name from the log. */
+        /*
+         * A different name is accepted from a known data directory, because a node that was renamed while it
+         * was down learns its new name only from the Raft log.
+         */
         bool has_known_directory =
             self->is_member && peer->identity != 0 && peer->identity == hello->identity;
         if (!has_known_directory && !streq(peer->name, hello->name)) {
@@ -136,8 +147,11 @@ static bool check_membership(const struct admission_self *self, const struct adm
         set_reason(decision, JOIN_NOT_YET);
         return false;
     }
-    /* After a start the table is as old as the last snapshot until a leader says what is committed. That
-     * leader may be this very peer, added since. */
+    /*
+     * The peer is accepted although the table does not list it. After a start, the table is only as new as
+     * the last snapshot, until a leader reports which entries are committed. That leader may be this peer,
+     * if it was added after the snapshot.
+     */
     decision->is_unlisted_member = true;
     return true;
 }
@@ -169,13 +183,13 @@ struct admission_decision admission_decide(const struct admission_self *self,
 {
     struct admission_decision decision = {.exclusion = EXCLUSION_NONE};
 
-    if (!check_formats(self, hello, &decision)) {
+    if (!check_data_formats_compatible(self, hello, &decision)) {
         return decision;
     }
-    if (!check_data_directories(self, peer, hello, &decision)) {
+    if (!check_no_data_directory_wiped_or_restored(self, peer, hello, &decision)) {
         return decision;
     }
-    if (!check_founding_configuration(self, hello, &decision)) {
+    if (!check_bootstrap_configs_match(self, hello, &decision)) {
         return decision;
     }
     if (!check_membership(self, peer, hello, &decision)) {
@@ -185,8 +199,11 @@ struct admission_decision admission_decide(const struct admission_self *self,
     return decision;
 }
 
-/* Returns the id that a joining node may have, or 0. Sets the decision's reason in both cases. */
-static uint64_t find_joining_id(const struct table *table, uint64_t identity, const struct hello *hello,
+/*
+ * Returns the node id that the cluster has assigned to a joining node, or 0 if the node may not join. Sets
+ * decision->reason in both cases.
+ */
+static uint64_t find_id_for_joining_node(const struct table *table, uint64_t identity, const struct hello *hello,
                                 struct admission_decision *decision)
 {
     int slot = table_node_by_name(table, hello->name);
@@ -219,8 +236,9 @@ struct admission_decision admission_decide_join(const struct admission_self *sel
 {
     struct admission_decision decision = {.exclusion = EXCLUSION_NONE};
 
-    *ret_id = find_joining_id(self->table, identity, hello, &decision);
-    (void)check_formats(self, hello, &decision); /* If the formats do not fit, that becomes the reason. */
+    *ret_id = find_id_for_joining_node(self->table, identity, hello, &decision);
+    /* If the two nodes support no common data format, this replaces the reason. */
+    (void)check_data_formats_compatible(self, hello, &decision);
     return decision;
 }
 

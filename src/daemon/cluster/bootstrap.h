@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CLUSTER_BOOTSTRAP_H
 #define VIPD_DAEMON_CLUSTER_BOOTSTRAP_H
 
-/* Bootstraps a new cluster from the `peers` in the nodes' files (docs/design/membership.md). */
+/*
+ * Bootstraps a new cluster from the initial nodes, which are listed under `peers` in each node's
+ * configuration file (docs/design/membership.md).
+ */
 
 #include "daemon/cluster/credentials.h"
 #include "daemon/cluster/fsm.h"
@@ -24,26 +27,41 @@ struct bootstrap_deps
 struct bootstrap *bootstrap_new(const struct context *context, const struct bootstrap_deps *deps);
 void bootstrap_free(struct bootstrap *bootstrap);
 
-/* Starts to wait for the other founding nodes. A cluster of one node is bootstrapped at once. */
+/* Starts to wait for the other initial nodes. A cluster of one node is bootstrapped at once. */
 void bootstrap_begin(struct bootstrap *bootstrap);
 
-/* Counts a founding node that has connected, and writes the first log entry if that completes a majority. */
+/*
+ * Records that one of the initial nodes has connected. Writes the first Raft log entry if that node has
+ * already bootstrapped, or if a majority is now present and a connection to every initial voter has been
+ * attempted.
+ */
 void bootstrap_peer_connected(struct bootstrap *bootstrap, const struct hello *hello);
 
-/* Writes the first log entry if a message of Raft shows that this peer has bootstrapped since it connected.
+/*
+ * Handles a Raft message from a peer that had no log when it connected. The message shows that the peer has
+ * bootstrapped since, so this node writes its first log entry too.
  */
 void bootstrap_raft_message_received(struct bootstrap *bootstrap, uint64_t id);
 
-/* Writes the first log entry if it has only been waiting for the first attempts to connect. */
+/*
+ * Writes the first Raft log entry if a majority was already present, and the first attempts to connect to
+ * the other initial voters have now finished.
+ */
 void bootstrap_poll(struct bootstrap *bootstrap);
 
-/* Proposes the command that creates the table, if this node leads and the table does not exist yet. */
+/*
+ * Proposes the Raft command that initialises the cluster's replicated table, if this node is the leader and
+ * the table does not exist yet.
+ */
 void bootstrap_propose(struct bootstrap *bootstrap);
 
 /* Lets bootstrap_propose() try again when this node next becomes the leader. */
 void bootstrap_leadership_lost(struct bootstrap *bootstrap);
 
-/* Writes a sentence for people about what a node without a table is waiting for. Returns `ret`. */
+/*
+ * Writes a message for the user that says what this node is waiting for while it has no replicated table
+ * yet. Returns `ret`.
+ */
 const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret, size_t size);
 
 #endif

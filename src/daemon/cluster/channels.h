@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CLUSTER_CHANNELS_H
 #define VIPD_DAEMON_CLUSTER_CHANNELS_H
 
-/* Passes what arrives on the TCP connections of other members to the module that it is for. */
+/*
+ * Dispatches each message that arrives on the TCP connection of another member to the module that handles
+ * it.
+ */
 
 #include "daemon/cluster/admission.h"
 #include "daemon/cluster/bootstrap.h"
@@ -17,11 +20,14 @@ struct channels_ops
 {
     void (*connected)(void *ud, uint64_t id);
     void (*disconnected)(void *ud, uint64_t id);
-    /* A member has forwarded a request (cluster/forward.h). */
+    /* A member has forwarded a client's request to this node (cluster/forward.h). */
     void (*request_received)(void *ud, uint64_t from, const void *data, size_t len);
     /* A member has replied to a request that this node forwarded. */
     void (*reply_received)(void *ud, uint64_t from, const void *data, size_t len);
-    /* A host with an invitation has sent a request. The arguments are those of peers_ops.guest. */
+    /*
+     * A host that is joining with an invitation has sent a request. The arguments are the same as for
+     * peers_ops.guest.
+     */
     void (*guest_request_received)(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s,
                                    const void *data, size_t len);
 };
@@ -44,7 +50,7 @@ void channels_free(struct channels *channels);
  * logged. */
 NODISCARD int channels_open(struct channels *channels);
 
-/* Sends the core's report about this node to the leader. */
+/* Sends this node's health report, which the ownership state machine maintains, to the leader. */
 void channels_send_report(struct channels *channels, uint64_t leader);
 
 #endif

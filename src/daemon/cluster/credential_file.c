@@ -15,10 +15,10 @@
 #define VOTERS_FILE "voters"
 #define EXIT_STORE_IN_USE 3
 
-/* Makes the path of a file in the data directory. The string lives as long as the caller's block. */
+/* Builds the path of a file in the data directory. The string is valid until the enclosing block ends. */
 #define DATA_PATH(dir, name) join_path(dir, name, (char[PATH_MAX]){0})
 
-/* Returns `ret`, or "" if the path is too long. */
+/* Writes "dir/name" to `ret`. Returns `ret`, or "" if the path is too long. */
 static const char *join_path(const char *dir, const char *name, char ret[PATH_MAX])
 {
     int len = snprintf(ret, PATH_MAX, "%s/%s", dir, name);
@@ -40,7 +40,10 @@ static int read_small_file(const char *path, void *ret, size_t size, size_t *ret
     return 0;
 }
 
-/* The file gets the directory's owner: vipd's user, or root until systemd hands the directory over. */
+/*
+ * Creates a file with mode 0600, writes `bytes` to it and syncs it. The file gets the same owner as the
+ * directory. That is vipd's user, or root if systemd has not yet changed the directory's owner to that user.
+ */
 static int create_private_file(const char *dir, const char *path, const void *bytes, size_t len)
 {
     struct stat directory;
@@ -65,7 +68,10 @@ static int create_private_file(const char *dir, const char *path, const void *by
     return 0;
 }
 
-/* Replaces the file of an earlier attempt to join. After an error, no file is left. */
+/*
+ * Writes a file with mode 0600, replacing any that an earlier attempt to join has left. After an error, the
+ * file does not exist.
+ */
 static int replace_private_file(const char *dir, const char *name, const void *bytes, size_t len)
 {
     const char *path = DATA_PATH(dir, name);
@@ -78,7 +84,10 @@ static int replace_private_file(const char *dir, const char *name, const void *b
     return err;
 }
 
-/* Uses `key_pair` as a buffer, which the caller wipes. */
+/*
+ * Loads the key pair from its file in `dir`, and creates `dir` if it is missing. `key_pair` is a scratch
+ * buffer that the caller must wipe.
+ */
 static int load_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX], struct credential **ret)
 {
     size_t len = 0;
@@ -93,7 +102,10 @@ static int load_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_
     return credential_open(ret, key_pair, len);
 }
 
-/* Uses `key_pair` as a buffer, which the caller wipes. */
+/*
+ * Generates a key pair and writes it to its file in `dir`. `key_pair` is a scratch buffer that the caller
+ * must wipe.
+ */
 static int create_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX],
                              struct credential **ret)
 {
@@ -115,7 +127,10 @@ int credential_file_open(const char *dir, struct credential **ret)
     uint8_t key_pair[CREDENTIAL_PRIVATE_MAX];
     int err = load_credential(dir, key_pair, ret);
 
-    /* A damaged file comes from a power loss during the write, so no member knows that key yet. */
+    /*
+     * A damaged file results from a power loss while it was being written. No member can know that key yet,
+     * so it is safe to replace.
+     */
     if (err == -ENOENT || err == -EBADMSG) {
         err = create_credential(dir, key_pair, ret);
     }
@@ -136,20 +151,27 @@ int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], s
 
     int err = read_small_file(DATA_PATH(dir, VOTERS_FILE), ret_voters, voters_size, &len);
     if (err != 0 || len != voters_size) {
-        memset(ret_voters, 0, voters_size); /* The node joins without an invitation. */
+        /* A node that joins without an invitation has no file with the voters' keys. */
+        memset(ret_voters, 0, voters_size);
     }
     return read_small_file(DATA_PATH(dir, CREDENTIAL_FILE), ret, CREDENTIAL_PRIVATE_MAX, ret_len);
 }
 
 void credential_file_remove(const char *dir)
 {
-    /* Errors do not matter, because the files are not read once the store has the key pair. */
+    /*
+     * Errors are ignored, because the files are never read again once the key pair is in the node's
+     * database.
+     */
     unlink(DATA_PATH(dir, VOTERS_FILE));
     unlink(DATA_PATH(dir, CREDENTIAL_FILE));
 }
 
-/* Reads the credential of a node that has been started before. Returns 0, a negative errno, or STORE_ABSENT
- * if there is no store or if a version without credentials wrote it. */
+/*
+ * Reads the key pair from the database of a node that has been started before. Returns 0 or a negative
+ * errno. Returns STORE_ABSENT if there is no database, or if it was written by a version of vipd that had no
+ * key pairs.
+ */
 static int read_stored_credential(const struct config *config, struct credential **ret,
                                   char ret_error[STORE_TEXT_SIZE])
 {

@@ -1,11 +1,14 @@
 #ifndef VIPD_DAEMON_CLUSTER_CREDENTIAL_FILE_H
 #define VIPD_DAEMON_CLUSTER_CREDENTIAL_FILE_H
 
-/* The credential of a host on which vipd has never run (docs/design/identities.md).
+/*
+ * Stores the credential (the key pair) of a host on which vipd has never run (docs/design/identities.md).
  *
- * The log entry that adds a node contains its public key, so the host creates its key pair before it joins.
- * The pair stays in a file of the data directory until the first start moves it into the store. So do the
- * voters' public keys, which come with the reply to an invitation. */
+ * The Raft log entry that adds a node contains its public key, so the host creates its key pair before it
+ * joins. The pair stays in a file in the data directory until the daemon's first start moves it into the
+ * store, the node's database. The voters' public keys, which come with the reply to the join request, are
+ * kept in a second file in the same way.
+ */
 
 #include "base/buffer.h"
 #include "document/config.h"
@@ -15,7 +18,7 @@
 #define CREDENTIAL_STORE_KEY "credential" /* the name of the key pair in the store */
 #define CREDENTIAL_TEXT_SIZE (2 * CREDENTIAL_SIZE + 1)
 
-/* Formats the public key in hexadecimal digits. The string lives as long as the caller's block. */
+/* Formats the credential's public key in hexadecimal. The string is valid until the enclosing block ends. */
 #define CREDENTIAL_TEXT(credential)                                                                          \
     hex_format(credential_get_public_key(credential), CREDENTIAL_SIZE, (char[CREDENTIAL_TEXT_SIZE]){0})
 
@@ -23,7 +26,9 @@
  * directory if necessary. Returns 0 or a negative errno. The caller closes `*ret` with credential_close(). */
 NODISCARD int credential_file_open(const char *dir, struct credential **ret);
 
-/* Stores the voters' public keys, which the node trusts until it has a table. Returns 0 or a negative errno.
+/*
+ * Writes the voters' public keys to their file. The node trusts these keys until it has received the
+ * replicated table. Returns 0 or a negative errno.
  */
 NODISCARD int credential_file_write_voters(const char *dir,
                                            const struct member_credential voters[VOTERS_MAX]);
@@ -33,11 +38,13 @@ NODISCARD int credential_file_write_voters(const char *dir,
 NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
                                    struct member_credential ret_voters[VOTERS_MAX]);
 
-/* Deletes both files. */
+/* Deletes the file with the key pair and the file with the voters' public keys. */
 void credential_file_remove(const char *dir);
 
-/* Runs `vipd --credential`: prints the public key that `vipctl node add --credential` needs. This fails while
- * the daemon runs, whose log then has the key. Returns the exit status. */
+/*
+ * Runs `vipd --credential`: prints the public key that `vipctl node add --credential` needs. This fails
+ * while the daemon is running; the key can then be found in the daemon's log. Returns the exit status.
+ */
 NODISCARD int credential_file_print(const struct config *config);
 
 #endif

@@ -14,7 +14,8 @@ struct credentials
     const struct context *context;
     struct storage *storage;
     struct credential *own;
-    struct member_credential members[NODES_MAX]; /* as they are in the store; the id 0 marks a free element */
+    /* a copy of the public keys in the store; an element with id 0 is free */
+    struct member_credential members[NODES_MAX];
 };
 
 struct credentials *credentials_new(const struct context *context, struct storage *storage)
@@ -37,7 +38,10 @@ static int store_member_keys(struct credentials *credentials)
                      sizeof credentials->members);
 }
 
-/* Moves the key pair of a joining host into the store, or creates one. Uses `key_pair` as a buffer. */
+/*
+ * Puts this node's key pair into the store. It is the pair that was written to a file when the host joined
+ * or, if there is no such file, a new one. `key_pair` is a scratch buffer.
+ */
 static int create_own_credential(struct credentials *credentials, uint8_t key_pair[CREDENTIAL_PRIVATE_MAX])
 {
     size_t len = 0;
@@ -98,8 +102,8 @@ const struct credential *credentials_own(const struct credentials *credentials)
     return credentials->own;
 }
 
-/* Returns the index of that id in credentials->members, or -1. The id 0 finds a free element. */
-static int find_stored_key(const struct credentials *credentials, uint64_t id)
+/* Returns the index of the node `id` in credentials->members, or -1. With id 0, it finds a free element. */
+static int find_stored_key_index(const struct credentials *credentials, uint64_t id)
 {
     for (int i = 0; i < NODES_MAX; i++) {
         if (credentials->members[i].id == id) {
@@ -117,7 +121,7 @@ static const uint8_t *find_public_key(const struct credentials *credentials, uin
     if (node && node_has_credential(node)) {
         return node->credential;
     }
-    int index = find_stored_key(credentials, id);
+    int index = find_stored_key_index(credentials, id);
     if (id == 0 || index < 0) {
         return NULL;
     }
@@ -191,10 +195,10 @@ void credentials_table_changed(struct credentials *credentials, struct peers *pe
         }
     }
     FOR_OTHERS(slot, node, context) {
-        if (!node_has_credential(node) || find_stored_key(credentials, node->id) >= 0) {
+        if (!node_has_credential(node) || find_stored_key_index(credentials, node->id) >= 0) {
             continue;
         }
-        int free_index = find_stored_key(credentials, 0);
+        int free_index = find_stored_key_index(credentials, 0);
         if (free_index >= 0) {
             credentials->members[free_index].id = node->id;
             memcpy(credentials->members[free_index].credential, node->credential, CREDENTIAL_SIZE);
@@ -210,8 +214,8 @@ void credentials_table_changed(struct credentials *credentials, struct peers *pe
 /* ---------------------------------------------------------------- Invitations */
 
 #define INVITATION_PURPOSE                                                                                   \
-    "vipd 1 invitation"          /* This prefix separates it from all else that the key signs. */
-#define REMOVALS_SIGNED_FORMAT 3 /* From this format on, the signature covers `removals`. */
+    "vipd 1 invitation"          /* This prefix distinguishes invitations from other signed data. */
+#define REMOVALS_SIGNED_FORMAT 3 /* From this data format on, the signature covers `removals`. */
 
 /* The bytes that an invitation's signature covers. The numbers are big endian. */
 struct signed_invitation
@@ -222,10 +226,12 @@ struct signed_invitation
     uint8_t removals[8];
 };
 
-/* Fills in the bytes to be signed, and returns their number.
+/*
+ * Writes the data that an invitation's signature covers to `*ret`. Returns its length in bytes.
  *
- * Whoever controlled a removed node may have other members' invitations, so a removal must invalidate all of
- * them. The number of ids without a node does that: it changes with each removal, and not with an addition.
+ * Whoever controlled a removed node may have invitations that other members signed, so a removal must
+ * invalidate all invitations. The signed data therefore includes the number of node ids that no current
+ * member has. That number changes with each removal, but not when a node is added.
  */
 static size_t encode_signed_invitation(const struct table *table, const struct invitation *invitation,
                                        struct signed_invitation *ret)

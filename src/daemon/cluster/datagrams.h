@@ -1,7 +1,9 @@
 #ifndef VIPD_DAEMON_CLUSTER_DATAGRAMS_H
 #define VIPD_DAEMON_CLUSTER_DATAGRAMS_H
 
-/* Sends and receives the sealed UDP datagrams between members: heartbeats, their acks, and flows of services.
+/*
+ * Sends and receives the encrypted UDP datagrams between members. They carry heartbeats, heartbeat acks,
+ * and the flow state of load-balancing services.
  */
 
 #include "daemon/cluster/members.h"
@@ -13,7 +15,7 @@ struct datagrams;
 
 struct datagrams_ops
 {
-    /* The member in that slot of the table has sent a datagram about flows of services. */
+    /* The member with the index `node` in the node table has sent a datagram with flow state of services. */
     void (*flows_received)(void *ud, int node, const void *bytes, size_t len);
 };
 
@@ -30,13 +32,16 @@ void datagrams_close(struct datagrams *datagrams);
 /* Makes the kernel drop datagrams that belong to none of the current sessions. */
 void datagrams_update_filter(struct datagrams *datagrams);
 
-/* Executes ACT_HEARTBEAT. */
+/* Sends a heartbeat, as the ownership state machine requests with the action ACT_HEARTBEAT. */
 void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const struct heartbeat *heartbeat);
 
-/* Executes ACT_ANSWER: sends the ack of a heartbeat. */
+/* Sends the ack of a heartbeat, as the ownership state machine requests with the action ACT_ANSWER. */
 void datagrams_send_answer(struct datagrams *datagrams, uint64_t to, const struct answer *answer);
 
-/* Sends a datagram about flows to the member in that slot, unless its version is too old to read it. */
+/*
+ * Sends a datagram with flow state of services to one member, unless that member's version of vipd is too
+ * old to read it.
+ */
 void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *bytes, size_t len);
 
 /* Returns the socket's counters. */

@@ -5,7 +5,7 @@
 #include "base/big_endian.h"
 #include "base/heap.h"
 
-#define UNANSWERED_CALL_NUMBER 0 /* No call has this number, so a reply would be dropped. */
+#define UNANSWERED_CALL_NUMBER 0 /* No pending request has this number, so any reply is dropped. */
 
 uint64_t forward_find_leader(const struct context *context, const struct members *members)
 {

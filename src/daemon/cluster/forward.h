@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CLUSTER_FORWARD_H
 #define VIPD_DAEMON_CLUSTER_FORWARD_H
 
-/* Sends clients' requests and their replies to other nodes, on the channels of the TCP connections. */
+/*
+ * Forwards clients' requests to other nodes, and sends the replies back, over the TCP connections between
+ * members.
+ */
 
 #include "daemon/cluster/members.h"
 #include "daemon/context.h"
@@ -10,10 +13,16 @@
 #define FORWARD_REQUEST_HEADER_SIZE 12 /* a 64-bit call number and a 32-bit uid, big endian */
 #define FORWARD_REPLY_HEADER_SIZE 8    /* the call number */
 
-/* Returns the id of the leader if that is another node and connected. Otherwise returns 0. */
+/*
+ * Returns the leader's node id if the leader is another node and this node is connected to it. Otherwise
+ * returns 0.
+ */
 uint64_t forward_find_leader(const struct context *context, const struct members *members);
 
-/* Sends an encoded request. Its reply will carry `number`. Returns whether the request went out. */
+/*
+ * Sends an already encoded request to the node `to`. The reply will carry the same call `number`. Returns
+ * whether the request was sent.
+ */
 bool forward_send_encoded(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
                           const void *bytes, size_t len);
 
@@ -21,7 +30,10 @@ bool forward_send_encoded(const struct members *members, uint64_t to, uint64_t n
 bool forward_send_request(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
                           const struct control_request *request);
 
-/* Sends the framed reply to the request with that number. Returns whether the reply went out. */
+/*
+ * Sends an already framed reply to the forwarded request with the call number `number`. Returns whether the
+ * reply was sent.
+ */
 bool forward_send_reply(const struct members *members, uint64_t to, uint64_t number, const void *frame,
                         size_t len);
 

@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CLUSTER_FSM_H
 #define VIPD_DAEMON_CLUSTER_FSM_H
 
-/* Raft's state machine: owns the table, and applies committed log entries and snapshots to it. */
+/*
+ * Raft's state machine. It owns the table, which is the cluster's replicated state, and applies committed
+ * log entries and snapshots to it.
+ */
 
 #include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
@@ -11,12 +14,14 @@ struct fsm;
 
 struct fsm_ops
 {
-    /* Sends a message of Raft. Returns false if there is no connection to that node. */
+    /* Sends a Raft message to the node `to`. Returns false if there is no connection to that node. */
     bool (*send)(void *ud, uint64_t to, const void *frame, size_t len);
-    /* A command has been applied. `changed_before` is table->changed as it was before. */
+    /*
+     * A command has been applied. `changed_before` is the value that table->changed had before the command.
+     */
     void (*command_applied)(void *ud, const struct command *command, const struct outcome *outcome,
                             uint64_t changed_before);
-    /* The client that waits for the entry at `index` can be answered. */
+    /* The log entry at `index` has been applied, so the client that waits for it can get its reply. */
     void (*entry_done)(void *ud, uint64_t index, uint64_t request, const struct outcome *outcome);
     /* An entry of any kind, or a snapshot, has been applied. */
     void (*table_changed)(void *ud);
@@ -24,13 +29,19 @@ struct fsm_ops
     void (*table_replaced)(void *ud, const struct table *table);
     /* The snapshot has been installed completely. */
     void (*snapshot_installed)(void *ud);
-    /* The table has reached the end of the log that was on the disk at the start. */
+    /*
+     * The table has caught up: all log entries that were on the disk when the daemon started have been
+     * applied.
+     */
     void (*caught_up)(void *ud);
     /* The cluster has renamed this node. */
     void (*renamed)(void *ud, const char *name);
     /* This node's role, the term or the leader has changed. */
     void (*role_changed)(void *ud, bool is_leader);
-    /* A majority has confirmed that this node leads, for all read rounds up to `round`. */
+    /*
+     * A majority has confirmed that this node is still the leader. Reads that wait for a confirmation round
+     * up to `round` may proceed.
+     */
     void (*read_confirmed)(void *ud, uint64_t round);
 };
 
@@ -41,16 +52,22 @@ void fsm_free(struct fsm *fsm);
 /* Returns the current table. It is empty until Raft has applied the first entries. */
 const struct table *fsm_table(const struct fsm *fsm);
 
-/* Returns how far this node's log reaches on its disk, and the timing that Raft uses. */
+/*
+ * Returns the state of this node's replica: the end of the Raft log on its disk, and the timeouts that Raft
+ * uses.
+ */
 const struct replica *fsm_replica(const struct fsm *fsm);
 
-/* Faults in the table's memory for that many VIPs, which shortens the replay of a long log. */
+/* Pre-faults the table's memory pages for `n_vips` VIPs, which speeds up the replay of a long log. */
 void fsm_reserve_vips(struct fsm *fsm, uint32_t n_vips);
 
 /* Starts Raft from `state`. Returns 0 or a negative errno. */
 NODISCARD int fsm_start(struct fsm *fsm, const struct consensus_state *state);
 
-/* Faults in, over the next iterations of the loop, the memory that a command of `len` bytes will need. */
+/*
+ * Pre-faults the memory that a command of `len` bytes will need. The work is spread over the next iterations
+ * of the event loop.
+ */
 void fsm_expect(struct fsm *fsm, size_t len);
 
 /* Decodes a command into memory that is valid until the next command is decoded or applied.

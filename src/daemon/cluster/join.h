@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CLUSTER_JOIN_H
 #define VIPD_DAEMON_CLUSTER_JOIN_H
 
-/* Asks the members in the node's `join` for this node's id, at the first start of an added node. */
+/*
+ * At the first start of a node that was added to a cluster, requests the node's id from the members that are
+ * listed under `join` in its configuration file.
+ */
 
 #include "daemon/cluster/admission.h"
 #include "daemon/cluster/credentials.h"
@@ -14,9 +17,9 @@ struct join;
 
 struct join_ops
 {
-    /* A member has told this node its id, which is now in the store. */
+    /* A member has sent this node's id, and the id has been saved in the store. */
     void (*joined)(void *ud, uint64_t id);
-    /* The connections that were used for joining are closed, so the start can go on. */
+    /* The connections that were used for joining are closed, so the daemon's start-up can continue. */
     void (*finished)(void *ud);
 };
 
@@ -33,7 +36,7 @@ struct join *join_new(const struct context *context, const struct join_deps *dep
                       void *ud);
 void join_free(struct join *join);
 
-/* Starts to ask. Returns 0, or a negative errno that has been logged. */
+/* Starts to request this node's id from the members. Returns 0, or a negative errno that has been logged. */
 NODISCARD int join_begin(struct join *join);
 
 #endif

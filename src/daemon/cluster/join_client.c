@@ -19,8 +19,8 @@
 
 #define DEFAULT_PORT 7400
 #define CONNECT_TIMEOUT_MS 3000
-#define ATTEMPTS_MAX 5         /* per member, if it closes the connection */
-#define REPLY_TIMEOUT_MS 20000 /* The member has to wait for the leader. */
+#define ATTEMPTS_MAX 5         /* attempts with each member that closes the connection */
+#define REPLY_TIMEOUT_MS 20000 /* This is long because the member must wait for the leader. */
 #define REPLY_MARGIN_MS                                                                                      \
     2000 /* The member gives up this much earlier, so that its reason arrives in time.                       \
           */
@@ -30,14 +30,19 @@
 struct join_client
 {
     char name[NAME_SIZE];
-    struct endpoint listen; /* has no address until the first connection shows one, unless the user gave it */
+    /*
+     * This is the new node's endpoint. Unless the user gave an address, the first connection's source address
+     * is used.
+     */
+    struct endpoint listen;
     struct invitation invitation;
     const char *data_dir;                /* may be NULL */
     const struct credential *credential; /* NULL without `data_dir` */
-    uint64_t request_id;                 /* is the same for all attempts, so the node is added only once */
-    uint64_t retry_until_ms; /* is set by a reply that leaves it open whether the node was added */
+    uint64_t request_id;                 /* the same in all attempts, so that the node is added only once */
+    /* deadline for retries; set when a reply leaves it unknown whether the node was added */
+    uint64_t retry_until_ms;
 
-    /* These describe the members that could not be asked. */
+    /* These fields record why the attempts with members have failed, for the final error message. */
     char failures[FAILURES_SIZE];
     bool has_unknown_invitation;
     bool has_timeout;
@@ -96,7 +101,7 @@ static bool parse_node_argument(const char *node, struct join_client *client)
 
 /* ---------------------------------------------------------------- The connection to one member */
 
-/* Returns false if the deadline passes first. */
+/* Waits until one of `events` occurs on `fd`. Returns false if the deadline passes first. */
 static bool wait_for_socket(int fd, short events, uint64_t deadline_ms)
 {
     struct pollfd entry = {.fd = fd, .events = events};
@@ -118,8 +123,10 @@ static int connect_to_member(const struct endpoint *member)
     if (fd < 0) {
         return fd;
     }
-    /* The source becomes the node's address, so it must not be a temporary one (RFC 8981). With IPv4 this
-     * fails. */
+    /*
+     * The connection's source address becomes the node's address, so it must not be a temporary IPv6 address
+     * (RFC 8981). An IPv4 socket rejects this option, which does no harm.
+     */
     (void)!socket_set(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, IPV6_PREFER_SRC_PUBLIC);
     if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS) {
         return -errno;
@@ -184,9 +191,11 @@ static int receive_tls_input(int fd, struct tls_session *session, uint64_t deadl
     return tls_session_feed(session, bytes, (size_t)len);
 }
 
-/* Gives the session's plaintext to the decoder, and sets `*ret_is_complete` when `ret` has a whole frame.
- * Returns 0 or a negative errno. */
-static int decode_plaintext(struct tls_session *session, struct frame_decoder *decoder, struct frame *ret,
+/*
+ * Passes the decrypted bytes of the TLS session to the frame decoder. Sets `*ret_is_complete` when `ret` has
+ * a whole frame. Returns 0 or a negative errno.
+ */
+static int decode_frame_from_tls(struct tls_session *session, struct frame_decoder *decoder, struct frame *ret,
                             bool *ret_is_complete)
 {
     static uint8_t plaintext[TLS_RECORD_MAX];
@@ -226,7 +235,7 @@ static int write_request_frame(struct tls_session *session, const void *request,
 
 /* Completes the TLS handshake, sends the request, and receives the reply into the decoder's memory.
  * Returns 0, -EKEYREJECTED if the member does not know the invitation, or another negative errno. */
-static int exchange_frames(int fd, struct tls_session *session, const void *request, size_t len,
+static int send_request_and_receive_reply(int fd, struct tls_session *session, const void *request, size_t len,
                            struct frame_decoder *decoder, struct frame *ret)
 {
     uint64_t deadline_ms = daemon_now_ms() + REPLY_TIMEOUT_MS;
@@ -234,7 +243,7 @@ static int exchange_frames(int fd, struct tls_session *session, const void *requ
     bool is_complete = false;
 
     for (;;) {
-        int err = decode_plaintext(session, decoder, ret, &is_complete);
+        int err = decode_frame_from_tls(session, decoder, ret, &is_complete);
         if (is_complete) {
             return 0;
         }
@@ -283,9 +292,11 @@ static int print_reply(const struct join_client *client, const struct control_re
     return 0;
 }
 
-/* Anybody who has the invitation could reply, so a success must prove the public key whose fingerprint the
- * invitation names. Stores the voters' keys from the reply. Returns 0, -EACCES without that proof, or another
- * negative errno. */
+/*
+ * Verifies that a successful reply really comes from the member, and stores the voters' public keys from it.
+ * Anybody who has the invitation could reply, so the sender must prove that it owns the public key whose
+ * fingerprint is in the invitation. Returns 0, -EACCES without that proof, or another negative errno.
+ */
 static int authenticate_reply(const struct join_client *client, const uint8_t *fingerprint,
                               struct tls_session *session, const struct control_reply *reply)
 {
@@ -348,7 +359,7 @@ static int request_join(struct join_client *client, const uint8_t *fingerprint, 
     if (err != 0) {
         return err;
     }
-    err = exchange_frames(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE,
+    err = send_request_and_receive_reply(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE,
                           len - CONTROL_FRAME_SIZE, &decoder, &frame);
     if (err != 0) {
         return err;
@@ -372,7 +383,7 @@ static int request_join(struct join_client *client, const uint8_t *fingerprint, 
 /* ---------------------------------------------------------------- The node's own address */
 
 /* Returns 0 if this host can listen at the endpoint with TCP and UDP, or a negative errno. */
-static int try_listening(const struct endpoint *at)
+static int check_can_listen_at(const struct endpoint *at)
 {
     AUTO_CLOSE int tcp = sockaddr_bound(at, SOCK_STREAM);
     if (tcp < 0) {
@@ -388,11 +399,14 @@ static int try_listening(const struct endpoint *at)
     return sockaddr_is_local(&at->addr) ? 0 : -EADDRNOTAVAIL;
 }
 
-/* Returns 0 if the node can use its address, or else the exit status after it has printed why not. */
+/*
+ * Checks that the new node can listen at `at`. Returns 0 if it can. Otherwise prints the reason and returns
+ * the exit status.
+ */
 static int validate_listen_address(const struct endpoint *at, const struct endpoint *member)
 {
     static const char ADDRESS_HINT[] = "ip address shows what it has; --address ADDRESS names one";
-    int err = try_listening(at);
+    int err = check_can_listen_at(at);
 
     if (err == -EADDRINUSE) {
         return print_error(
@@ -416,8 +430,11 @@ static int validate_listen_address(const struct endpoint *at, const struct endpo
 
 /* ---------------------------------------------------------------- All members of the invitation */
 
-/* Returns what request_join() returns. */
-static int connect_and_request(struct join_client *client, struct tls_session *session, unsigned index)
+/*
+ * Connects to the invitation's member number `index`, validates this node's address, and sends the join
+ * request. The return values are those of request_join().
+ */
+static int connect_and_request_join(struct join_client *client, struct tls_session *session, unsigned index)
 {
     const struct endpoint *member = &client->invitation.members[index];
     struct endpoint source;
@@ -436,22 +453,24 @@ static int connect_and_request(struct join_client *client, struct tls_session *s
     return request_join(client, client->invitation.prints[index], fd, session);
 }
 
-/* Makes one attempt with one member. Returns what request_join() returns. */
-static int try_member(struct join_client *client, struct tls *tls, unsigned index)
+/* Makes one attempt to join through one member. The return values are those of request_join(). */
+static int try_joining_through_member(struct join_client *client, struct tls *tls, unsigned index)
 {
     struct tls_session *session = NULL;
 
-    /* The session comes before the connection: a member allows one second for the handshake, and a slow host
-     * needs that long for its keys. */
+    /*
+     * The TLS session is set up before connecting. A member allows only one second for the handshake, and a
+     * slow host needs that long just to prepare its keys.
+     */
     int result = tls_session_init(&session, tls, true);
     if (result == 0) {
-        result = connect_and_request(client, session, index);
+        result = connect_and_request_join(client, session, index);
     }
     tls_session_free(session);
     return result;
 }
 
-static const char *describe_failure(int err)
+static const char *describe_join_error(int err)
 {
     switch (-err) {
     case ECONNREFUSED:
@@ -471,7 +490,7 @@ static const char *describe_failure(int err)
     }
 }
 
-static void record_failure(struct join_client *client, const struct endpoint *member, int err)
+static void record_failed_member(struct join_client *client, const struct endpoint *member, int err)
 {
     size_t len = strlen(client->failures);
 
@@ -479,7 +498,7 @@ static void record_failure(struct join_client *client, const struct endpoint *me
     client->has_timeout |= err == -ETIMEDOUT || err == -EHOSTUNREACH;
     client->has_no_route |= err == -ENETUNREACH;
     snprintf(client->failures + len, sizeof client->failures - len, "%s%s: %s", len > 0 ? "; " : "",
-             ENDPOINT_TEXT(member), describe_failure(err));
+             ENDPOINT_TEXT(member), describe_join_error(err));
 }
 
 static const char *choose_failure_hint(const struct join_client *client)
@@ -498,30 +517,39 @@ static const char *choose_failure_hint(const struct join_client *client)
     return "on a member, vipctl status tells whether it runs, and vipctl invite prints a new invitation";
 }
 
-/* Returns the exit status. */
-static int try_all_members(struct join_client *client, struct tls *tls)
+/*
+ * Tries to join through each member that the invitation lists, until one gives a final result. Returns the
+ * exit status.
+ */
+static int try_joining_through_each_member(struct join_client *client, struct tls *tls)
 {
     for (unsigned i = 0; i < client->invitation.n; i++) {
         int n_attempts = 0;
         int result;
 
-        /* A busy member closes connections. Repeating the request is safe, because it keeps its id. */
+        /*
+         * A busy member closes connections. Repeating the request is safe, because every attempt has the
+         * same request id.
+         */
         do {
-            result = try_member(client, tls, i);
+            result = try_joining_through_member(client, tls, i);
             n_attempts++;
         } while (result == -EAGAIN || (result == -ECONNRESET && n_attempts < ATTEMPTS_MAX));
         if (result >= 0) {
             return result;
         }
-        record_failure(client, &client->invitation.members[i], result);
+        record_failed_member(client, &client->invitation.members[i], result);
     }
     return print_error(CONTROL_FAILED, choose_failure_hint(client),
                        "no member of cluster %s lets this host in: %s", client->invitation.cluster,
                        client->failures);
 }
 
-/* Returns 0 if the input is valid, or else the exit status after it has printed what is wrong. */
-static int read_input(const char *node, struct join_client *client)
+/*
+ * Reads the invitation from standard input, and parses the node's name and address. Returns 0 if all are
+ * valid. Otherwise prints what is wrong and returns the exit status.
+ */
+static int read_invitation_and_node_argument(const char *node, struct join_client *client)
 {
     int err = read_invitation(&client->invitation);
 
@@ -543,7 +571,10 @@ static int read_input(const char *node, struct join_client *client)
     return 0;
 }
 
-/* Returns the exit status. */
+/*
+ * Loads or creates this host's key pair, sets up TLS, and sends the join request to the members. Returns the
+ * exit status.
+ */
 static int join_cluster(struct join_client *client)
 {
     const char *missing_algorithm = openssl_find_missing_algorithm();
@@ -571,7 +602,7 @@ static int join_cluster(struct join_client *client)
         status = print_error(CONTROL_FAILED, NULL, "out of memory");
     } else {
         tls_set_invitation(tls, &client->invitation);
-        status = try_all_members(client, tls);
+        status = try_joining_through_each_member(client, tls);
     }
     tls_free(tls);
     credential_close(credential);
@@ -582,7 +613,7 @@ int join_client_run(const char *node, const char *data_dir)
 {
     struct join_client client = {.data_dir = data_dir, .request_id = daemon_random()};
 
-    int status = read_input(node, &client);
+    int status = read_invitation_and_node_argument(node, &client);
     if (status == 0) {
         status = join_cluster(&client);
     }
