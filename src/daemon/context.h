@@ -1,11 +1,15 @@
 #ifndef VIPD_DAEMON_CONTEXT_H
 #define VIPD_DAEMON_CONTEXT_H
 
-/* What every module of the daemon may read, and the only way for a module to reach the core.
+/*
+ * The state that every module of the daemon may read, and the only way for a module to send events to the
+ * core, which is the state machine for the ownership of VIPs (ownership/core.h).
  *
- * daemon.c owns the context and writes its fields. A module gets a pointer to const, plus the modules below
- * it that it uses. Whatever must go upwards is an event or a callback (docs/architecture.md). Unless a
- * comment says otherwise, the functions of all modules run on the event loop. */
+ * daemon.c owns the context and writes its fields. A module gets a const pointer to the context, and
+ * pointers to the lower-level modules that it uses. It reaches a higher-level module only by an event or a
+ * callback (docs/architecture.md). Unless a comment says otherwise, the functions of all modules run on the
+ * event loop.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,7 +30,7 @@
 #define DAEMON_UNWANTED 4 /* The cluster does not accept this node as it is. */
 #define DAEMON_UNFIT 5    /* This host lacks something that vipd needs. */
 
-/* The worker threads (docs/design/process.md). A job with a deadline never shares one with bulk work. */
+/* The worker threads (docs/design/process.md). A job with a deadline never shares a thread with bulk work. */
 enum worker_role
 {
     WORKER_KERNEL,    /* makes slow requests to the kernel */
@@ -51,13 +55,13 @@ enum daemon_phase
 /* Counts the messages from other nodes that the daemon has dropped. */
 struct drop_counters
 {
-    uint64_t wrong_sender; /* The message names another node than the one that sealed it. */
+    uint64_t wrong_sender; /* The sender named in the message is not the node that authenticated it. */
     uint64_t malformed;
     uint64_t other_cluster;
     uint64_t other_version;
 };
 
-/* The callbacks behind context_post_event(), context_post_result() and context_stop(). */
+/* The callbacks that implement context_post_event(), context_post_result() and context_stop(). */
 struct context_ops
 {
     void (*post_event)(void *ud, const struct event *event);
@@ -82,7 +86,7 @@ struct context
     bool is_restart; /* Another process follows this one at once, and takes over its addresses. */
     bool caught_up;  /* The table includes everything that was in this node's log at the start. */
 
-    /* These adapters are NULL until the start has opened them. */
+    /* The following pointers are NULL until the daemon's startup has opened them. */
     struct launcher *launcher;
     struct worker *workers[WORKERS_N];
     struct requester *requester; /* makes the requests that wait for the kernel's rtnl lock */
@@ -96,14 +100,16 @@ struct context
     void *ud;
 };
 
-/* Passes an event to the core. While the core's actions are being executed, the event is queued. Data that
- * the event points to must stay valid until the core has seen it. */
+/*
+ * Passes an event to the ownership state machine. While the actions for an earlier event are being executed,
+ * the event is queued. Data that the event points to must stay valid until the event has been processed.
+ */
 void context_post_event(const struct context *context, const struct event *event);
 
 /* Posts an event that is written as its type and its fields: POST_EVENT(context, EV_LINKS, .report = r). */
 #define POST_EVENT(context, ...) context_post_event(context, &(struct event){.type = __VA_ARGS__})
 
-/* Passes the result of an action to the core, ahead of all queued events (rule N3). */
+/* Passes the result of an action to the ownership state machine, ahead of all queued events (rule N3). */
 void context_post_result(const struct context *context, const struct event *event);
 
 /* Releases the VIPs and ends the daemon. The highest status that any caller gives becomes the exit status. */
@@ -124,7 +130,7 @@ static inline bool context_is_closed(const struct context *context)
     return context->phase == PHASE_CLOSED;
 }
 
-/* Returns this node's slot in the table, or SLOT_NONE. */
+/* Returns this node's index in table->nodes, or SLOT_NONE. */
 static inline int context_own_slot(const struct context *context)
 {
     return table_node_by_id(context->table, context->self);
@@ -138,8 +144,10 @@ static inline const struct node *context_find_node(const struct context *context
     return slot == SLOT_NONE ? NULL : &context->table->nodes[slot];
 }
 
-/* Returns a node's name from the table or, for a founding node, from the configuration. Returns "?" if
- * neither has the id. */
+/*
+ * Returns the name of the node with that id, from the cluster table or, for one of the cluster's initial
+ * members, from the configuration. Returns "?" if neither has the id.
+ */
 const char *context_node_name(const struct context *context, uint64_t id);
 
 /* Returns whether the table assigns the VIP to this node. */
@@ -160,7 +168,7 @@ static inline bool context_host_has_vip(const struct context *context, const str
     return netlink_has(context->netlink, &vip->address.addr);
 }
 
-/* Returns whether the core permits this node to hold the VIP at this moment. */
+/* Returns whether the ownership state machine permits this node to hold the VIP at this moment. */
 bool context_may_hold(const struct context *context, int slot);
 
 /* Returns the name of an interface that has the address, or "". The name is valid until the loop's next
@@ -172,11 +180,13 @@ const char *context_dev_of(const struct context *context, const struct addr *add
     FOR_EACH_NODE(slot, node, (context)->table)                                                              \
         if ((node)->id != (context)->self)
 
-/* Logs that memory is short, and exits. This is only for the start, when the node holds no VIP. */
+/* Logs that memory is short, and exits. Use it only during startup, when the node holds no VIP. */
 _Noreturn void daemon_exit_without_memory(void);
 
-/* Allocates zeroed memory for a module, of which only the touched pages count. The caller frees it with
- * free(). Without memory it calls daemon_exit_without_memory(). */
+/*
+ * Allocates zeroed memory for a module. Pages that are never touched use no RAM. The caller frees the memory
+ * with free(). If the allocation fails, this calls daemon_exit_without_memory().
+ */
 void *daemon_alloc(size_t size);
 
 /* Returns the time of CLOCK_BOOTTIME, by which leases are measured. Any thread may call this function. */

@@ -19,7 +19,7 @@ enum log_fields
     FIELDS_FENCED_NODE,
 };
 
-/* A message that is not listed has the name of a node. */
+/* The fields of each log message. A message that is not listed here gets FIELDS_NODE, a node's name. */
 static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
     [LOG_HOLD] = FIELDS_VIP,
     [LOG_DROP] = FIELDS_VIP,
@@ -45,7 +45,9 @@ static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
 
 #define MORE_FIELDS_SIZE 128
 
-/* `more_fields` is empty or begins with a space. */
+/*
+ * Logs a message with the VIP's name and address, then `more_fields`, which is empty or begins with a space.
+ */
 static void write_vip_message(const struct table *table, const struct action *action, const char *more_fields)
 {
     const struct vip *vip = &table->vips[action->log.vip];

@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_CORE_LOG_H
 #define VIPD_DAEMON_CORE_LOG_H
 
-/* Writes the messages of the core to the log. The core itself is pure, and only names a message and its
- * values. */
+/*
+ * Writes the log messages of the ownership state machine. That state machine does no I/O, and only returns a
+ * message's id and values.
+ */
 
 #include "daemon/modules.h"
 

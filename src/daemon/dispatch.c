@@ -6,7 +6,8 @@
 #include "daemon/timer.h"
 #include "io/process/priority.h"
 
-#define QUEUED_EVENTS_MAX 2048 /* The actions of one step cannot cause more. */
+/* The actions that result from one event cannot cause more events than this. */
+#define QUEUED_EVENTS_MAX 2048
 #define CORE_TIMER_MAX_MS 1000
 #define SELF_CHECK_INTERVAL_MS 1000
 
@@ -44,7 +45,10 @@ struct dispatcher
 
 /* ---------------------------------------------------------------- Actions */
 
-/* A token other than 0 belongs to a client's call; otherwise the command is the core's own. */
+/*
+ * Appends a command to the Raft log, and passes the entry's index to its originator. That is the client
+ * request with this `token` or, if `token` is 0, the ownership state machine.
+ */
 static void propose_command(struct dispatcher *dispatcher, uint64_t token, const struct command *command)
 {
     uint64_t index = raft_node_propose(dispatcher->modules->raft, command);
@@ -56,7 +60,10 @@ static void propose_command(struct dispatcher *dispatcher, uint64_t token, const
     }
 }
 
-/* Raft has appended the barrier, an entry of the new term, when this node won the election (rule L6). */
+/*
+ * Passes the log index of the barrier to the ownership state machine. The barrier is the entry of the new
+ * term that Raft appended when this node won the election (rule L6).
+ */
 static void report_barrier_index(struct dispatcher *dispatcher)
 {
     uint64_t index = consensus_barrier(raft_node_consensus(dispatcher->modules->raft));
@@ -64,12 +71,15 @@ static void report_barrier_index(struct dispatcher *dispatcher)
     dispatcher_post_result(dispatcher, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
 }
 
-static void send_report(struct dispatcher *dispatcher, uint64_t leader)
+static void send_node_report_to_leader(struct dispatcher *dispatcher, uint64_t leader)
 {
     const struct modules *modules = dispatcher->modules;
 
-    /* A report that the link to the cluster is down would arrive only when that link is up again, and would
-     * then move VIPs for nothing. The core repeats the action. */
+    /*
+     * Nothing is sent while this node's cluster interface is down. A report of that fault would arrive only
+     * once the interface is up again, and would then move VIPs needlessly. The ownership state machine
+     * repeats the action.
+     */
     if (members_is_cut_off(modules->members, links_cluster_link_down_since_ms(modules->links))) {
         return;
     }
@@ -90,7 +100,9 @@ static void run_hook(const struct modules *modules, const struct action *action)
     }
 }
 
-/* Executes the first of `n_left` actions. Returns how many it has consumed, because addresses go in batches.
+/*
+ * Executes the first of `n_left` actions. Returns how many actions it has consumed, which can be more than
+ * one because consecutive additions or removals of addresses are executed as one batch.
  */
 static unsigned execute_action(struct dispatcher *dispatcher, const struct action *action, unsigned n_left)
 {
@@ -150,7 +162,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         requests_decided(modules->requests, action->reply.token, &action->reply.outcome);
         break;
     case ACT_REPORT:
-        send_report(dispatcher, action->to);
+        send_node_report_to_leader(dispatcher, action->to);
         break;
     case ACT_ELECT:
         /* If Raft declines to start the election, its own timeout is the fallback. */
@@ -172,9 +184,11 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
 
 /* ---------------------------------------------------------------- Events */
 
-/* Adds what every event tells the core: the clocks, and the state of the disk, the kernel and the
- * connections. */
-static void complete_event(struct dispatcher *dispatcher, struct event *event)
+/*
+ * Fills in the fields that all events have: the clocks, and the state of the disk, the kernel and the
+ * connections.
+ */
+static void fill_common_event_fields(struct dispatcher *dispatcher, struct event *event)
 {
     const struct modules *modules = dispatcher->modules;
     uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
@@ -189,8 +203,8 @@ static void complete_event(struct dispatcher *dispatcher, struct event *event)
     event->phase = interval_ms != 0 ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
 }
 
-/* Logs if the core runs more than one heartbeat interval after its deadline. */
-static void warn_if_late(const struct dispatcher *dispatcher, time_ns now)
+/* Logs a warning if the ownership state machine runs more than one heartbeat interval after its deadline. */
+static void warn_if_deadline_missed(const struct dispatcher *dispatcher, time_ns now)
 {
     uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
     time_ns late = now - MIN(dispatcher->actions.deadline, now);
@@ -203,13 +217,13 @@ static void warn_if_late(const struct dispatcher *dispatcher, time_ns now)
               interval_ms, priority_is_realtime() ? "yes" : "no");
 }
 
-static void step_core(struct dispatcher *dispatcher, struct event *event)
+static void run_state_machine_step(struct dispatcher *dispatcher, struct event *event)
 {
     struct actions *actions = &dispatcher->actions;
     bool catches_up = event->type == EV_DISK && event->disk.caught_up && !core_caught_up(dispatcher->core);
 
-    complete_event(dispatcher, event);
-    warn_if_late(dispatcher, event->now);
+    fill_common_event_fields(dispatcher, event);
+    warn_if_deadline_missed(dispatcher, event->now);
     if (event->type == EV_APPLIED) {
         dispatcher->has_queued_applied = false;
     }
@@ -251,7 +265,7 @@ static void dispatch_queued_events(struct dispatcher *dispatcher)
         if (is_result && event.type == EV_KERNEL) {
             event.kernel.more = dispatcher->results.n > 0;
         }
-        step_core(dispatcher, &event);
+        run_state_machine_step(dispatcher, &event);
     }
     dispatcher->is_dispatching = false;
     dispatcher->has_stepped = true;
@@ -299,7 +313,7 @@ static void on_core_deadline(void *ud)
     POST_EVENT(dispatcher->context, EV_TIMER);
 }
 
-static void continue_core(void *ud)
+static void post_continue_event(void *ud)
 {
     struct dispatcher *dispatcher = ud;
 
@@ -311,7 +325,7 @@ static void arm_core_timer(struct dispatcher *dispatcher)
     time_ns now = daemon_now();
 
     if (dispatcher->actions.more || dispatcher->actions.deadline <= now) {
-        timer_start(&dispatcher->core_timer, continue_core, NEXT_TURN);
+        timer_start(&dispatcher->core_timer, post_continue_event, NEXT_TURN);
         return;
     }
     uint64_t delay_ms = (MIN(dispatcher->actions.deadline - now, CORE_TIMER_MAX_MS * MS) + MS - 1) / MS;
@@ -328,7 +342,7 @@ static void run_self_checks(void *ud)
 
     core_set_disk(dispatcher->core, storage_poll_disk(modules->storage));
     view_send_report(modules->view);
-    /* Making a report checks the programs of hooks as well, but the leader makes none. */
+    /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
         hooks_check_programs(modules->hooks);
     }
@@ -358,8 +372,10 @@ static void poll_modules(struct dispatcher *dispatcher)
     notifications_poll(modules->notifications);
 }
 
-/* Measures how long this thread has computed since the loop last waited, which has delayed all heartbeats. */
-static void measure_loop_work(struct dispatcher *dispatcher)
+/*
+ * Records the CPU time of this thread since the event loop last waited. Heartbeats are delayed by that time.
+ */
+static void record_loop_cpu_time(struct dispatcher *dispatcher)
 {
     const struct context *context = dispatcher->context;
     uint32_t interval_ms = context->table->timing.interval_ms;
@@ -383,7 +399,9 @@ static void before_loop_waits(uv_prepare_t *handle)
     const struct modules *modules = dispatcher->modules;
 
     bootstrap_poll(modules->bootstrap);
-    /* A wake-up costs more than these periodic tasks, so they run early when a heartbeat has woken the loop.
+    /*
+     * Waking the process costs more than these periodic tasks do. So they run a little early if the loop is
+     * awake anyway to send a heartbeat.
      */
     if (dispatcher->has_sent_heartbeat) {
         dispatcher->has_sent_heartbeat = false;
@@ -400,7 +418,7 @@ static void before_loop_waits(uv_prepare_t *handle)
             raft_node_arm_timer(modules->raft);
         }
     }
-    measure_loop_work(dispatcher);
+    record_loop_cpu_time(dispatcher);
 }
 
 /* ---------------------------------------------------------------- Start and stop */

@@ -31,7 +31,7 @@ static void on_command_applied(void *ud, const struct command *command, const st
     }
 }
 
-static void on_entry_done(void *ud, uint64_t index, uint64_t request, const struct outcome *outcome)
+static void on_log_entry_applied(void *ud, uint64_t index, uint64_t request, const struct outcome *outcome)
 {
     struct modules *modules = ud;
 
@@ -44,7 +44,10 @@ static void on_table_changed(void *ud)
 
     members_table_changed(modules->members);
     admission_table_changed(modules->admission);
-    /* Each update scans all VIPs, so the entries from before the start share the one in on_caught_up(). */
+    /*
+     * kernel_table_changed() scans all VIPs. So while the log is replayed at startup it is not called for
+     * each entry, but once in on_caught_up().
+     */
     if (modules->context->caught_up) {
         kernel_table_changed(modules->kernel);
     }
@@ -78,7 +81,7 @@ static void on_caught_up(void *ud)
     kernel_caught_up(modules->kernel);
 }
 
-static void on_renamed(void *ud, const char *name)
+static void on_own_node_renamed(void *ud, const char *name)
 {
     struct modules *modules = ud;
 
@@ -164,7 +167,7 @@ static void on_reply_received(void *ud, uint64_t from, const void *data, size_t 
     requests_reply_received(modules->requests, from, data, len);
 }
 
-static void on_guest_request_received(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s,
+static void on_join_request_received(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s,
                                       const void *data, size_t len)
 {
     struct modules *modules = ud;
@@ -180,12 +183,12 @@ static const struct datagrams_ops DATAGRAMS_OPS = {.flows_received = on_flows_re
 static const struct fsm_ops FSM_OPS = {
     .send = send_raft_message,
     .command_applied = on_command_applied,
-    .entry_done = on_entry_done,
+    .entry_done = on_log_entry_applied,
     .table_changed = on_table_changed,
     .table_replaced = on_table_replaced,
     .snapshot_installed = on_snapshot_installed,
     .caught_up = on_caught_up,
-    .renamed = on_renamed,
+    .renamed = on_own_node_renamed,
     .role_changed = on_role_changed,
     .read_confirmed = on_read_confirmed,
 };
@@ -195,7 +198,7 @@ static const struct channels_ops CHANNELS_OPS = {
     .disconnected = on_peer_disconnected,
     .request_received = on_request_received,
     .reply_received = on_reply_received,
-    .guest_request_received = on_guest_request_received,
+    .guest_request_received = on_join_request_received,
 };
 
 /* ---------------------------------------------------------------- Callbacks of fence/ and vip/ */
@@ -228,7 +231,10 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
     prober_neighbour_seen(modules->prober, addr, mac);
 }
 
-/* Among other things, this makes the services of a VIP work before its address is added. */
+/*
+ * Updates the states of VIPs in the load balancer's eBPF maps. One use is before addresses are added, so
+ * that a VIP's services work as soon as its address exists.
+ */
 static void update_service_states(void *ud)
 {
     struct modules *modules = ud;
@@ -257,7 +263,7 @@ static void before_address_removed(void *ud, const struct addr *addr)
     services_vip_leaves(modules->services, addr);
 }
 
-static void on_renewal_begins(void *ud)
+static void on_address_renewal_begins(void *ud)
 {
     struct modules *modules = ud;
 
@@ -279,7 +285,7 @@ static const struct addresses_ops ADDRESSES_OPS = {
     .before_add = before_address_added,
     .after_add = after_address_added,
     .before_remove = before_address_removed,
-    .renewal_begins = on_renewal_begins,
+    .renewal_begins = on_address_renewal_begins,
 };
 
 /* ---------------------------------------------------------------- Creation */

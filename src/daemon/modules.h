@@ -44,7 +44,10 @@
 #include "daemon/vip/resets.h"
 #include "daemon/vip/routes.h"
 
-/* The callbacks by which modules change the context, which only daemon.c writes. They get context->ud. */
+/*
+ * The callbacks by which modules ask daemon.c, the only writer of the context, to change the context. Their
+ * `ud` is context->ud.
+ */
 struct modules_ops
 {
     void (*table_replaced)(void *ud, const struct table *table);
@@ -55,7 +58,7 @@ struct modules_ops
     void (*join_finished)(void *ud);
 };
 
-/* Each module may use those before it. */
+/* All modules of the daemon. Each module may use those that are listed before it. */
 struct modules
 {
     const struct context *context;

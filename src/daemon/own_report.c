@@ -50,8 +50,11 @@ static void on_post_timer(void *ud)
     own_report_post(ud);
 }
 
-/* One batch of addresses can cause thousands of errors, and the core needs only one event for all of them. */
-static void schedule_post(struct own_report *own)
+/*
+ * Schedules own_report_post(). It is deferred because one batch of addresses can cause thousands of errors,
+ * and the ownership state machine needs only one event for all of them.
+ */
+static void schedule_report_post(struct own_report *own)
 {
     if (own->context->caught_up) {
         timer_within(&own->post_timer, on_post_timer, 0);
@@ -83,14 +86,14 @@ void own_report_add_kernel_error(struct own_report *own, const struct addr *vip,
                                  const char *message)
 {
     if (kernel_errors_put(&own->report.kernel_errors, vip, is_about_address, message)) {
-        schedule_post(own);
+        schedule_report_post(own);
     }
 }
 
 void own_report_clear_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address)
 {
     if (kernel_errors_remove(&own->report.kernel_errors, vip, is_about_address)) {
-        schedule_post(own);
+        schedule_report_post(own);
     }
 }
 
@@ -102,7 +105,7 @@ void own_report_set_fence_fault(struct own_report *own, const char *reason)
 void own_report_set_services_fault(struct own_report *own, const char *reason)
 {
     if (node_fault_set(own->report.faults.services, reason)) {
-        schedule_post(own);
+        schedule_report_post(own);
     }
 }
 

@@ -1,10 +1,12 @@
 #ifndef VIPD_DAEMON_OWN_REPORT_H
 #define VIPD_DAEMON_OWN_REPORT_H
 
-/* This node's report: its interfaces, its faults, and the requests that its kernel has refused.
+/*
+ * This node's health report: its interfaces, its faults, and the requests that its kernel has refused.
  *
- * The core sends the report to the leader, which writes it into the table. vip/links.c builds the list of
- * interfaces; other modules read it here, or update single fields. */
+ * The ownership state machine sends the report to the leader, which writes it into the table. vip/links.c
+ * builds the list of interfaces; other modules read it here, or update single fields.
+ */
 
 #include "daemon/context.h"
 
@@ -13,20 +15,23 @@ struct own_report;
 struct own_report *own_report_new(const struct context *context);
 void own_report_free(struct own_report *own);
 
-/* Returns the current report. The pointer stays valid as long as the module. */
+/* Returns this node's current health report. The pointer stays valid until the module is freed. */
 const struct report *own_report_get(const struct own_report *own);
 
-/* Returns the reported interface with that name, or NULL. */
+/* Returns the interface with that name in this node's health report, or NULL. */
 const struct link *own_report_find_link(const struct own_report *own, const char *name);
 
 /* Replaces the report by a copy of `report`. The caller then calls own_report_post(). */
 void own_report_replace(struct own_report *own, const struct report *report);
 
-/* Passes the current report to the core. */
+/* Passes this node's health report to the ownership state machine, which sends it to the leader. */
 void own_report_post(struct own_report *own);
 
-/* Records whether any host answers this node on an interface that is up, and whether it is certain that none
- * does. Returns whether that changed the report; the caller then calls own_report_post(). */
+/*
+ * Records whether other hosts reply on the interface `dev`, if it is up. `is_answered` says that some host
+ * does, and `is_alone` that certainly none does; if both are false, it is unknown. Returns whether that
+ * changed the report; the caller then calls own_report_post().
+ */
 bool own_report_set_link_answered(struct own_report *own, const char *dev, bool is_answered, bool is_alone);
 
 /* Records that the kernel refused a VIP's address or, without `is_about_address`, one of its routes or rules.
@@ -37,7 +42,10 @@ void own_report_add_kernel_error(struct own_report *own, const struct addr *vip,
 /* Removes a VIP's error from the report, if it has one. */
 void own_report_clear_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address);
 
-/* Records why the kernel refused the packet fence. This happens at the start, so the first report has it. */
+/*
+ * Records why the kernel refused the packet fence. Call it during startup, before the first report is
+ * posted.
+ */
 void own_report_set_fence_fault(struct own_report *own, const char *reason);
 
 /* Records why this node cannot forward services. An empty `reason` clears the fault. */

@@ -17,7 +17,7 @@ static void on_timeout(uv_timer_t *handle)
     run_callback(handle->data);
 }
 
-static void on_next_turn(uv_idle_t *idle)
+static void on_next_loop_iteration(uv_idle_t *idle)
 {
     uv_idle_stop(idle);
     run_callback(idle->data);
@@ -42,7 +42,7 @@ void timer_repeat(struct timer *timer, timer_fn *callback, uint64_t delay_ms, ui
     timer->callback = callback;
     timer_stop(timer);
     if (delay_ms == NEXT_TURN) {
-        (void)uv_idle_start(&timer->idle, on_next_turn);
+        (void)uv_idle_start(&timer->idle, on_next_loop_iteration);
     } else {
         (void)uv_timer_start(&timer->handle, on_timeout, delay_ms, interval_ms);
     }

@@ -25,7 +25,8 @@
 #define NUMBER_DIGITS_MAX 11   /* A number with more digits is out of range, and is not converted. */
 #define QUOTED_ITEM_MAX_LEN 60 /* number of characters of an invalid list item that a message shows */
 #define BACKEND_TEXT_SIZE (ENDPOINT_TEXT_MAX + 24) /* enough for "ADDRESS:PORT=WEIGHT" */
-#define TIMING_CHANGE_FORMAT 2 /* first format in which the timing of a running cluster can change */
+/* The first format version in which the heartbeat and lease times of a running cluster can be changed. */
+#define TIMING_CHANGE_FORMAT 2
 
 /* These failback values are special. A larger value is the delay in milliseconds. */
 #define FAILBACK_VALUE_NEVER 0
@@ -190,8 +191,10 @@ static int parse_failback_delay(struct config_reader *reader, const struct docum
     if (ms > FAILBACK_MAX_MS) {
         return config_refuse(reader, value, "%.40s is too long: expected at most 1d", value->text);
     }
-    /* In a document a delay of 0 means "auto". A request has the number of struct settings, where 0 is
-     * "never". */
+    /*
+     * In a document, a delay of 0 means "auto". A request instead uses the encoding of struct settings, in
+     * which 0 means "never".
+     */
     if (ms == 0 && !config_is_request(reader)) {
         ms = FAILBACK_VALUE_AUTO;
     }
@@ -701,7 +704,10 @@ static int parse_pinned_attribute(struct config_reader *reader, const struct doc
     return 0;
 }
 
-/* Parses the setting `timing`, which has the same syntax as in the node's file, into a struct settings. */
+/*
+ * Parses the setting `timing`, the profile of heartbeat and lease times, into a struct settings. It has the
+ * same syntax as in the node's file.
+ */
 static int parse_timing_setting(struct config_reader *reader, const struct document_node *value, void *object)
 {
     struct cluster_reader *cluster = cluster_of(reader);
@@ -724,8 +730,10 @@ static int parse_timing_setting(struct config_reader *reader, const struct docum
     return 0;
 }
 
-/* Parses a map such as `announce: {count: 5}`. Its keys are the `max` rows that follow the attribute's own
- * row. */
+/*
+ * Parses a map such as `announce: {count: 5}`. The permitted keys are described by the rows that follow the
+ * attribute's own row; the attribute's `max` is their number.
+ */
 static int parse_nested_attributes(struct config_reader *reader, const struct document_node *value,
                                    void *object)
 {
@@ -785,7 +793,10 @@ static int parse_service_string(struct config_reader *reader, const struct docum
     const struct attribute *row = get_current_attribute(reader);
     bool is_long_number = strlen(text) > 2 && text[strspn(text, "0123456789")] == '\0';
 
-    /* In a document such a duration lacks its unit. config_read_time() rejects it, and suggests one. */
+    /*
+     * In a document, a duration of three or more digits and nothing else lacks its unit. config_read_time()
+     * rejects it, and suggests a unit.
+     */
     if (row->type == ATTRIBUTE_SERVICE_TIME && !config_is_request(reader) && is_long_number) {
         uint32_t ms;
 
@@ -1009,7 +1020,7 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
  * than the attribute. */
 static bool attribute_needs_newer_format(struct config_reader *reader, const struct attribute *row)
 {
-    /* This comes first, because the reader of a node's file has no table. */
+    /* This test comes first because there is no cluster table while a node's configuration file is parsed. */
     if (row->since == 0) {
         return false;
     }

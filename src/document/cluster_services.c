@@ -51,7 +51,10 @@ static int insert_comma_separated_vips(struct cluster_reader *reader, struct ser
         if (receiver_read_list_item(&rest, name)) {
             part.text = name + strspn(name, " ");
         } else {
-            /* The name is empty or too long. The unchanged `part` then causes the error message. */
+            /*
+             * The name is empty or too long. `part` stays unchanged, so insert_service_vip() reports the
+             * error.
+             */
             rest = "";
         }
         int err = insert_service_vip(reader, service, vips, &part);

@@ -12,13 +12,15 @@ struct keys;
 struct keys *keys_new(const struct context *context, const struct members *members);
 void keys_free(struct keys *keys);
 
-/* Wipes the keys. */
+/* Erases the keys from memory. */
 void keys_close(struct keys *keys);
 
 /* Returns the keys in effect. The one in use is the first. */
 const struct config_keys *keys_get(const struct keys *keys);
 
-/* Replaces the keys by those that the key file has now. If it cannot be read, that is logged and they stay.
+/*
+ * Replaces the keys by those that the key file has now. If the file cannot be read, the error is logged and
+ * the current keys stay in effect.
  */
 void keys_reload(struct keys *keys);
 

@@ -28,7 +28,10 @@ void members_free(struct members *members);
 NODISCARD int members_listen(struct members *members, uint64_t self, const struct config_keys *keys,
                              const struct peers_ops *ops, void *ud);
 
-/* Starts to connect to the members that the table, the store or the node's file names. */
+/*
+ * Starts to connect to the members that are listed in the cluster table, in the data directory or in the
+ * node's configuration file.
+ */
 void members_begin(struct members *members);
 
 /* Closes all connections, and then calls `closed` unless that is NULL. */
@@ -40,48 +43,62 @@ struct peers *members_peers(const struct members *members);
 /* Opens and closes connections for the table's nodes, if the table has changed since the last call. */
 void members_table_changed(struct members *members);
 
-/* Lets members_table_changed() skip a command that affects only VIPs. `changed_before` is table->changed as
- * it was before the command. */
+/*
+ * Marks the table as already handled if `command` affects only VIPs, so that the next
+ * members_table_changed() has nothing to do. `changed_before` is table->changed as it was before the
+ * command.
+ */
 void members_skip_command(struct members *members, const struct command *command, uint64_t changed_before);
 
-/* Fills in the hello by which this node introduces itself. */
+/* Fills in the hello message, by which this node identifies itself on a new connection. */
 void members_make_hello(const struct members *members, struct hello *ret);
 
-/* Returns the id of the data directory that is on record for that node, or 0. */
+/* Returns the random id of that node's data directory, as members_pin_identity() has recorded it, or 0. */
 uint64_t members_identity(const struct members *members, uint64_t id);
 
 /* Records the id of a peer's data directory at the first contact. Returns 0 or a negative errno. Once Raft
  * runs, this does not wait for the disk: Raft then sends nothing to that peer until the record is written. */
 NODISCARD int members_pin_identity(struct members *members, uint64_t id, uint64_t identity);
 
-/* Remembers a member that the table does not have yet. */
+/* Records the id of a cluster member that is not yet listed in this node's copy of the table. */
 void members_note_unlisted(struct members *members, uint64_t id);
 
-/* Returns the ids of the members that the table does not have yet. */
+/* Returns the node ids that members_note_unlisted() has recorded. */
 const uint64_t *members_unlisted(const struct members *members, size_t *ret_n);
 
-/* Returns whether a connection was refused for a reason that passes by itself in a moment. */
+/* Returns whether `reason`, for which a connection was refused, is a temporary state during a node's join. */
 bool members_refusal_passes(const char *reason);
 
-/* Returns why this node and that one refuse each other, or NULL if they do not or the reason will pass. */
+/*
+ * Returns why connections between this node and the given node are refused, by either side. Returns NULL if
+ * they are not refused, or only for a temporary reason.
+ */
 const char *members_refusal(const struct members *members, uint64_t id);
 
-/* Returns the slots of the nodes whose connections are in constant use: those of the leader, and those
- * between voters. The other connections are idle until a request or a flow of a service needs them. */
+/*
+ * Returns a bit mask of the node slots whose connections are in constant use: connections to or from the
+ * leader, and connections between voters. The other connections are idle until a request or a flow of a
+ * service needs them.
+ */
 uint64_t members_busy_connections(const struct members *members);
 
-/* Tells the connections which of them are idle. This is needed after each change of the leader. */
+/* Marks each connection outside members_busy_connections() as idle. Call it after each change of leader. */
 void members_update_idle_connections(struct members *members);
 
-/* Returns the slots of the other voters with which this node has no TCP connection. */
+/* Returns a bit mask of the node slots of the voters to which this node has no TCP connection. */
 uint64_t members_unconnected_voters(const struct members *members);
 
-/* Returns whether no voter has been heard since this node's own link went down at `link_down_ms`, which is 0
- * if the link is up. */
+/*
+ * Returns whether this node's cluster interface is down and no other voter's message has arrived since.
+ * `link_down_ms` is when the interface went down, or 0 if it is up.
+ */
 bool members_is_cut_off(const struct members *members, uint64_t link_down_ms);
 
-/* Makes the kernel resolve the MAC addresses of silent members again, if the node to which a heartbeat has
- * just been sent is one of them. `rests` is that heartbeat's flag. */
+/*
+ * Call this after sending a heartbeat to node `id`. If nothing has arrived from that node for several
+ * intervals, the kernel is made to resolve the MAC addresses of all such members again. `rests` says that
+ * this node is idle and sends its heartbeats less often.
+ */
 void members_heartbeat_sent(struct members *members, uint64_t id, bool rests);
 
 #endif

@@ -113,7 +113,10 @@ void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_rol
 
     if (consensus_configure(node->consensus, servers, n_servers, daemon_now_ms(), &event.proposed.index) !=
         0) {
-        /* Another change is running, a voter is behind, or this node leads no more. The core tries again. */
+        /*
+         * Another membership change is running, a voter's log is behind, or this node is no longer the
+         * leader. The ownership state machine tries again.
+         */
         event.proposed.index = 0;
     }
     context_post_result(node->context, &event);
@@ -154,7 +157,10 @@ void raft_node_arm_timer(struct raft_node *node)
     uint64_t timeout_ms = consensus_timeout_ms(node->consensus);
     uint64_t delay_ms = MAX(timeout_ms, now_ms) - now_ms;
     if (consensus_is_leader(node->consensus)) {
-        /* Raft's heartbeats may wait for the core's, and then go out by raft_node_tick_if_due(). */
+        /*
+         * The timer is delayed so that Raft's heartbeats can share a wake-up with the lease heartbeats.
+         * raft_node_tick_if_due() then sends them.
+         */
         delay_ms += node->context->table->timing.interval_ms / 2;
     }
     timer_start(&node->timer, tick_raft, MIN(delay_ms, TIMER_MAX_MS));

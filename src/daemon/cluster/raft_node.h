@@ -32,11 +32,16 @@ bool raft_node_is_leader(const struct raft_node *node);
 /* Returns since when a write of Raft has been waiting for the disk, or 0. */
 uint64_t raft_node_writing_since_ms(const struct raft_node *node);
 
-/* Appends a command to the log, in the cluster's format. Returns the entry's index, or 0 if Raft rejected it.
+/*
+ * Appends a command to the Raft log, encoded in the format version that the cluster uses. Returns the
+ * entry's index, or 0 if Raft rejected it.
  */
 uint64_t raft_node_propose(struct raft_node *node, const struct command *command);
 
-/* Appends a command in the format that the command itself names. Returns the entry's index, or 0. */
+/*
+ * Appends a command to the Raft log, encoded in the format version command->format. Returns the entry's
+ * index, or 0 if Raft rejected it.
+ */
 uint64_t raft_node_propose_as_is(struct raft_node *node, const struct command *command);
 
 /* Executes ACT_CONFIGURE: changes the role of one server, and posts the result as EV_PROPOSED. */

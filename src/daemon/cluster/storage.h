@@ -1,7 +1,9 @@
 #ifndef VIPD_DAEMON_CLUSTER_STORAGE_H
 #define VIPD_DAEMON_CLUSTER_STORAGE_H
 
-/* The data directory: the store, the thread that writes to it, and the values that it keeps about this node.
+/*
+ * Manages the data directory: the on-disk store with Raft's state, the thread that writes to the store, and
+ * the stored facts about this node, such as its id and its cluster.
  */
 
 #include "daemon/context.h"
@@ -42,7 +44,7 @@ void storage_check(struct storage *storage, int result);
 /* Queues a write of Raft. */
 void storage_write(struct storage *storage, struct consensus_job *job);
 
-/* Waits until all values are on the disk. Returns 0 or a negative errno. */
+/* Waits until all values that were set in the store are on the disk. Returns 0 or a negative errno. */
 NODISCARD int storage_flush(struct storage *storage);
 
 /* Returns whether this node has bootstrapped or joined a cluster. */
@@ -55,7 +57,10 @@ void storage_set_member(struct storage *storage, uint64_t cluster_id);
 /* Returns the id of the cluster to which the data directory belongs, or 0 if that is unknown. */
 uint64_t storage_cluster_id(const struct storage *storage);
 
-/* Returns the cluster's format or, while there is no table, that of the data directory. */
+/*
+ * Returns the format version that the cluster uses or, while this node has no cluster table yet, the format
+ * version of the data directory.
+ */
 uint32_t storage_format(const struct storage *storage);
 
 /* Writes the table's cluster id and format to the store if they have changed. */
@@ -64,20 +69,24 @@ void storage_table_changed(struct storage *storage);
 /* Returns whether this version of vipd reads data of that format. */
 bool storage_reads_format(uint32_t format);
 
-/* Ends the daemon because it needs a version that reads this format. */
+/* Ends the daemon because the cluster's data has a format version that this vipd cannot read. */
 void storage_stop_for_format(struct storage *storage, uint32_t format);
 
 /* Returns whether storage_stop_for_format() was called. No log entry may be applied after that. */
 bool storage_is_outdated(const struct storage *storage);
 
-/* Starts the periodic test of the disk, and updates the metrics. Returns what the core must know of the disk.
+/*
+ * Starts the periodic test of the disk, and updates the metrics. Returns the disk's sync time and write
+ * error, for the ownership state machine.
  */
 struct core_disk storage_poll_disk(struct storage *storage);
 
 /* Returns the size and the free space of the file system, as of the last storage_poll_disk(). */
 const struct store_room *storage_disk_space(const struct storage *storage);
 
-/* Returns since when the disk has kept a write waiting, or 0. `raft_since_ms` is that time for Raft's writes.
+/*
+ * Returns the time at which the disk write that is still pending began, or 0 if there is none.
+ * `raft_since_ms` is that time for Raft's writes, from raft_node_writing_since_ms().
  */
 time_ns storage_writing_since(const struct storage *storage, uint64_t raft_since_ms);
 

@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_ANSWER_H
 #define VIPD_DAEMON_CONTROL_CALL_ANSWER_H
 
-/* Makes the answers to calls. An answer that could take longer than a lease is made by a forked child. */
+/*
+ * Builds the replies to client requests (struct call). A reply that could block the event loop for longer
+ * than a lease lasts is built by a forked child.
+ */
 
 #include "daemon/context.h"
 #include "daemon/control/call.h"
@@ -9,15 +12,18 @@
 
 struct call_answerer;
 
-/* The work of a child. */
+/* The callbacks for a request that a forked child works on. */
 struct call_child_ops
 {
     /* Makes the reply, in the child. It may also write a payload into `payload`, whose size is
      * COMMAND_BYTES_MAX, and then sets call->command_len. */
     void (*make)(void *ud, struct call *call, const struct api_view *view, struct value_arena *arena,
                  void *payload, struct control_reply *ret);
-    /* Gets a reply with a payload, in the daemon. Both are NULL if the child has failed. A reply without a
-     * payload goes straight to the client. This may be NULL if make() never writes one. */
+    /*
+     * Runs in the daemon when the child has returned a reply with a payload. `reply` and `payload` are NULL
+     * if the child has failed. A reply without a payload goes straight to the client instead. This callback
+     * may be NULL if make() never writes a payload.
+     */
     void (*receive)(void *ud, struct call *call, const struct control_reply *reply, const void *payload,
                     size_t len);
 };
@@ -30,11 +36,19 @@ void call_answerer_free(struct call_answerer *answerer);
 /* Kills the running children. */
 void call_answerer_close(struct call_answerer *answerer);
 
-/* Answers a call that changes nothing. `local` says that no leader has confirmed this node's table. */
+/*
+ * Answers a read-only request. `local` says that the answer comes from this node's copy of the table, which
+ * no leader has confirmed to be current.
+ */
 void call_answer(struct call_answerer *answerer, struct call *call, bool local);
 
-/* Has a child work on a call that has a document or is for one node. If another child is running, the call is
- * dispatched again later. Returns false if the caller must do the work itself. */
+/*
+ * Forks a child that runs `ops` for the request. If another child is still running, the request is
+ * dispatched again later. Only requests that carry a cluster document or are addressed to one particular
+ * node get a child.
+ *
+ * Returns false for other requests and if the fork fails; the caller must then do the work itself.
+ */
 bool call_fork(struct call_answerer *answerer, struct call *call, const struct api_view *view,
                const struct call_child_ops *ops, void *ud);
 

@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_DOCUMENT_H
 #define VIPD_DAEMON_CONTROL_CALL_DOCUMENT_H
 
-/* Parses the documents of calls on a worker thread. */
+/* Parses the YAML cluster documents in client requests on a worker thread. */
 
 #include "daemon/context.h"
 #include "daemon/control/call.h"
@@ -13,14 +13,19 @@ struct document_parser *document_parser_new(const struct context *context, struc
                                             struct view_source *view);
 void document_parser_free(struct document_parser *parser);
 
-/* Waits for all queued documents. */
+/* Waits until the worker thread has finished with all queued documents. */
 void document_parser_close(struct document_parser *parser);
 
-/* Has the call's document parsed. Returns false if it has none or that is done, so the caller can go on.
- * Otherwise the call has been answered, or will be dispatched again. */
+/*
+ * Starts to parse the request's cluster document on the worker thread.
+ *
+ * Returns false if the request has no document, or if the document has been parsed already; the caller then
+ * goes on with the request. Returns true if the request has been answered, or will be dispatched again
+ * later.
+ */
 bool call_read_document(struct document_parser *parser, struct call *call);
 
-/* Frees a document on the worker's thread, because that takes long too. `document` may be NULL. */
+/* Frees a parsed document on the worker thread, so as not to delay the loop. `document` may be NULL. */
 void call_free_document(struct document_parser *parser, struct document *document);
 
 #endif

@@ -6,18 +6,26 @@
 #include "base/buffer.h"
 #include "wire/command.h"
 
-/* A child makes the command for a document of more than about 700 VIPs, or for any document if the table is
- * large, because all of its VIPs are compared and saved for a rollback. */
+/*
+ * A forked child builds the command for a document of more than about 700 VIPs. If the table is large, a
+ * child does so for any document, because all VIPs of the table are compared and saved for a rollback.
+ */
 #define LARGE_REQUEST_BYTES 65536
 #define LARGE_TABLE_VIPS 1000
-#define FORKED_ATTEMPTS_MAX                                                                                  \
-    3 /* If the configuration keeps changing meanwhile, the loop makes the command itself. */
+/*
+ * A child's command is void if the configuration has changed meanwhile. After this many attempts, the event
+ * loop builds the command itself.
+ */
+#define FORKED_ATTEMPTS_MAX 3
 
-#define FIRST_RESULTS_MS                                                                                     \
-    1000 /* By then a node that has just started has the results of its checks and probes. */
+/* The time within which a node that has just started has the first results of its checks and probes. */
+#define FIRST_RESULTS_MS 1000
 #define SURVEY_BUDGET_MS 2u /* for one iteration of the loop */
-#define SURVEY_TIMEOUT_MS                                                                                    \
-    1500u /* After this, the answer says that it is unknown which failures are survived. */
+/*
+ * The time limit for analysing which node failures the cluster survives. After it, the answer says that this
+ * is unknown.
+ */
+#define SURVEY_TIMEOUT_MS 1500u
 
 struct call_leader
 {
@@ -94,8 +102,10 @@ bool call_leader_is_confirmed(const struct call_leader *leader, const struct cal
 
 /* ---------------------------------------------------------------- Changes */
 
-/* Translates the request into a command, and replaces the call's notes for the answer. Returns 0, or another
- * value if `ret_reply` has the answer instead. */
+/*
+ * Translates the request into a Raft command in `ret`, and replaces call->note, which holds the details for
+ * the later reply. Returns 0, or another value if there is no command and `ret_reply` has the reply instead.
+ */
 static int make_command(struct call *call, const struct api_view *view, struct value_arena *arena,
                         struct command *ret, struct control_reply *ret_reply)
 {
@@ -117,8 +127,10 @@ static int make_command(struct call *call, const struct api_view *view, struct v
     return result;
 }
 
-/* Adds the request's id and the notes for its answer to the command, so that a repeated request gets the same
- * answer. The caller frees `*ret_notes` after the command's last use. */
+/*
+ * Stores the request's id and the details for its reply (call->note) in the command, so that a repeated
+ * request gets the same reply. The caller frees `*ret_notes` after the command's last use.
+ */
 static void add_request_to_command(const struct call *call, struct command *command, void **ret_notes)
 {
     size_t len;
@@ -133,7 +145,8 @@ static void add_request_to_command(const struct call *call, struct command *comm
 
 static void submit_command(struct call_leader *leader, struct call *call, const struct command *command)
 {
-    call_again(call, CALL_AGAIN_MS); /* This stays in force only if the core neither proposes nor answers. */
+    /* This retry is cancelled if the ownership state machine proposes the command or answers the request. */
+    call_again(call, CALL_AGAIN_MS);
     POST_EVENT(leader->context, EV_REQUEST,
                .request = {.token = call->token,
                            .command = command,
@@ -153,7 +166,10 @@ static void answer_dry_run_in_child(void *ud, struct call *call, const struct ap
     }
 }
 
-/* Makes a refusal, or else the encoded command and a reply with the call's notes. Runs in a forked child. */
+/*
+ * Encodes the request's command into `payload`, and puts call->note into the reply `ret`. If the request is
+ * rejected, `ret` has the error instead. Runs in a forked child.
+ */
 static void make_command_in_child(void *ud, struct call *call, const struct api_view *view,
                                   struct value_arena *arena, void *payload, struct control_reply *ret)
 {
@@ -180,10 +196,13 @@ static void submit_command_from_child(void *ud, struct call *call, const struct 
     struct call_leader *leader = ud;
     struct command command;
 
-    /* The state machine's memory is free for this, because no entry is applied until the command is in the
-     * log. */
+    /*
+     * The command can be decoded into the memory of Raft's state machine, because no entry is applied until
+     * the command is in the log.
+     */
     if (!reply || fsm_decode(leader->deps.fsm, payload, len, &command) != 0) {
-        call->judged_aside = FORKED_ATTEMPTS_MAX; /* The loop will find out what is wrong. */
+        /* The next attempt runs on the event loop, without a child, and finds the error. */
+        call->judged_aside = FORKED_ATTEMPTS_MAX;
         call_again(call, 0);
         return;
     }
@@ -194,7 +213,7 @@ static void submit_command_from_child(void *ud, struct call *call, const struct 
     submit_command(leader, call, &command);
 }
 
-static bool needs_child(const struct call_leader *leader, const struct call *call)
+static bool needs_forked_child(const struct call_leader *leader, const struct call *call)
 {
     bool is_large = call->len > LARGE_REQUEST_BYTES || leader->context->table->vips_end > LARGE_TABLE_VIPS;
 
@@ -204,7 +223,7 @@ static bool needs_child(const struct call_leader *leader, const struct call *cal
     return call->request.dry_run || (is_large && call->judged_aside < FORKED_ATTEMPTS_MAX);
 }
 
-/* Returns false if no child could be forked. */
+/* Forks a child that builds the command or answers the dry run. Returns false if the fork has failed. */
 static bool fork_for_change(struct call_leader *leader, struct call *call, const struct api_view *view)
 {
     static const struct call_child_ops DRY_RUN = {.make = answer_dry_run_in_child};
@@ -222,7 +241,7 @@ static bool fork_for_change(struct call_leader *leader, struct call *call, const
     return true;
 }
 
-static void make_change_on_loop(struct call_leader *leader, struct call *call, const struct api_view *view)
+static void process_change_without_fork(struct call_leader *leader, struct call *call, const struct api_view *view)
 {
     CALL_ARENA(arena);
     AUTO_FREE void *notes = NULL;
@@ -243,8 +262,10 @@ static void make_change_on_loop(struct call_leader *leader, struct call *call, c
         /* A real change can still fail when it is applied, so a dry run applies it to a copy of the table. */
         call->note.effects = api_trial(view, &command, &call->note_arena, &call->trial);
     }
-    /* A dry run shows the moves that the planner would make, so it waits for the results that the planner
-     * awaits. */
+    /*
+     * A dry run shows the VIP moves that the planner would make. If the planner is still waiting for a
+     * node's first check and probe results, the dry run waits for them too.
+     */
     if (call->note.effects.moves && view->scratch->plan.awaits &&
         daemon_now_ms() < call->begun_ms + FIRST_RESULTS_MS) {
         call_watch(call, call->begun_ms + FIRST_RESULTS_MS);
@@ -253,9 +274,9 @@ static void make_change_on_loop(struct call_leader *leader, struct call *call, c
     }
 }
 
-static void handle_change(struct call_leader *leader, struct call *call)
+static void handle_change_request(struct call_leader *leader, struct call *call)
 {
-    bool uses_child = needs_child(leader, call);
+    bool uses_child = needs_forked_child(leader, call);
 
     if (call_read_document(leader->deps.parser, call)) {
         return;
@@ -267,13 +288,13 @@ static void handle_change(struct call_leader *leader, struct call *call)
     if (uses_child && fork_for_change(leader, call, &view)) {
         return;
     }
-    make_change_on_loop(leader, call, &view);
+    process_change_without_fork(leader, call, &view);
 }
 
 /* ---------------------------------------------------------------- Other operations */
 
 /* Starts a transfer of leadership. control/requests.c answers the call when this node no longer leads. */
-static void handle_transfer(struct call_leader *leader, struct call *call)
+static void handle_leadership_transfer(struct call_leader *leader, struct call *call)
 {
     CALL_ARENA(arena);
     struct control_reply reply = {0};
@@ -291,7 +312,9 @@ static void handle_transfer(struct call_leader *leader, struct call *call)
     int result = consensus_transfer(raft_node_consensus(leader->deps.raft), target, daemon_now_ms());
     if (result == 0) {
         call->index |= 1; /* This marks the transfer as begun. */
-        /* An attempt blocks changes for one election timeout. They get as long again before the next attempt.
+        /*
+         * A transfer attempt blocks changes for one election timeout. The next attempt comes after two, so
+         * that changes can be made in between.
          */
         call_again(call, 2 * fsm_replica(leader->deps.fsm)->timing.election_ms);
     } else {
@@ -300,7 +323,7 @@ static void handle_transfer(struct call_leader *leader, struct call *call)
     raft_node_check(leader->deps.raft, result, "transfer");
 }
 
-static void handle_read(struct call_leader *leader, struct call *call)
+static void handle_read_request(struct call_leader *leader, struct call *call)
 {
     if (api_has_survey(call->request.op) && daemon_now_ms() < call->begun_ms + SURVEY_TIMEOUT_MS) {
         struct api_view view = view_make(leader->deps.view, false);
@@ -314,7 +337,7 @@ static void handle_read(struct call_leader *leader, struct call *call)
     }
 }
 
-static void handle_wait(struct call_leader *leader, struct call *call)
+static void handle_wait_request(struct call_leader *leader, struct call *call)
 {
     struct api_view view = view_make(leader->deps.view, false);
     bool has_bad_arguments = false;
@@ -343,16 +366,16 @@ void call_leader_handle(struct call_leader *leader, struct call *call)
 {
     switch (call->kind) {
     case API_READ:
-        handle_read(leader, call);
+        handle_read_request(leader, call);
         break;
     case API_WAIT:
-        handle_wait(leader, call);
+        handle_wait_request(leader, call);
         break;
     case API_CHANGE:
-        handle_change(leader, call);
+        handle_change_request(leader, call);
         break;
     case API_DAEMON:
-        handle_transfer(leader, call);
+        handle_leadership_transfer(leader, call);
         break;
     case API_UNKNOWN:
     case API_OWN:

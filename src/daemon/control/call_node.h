@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_NODE_H
 #define VIPD_DAEMON_CONTROL_CALL_NODE_H
 
-/* Handles the calls that are for one particular node and not for the leader: operations on the cluster's
- * keys, the announcement of a VIP, and following the events. */
+/*
+ * Handles the client requests that are for one particular node and not for the leader: operations on the
+ * cluster's keys, the announcement of a VIP, and subscriptions to the cluster's events.
+ */
 
 #include "daemon/cluster/keys.h"
 #include "daemon/cluster/members.h"
@@ -26,7 +28,7 @@ struct call_node_deps
 struct call_node *call_node_new(const struct context *context, const struct call_node_deps *deps);
 void call_node_free(struct call_node *handler);
 
-/* Executes an operation on this node's keys, or forwards it to the node that it names. */
+/* Executes a request about the cluster's keys on this node, or forwards it to the node that it names. */
 void call_node_handle_key(struct call_node *handler, struct call *call);
 
 /* Announces a VIP again if this node holds it, or forwards the call to its owner. */

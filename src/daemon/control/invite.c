@@ -9,9 +9,11 @@
 #define TTL_MIN_MS 60000u
 #define SIGNED_INVITATION_FORMAT                                                                             \
     2 /* From this format on, nodes have credentials and sign their invitations. */
-#define PROVEN_REPLY_FORMAT                                                                                  \
-    4 /* From this format on, a member proves to the host that it is the named one.                          \
-       */
+/*
+ * From this format version on, a member proves to the joining host that it is one of the members that the
+ * invitation names.
+ */
+#define PROVEN_REPLY_FORMAT 4
 
 struct invites
 {
@@ -59,7 +61,10 @@ static void list_contact_members(const struct invites *invites, struct invitatio
     }
 }
 
-/* Fills in an invitation whose end is set. Returns 0, or a negative errno if it cannot be signed. */
+/*
+ * Fills in and signs an invitation whose expiry time is already set. Returns 0, or a negative errno if it
+ * cannot be signed.
+ */
 static int complete_invitation(const struct invites *invites, struct invitation *invitation)
 {
     TEXT_COPY(invitation->cluster, invites->context->config->cluster);
@@ -113,7 +118,7 @@ void invites_create(struct invites *invites, struct call *call)
 
 /* ---------------------------------------------------------------- Replies to joining hosts */
 
-static void send_guest_reply(const struct invites *invites, uint64_t guest, const struct control_reply *reply)
+static void send_reply_to_joining_host(const struct invites *invites, uint64_t guest, const struct control_reply *reply)
 {
     void *frame = NULL;
     size_t len = 0;
@@ -138,7 +143,10 @@ static struct value *list_member_addresses(const struct invites *invites, struct
     return addresses;
 }
 
-/* The arena is not wiped afterwards, which is acceptable because this process cannot be dumped. */
+/*
+ * Returns the cluster's keys in hexadecimal. The arena is not wiped afterwards, which is acceptable because
+ * this process cannot be dumped.
+ */
 static struct value *list_cluster_keys(const struct invites *invites, struct value_arena *arena)
 {
     const struct config_keys *keys = keys_get(invites->deps.keys);
@@ -152,8 +160,11 @@ static struct value *list_cluster_keys(const struct invites *invites, struct val
     return list;
 }
 
-/* Sends a host that has been added what its files need. */
-static void send_welcome(const struct invites *invites, uint64_t guest)
+/*
+ * Sends a host that has just been added as a node what it needs for its configuration and key files: the
+ * cluster's name, the addresses of some members, and the keys.
+ */
+static void send_join_success_reply(const struct invites *invites, uint64_t guest)
 {
     const struct context *context = invites->context;
     CALL_ARENA(arena);
@@ -171,7 +182,7 @@ static void send_welcome(const struct invites *invites, uint64_t guest)
     struct value *result = value_row(&arena, "cluster %s, node %s, members %p, at_ms %jd, keys %p, hello %p?",
                                      context->config->cluster, context->name, (void *)members,
                                      daemon_wall_ms(), (void *)keys, (void *)proof);
-    send_guest_reply(invites, guest, &(struct control_reply){.result = result});
+    send_reply_to_joining_host(invites, guest, &(struct control_reply){.result = result});
 }
 
 void invites_answer_guest(struct invites *invites, const struct call *call, const void *frame, size_t len)
@@ -184,15 +195,18 @@ void invites_answer_guest(struct invites *invites, const struct call *call, cons
             (struct control_reply){.code = CONTROL_FAILED, .error = "the leader's answer is not understood"};
     }
     if (reply.code == CONTROL_DONE) {
-        send_welcome(invites, call->guest);
+        send_join_success_reply(invites, call->guest);
     } else {
-        send_guest_reply(invites, call->guest, &reply);
+        send_reply_to_joining_host(invites, call->guest, &reply);
     }
 }
 
 /* ---------------------------------------------------------------- Requests of joining hosts */
 
-/* A removed node still has the cluster's key, and could make invitations. Only a signature rules that out. */
+/*
+ * Returns whether a current member has signed the request's invitation. The cluster's key alone is not
+ * enough: a removed node still has that key, and could make invitations with it.
+ */
 static bool is_signed_by_member(const struct invites *invites, const struct control_request *request,
                                 uint64_t until_s)
 {
@@ -238,7 +252,10 @@ static bool validate_join_request(const struct invites *invites, const struct co
     return true;
 }
 
-/* Returns whether the table has the host with this address and credential, and no member has met it yet. */
+/*
+ * Returns whether an earlier request has already added the host: the table has a node with its name, address
+ * and credential, and this node has had no contact with it yet.
+ */
 static bool is_repeated_request(const struct invites *invites, const struct control_request *request)
 {
     const struct table *table = invites->context->table;
@@ -259,7 +276,10 @@ static bool is_repeated_request(const struct invites *invites, const struct cont
            node_may_have(node, credential);
 }
 
-/* Returns a call of the operation "node.add" for the host, or NULL if there is no room for one. */
+/*
+ * Builds the "node.add" request for the joining host. Returns NULL if there are too many requests in
+ * progress, or no memory.
+ */
 static struct call *make_node_add_call(const struct invites *invites, const struct control_request *join,
                                        struct value_arena *arena)
 {
@@ -294,22 +314,22 @@ struct call *invites_handle_guest(struct invites *invites, uint64_t guest, const
     if (control_request_decode(&arena, data, len, &request, &error) != 0) {
         refusal = (struct control_reply){.code = CONTROL_USAGE,
                                          .error = error ? error : "the request is too large"};
-        send_guest_reply(invites, guest, &refusal);
+        send_reply_to_joining_host(invites, guest, &refusal);
         return NULL;
     }
     if (!validate_join_request(invites, &request, until_s, &arena, &refusal)) {
-        send_guest_reply(invites, guest, &refusal);
+        send_reply_to_joining_host(invites, guest, &refusal);
         return NULL;
     }
     if (is_repeated_request(invites, &request)) {
-        send_welcome(invites, guest);
+        send_join_success_reply(invites, guest);
         return NULL;
     }
     struct call *call = make_node_add_call(invites, &request, &arena);
     if (!call) {
         api_refuse(&arena, &refusal, CONTROL_FAILED, "ask again in a moment", "node %s has too much to do",
                    invites->context->name);
-        send_guest_reply(invites, guest, &refusal);
+        send_reply_to_joining_host(invites, guest, &refusal);
         return NULL;
     }
     call->guest = guest;

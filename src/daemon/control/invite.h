@@ -29,12 +29,14 @@ void invites_free(struct invites *invites);
 /* Answers the operation "invite" with a new invitation that this node has signed. */
 void invites_create(struct invites *invites, struct call *call);
 
-/* Handles the request of a host whose invitation is valid until `until_s`. Returns the call that adds the
- * host, which the caller starts, or NULL if the host has been answered already. */
+/*
+ * Handles the join request of a host whose invitation is valid until `until_s`. Returns the "node.add"
+ * request for that host, which the caller must start, or NULL if the host has been answered already.
+ */
 struct call *invites_handle_guest(struct invites *invites, uint64_t guest, const struct addr *from,
                                   uint64_t until_s, const void *data, size_t len);
 
-/* Answers the host for which the call was made, according to the leader's framed reply. */
+/* Answers the joining host for which `call` was created. `frame` is the leader's reply to "node.add". */
 void invites_answer_guest(struct invites *invites, const struct call *call, const void *frame, size_t len);
 
 #endif

@@ -107,7 +107,7 @@ static void write_webhook_request(const struct config_notify *config, const stru
     const char *url = notice->receiver->target;
     const char *missing_path = "";
 
-    /* The base URL of an Alertmanager on its usual port is completed. */
+    /* If the URL ends with Alertmanager's usual port, the path of its alerts API is appended. */
     if (ends_with(url, ALERTMANAGER_PORT)) {
         missing_path = ALERTMANAGER_PATH;
     } else if (ends_with(url, ALERTMANAGER_PORT "/")) {
@@ -123,8 +123,8 @@ static void write_webhook_request(const struct config_notify *config, const stru
 
 /* ---------------------------------------------------------------- The start */
 
-/* Writes the program's input into `input`, and starts it. */
-static int start_with_input(const struct context *context, const struct notification_job *job,
+/* Writes the standard input of the notification program into `input`, and starts the program. */
+static int start_program_with_input(const struct context *context, const struct notification_job *job,
                             struct buffer *input, const struct child_ops *ops, void *ud, struct child **ret)
 {
     const struct notice *notice = job->notice;
@@ -170,7 +170,7 @@ int notification_program_start(const struct context *context, const struct notif
     if (!input.bytes) {
         return -ENOMEM;
     }
-    int err = start_with_input(context, job, &input, ops, ud, ret);
+    int err = start_program_with_input(context, job, &input, ops, ud, ret);
     explicit_bzero(input.bytes, input.used); /* The URL of a webhook is a secret. */
     free(input.bytes);
     return err;

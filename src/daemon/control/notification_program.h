@@ -14,7 +14,7 @@
 #define NOTIFY_EXIT_REJECTED 2 /* The server has rejected the message, and a repetition will not help. */
 #define NOTIFY_EXIT_PARTIAL 3  /* Only some of the mail addresses have got the message. */
 
-/* Finds vipd-notify: beside the daemon as in the build directory, or else in ../libexec/vipd. */
+/* Finds vipd-notify in the directory of the daemon's executable, as after a build, or in ../libexec/vipd. */
 void notification_program_find(char ret_path[PATH_MAX]);
 
 struct notification_job

@@ -11,22 +11,28 @@
 #include "daemon/vip/hooks.h"
 
 #define RECEIVERS_FORMAT 2 /* From this format on, the table has receivers. */
-#define UNHELD_COUNT_FORMAT                                                                                  \
-    3 /* From this format on, it records how many VIPs a message has reported as down. */
+/* From this format version on, the table records how many VIPs a message has reported as down. */
+#define UNHELD_COUNT_FORMAT 3
 #define POLL_INTERVAL_MS 100u
 #define PROPOSE_INTERVAL_MS 1000
 #define REPORT_ARENA_BYTES 4096
-#define SURVEY_BUDGET_MS                                                                                     \
-    2u /* If the analysis of further failures takes longer, the message leaves it out.                       \
-        */
+/*
+ * The time limit for analysing which further node failures the cluster survives. If the analysis takes
+ * longer, the message leaves it out.
+ */
+#define SURVEY_BUDGET_MS 2u
 #define VIP_STATE_REASON_SIZE 192
 
-/* The gathering of events into one message. */
-#define GATHER_QUIET_MS 1500u /* It ends after this long without an event, if no VIP is moving. */
+/* Events that follow each other closely are gathered into one message. */
+#define GATHER_QUIET_MS 1500u /* Gathering ends after this long without an event, if no VIP is moving. */
 #define GATHER_MAX_MS 10000u
-#define RECOVERY_POLL_MS 2000u /* VIPs that were reported as down can be held again without an event. */
+/* The interval of checks whether VIPs that were reported as down are up again, which may cause no event. */
+#define RECOVERY_POLL_MS 2000u
 
-/* After BURST_MESSAGES within BURST_WINDOW_MS, each further message gathers for BURST_GATHER_MS. */
+/*
+ * After BURST_MESSAGES messages within BURST_WINDOW_MS, events are gathered for BURST_GATHER_MS before each
+ * further message.
+ */
 #define BURST_MESSAGES 6
 #define BURST_WINDOW_MS 600000u
 #define BURST_GATHER_MS 60000u
@@ -42,12 +48,15 @@ struct receiver_state
     struct notifications *notifications;
     uint64_t created_index; /* identifies the receiver in this slot; 0 if there is none */
 
-    /* The update that the table does not have yet. Its `what` is DELIVERY_NONE if there is none. */
+    /*
+     * The change of the receiver's delivery state that still has to be committed to the table. Its `what` is
+     * DELIVERY_NONE if there is none.
+     */
     struct delivery_item update;
     uint64_t proposed_ms;
 
     /* The gathering of the next message. */
-    uint64_t n_events_seen;  /* the position in the history */
+    uint64_t n_events_seen;  /* how many events of the table's history have been examined */
     uint64_t first_event_ms; /* 0 while nothing is being gathered */
     uint64_t last_event_ms;
     uint64_t next_recovery_poll_ms;
@@ -56,7 +65,7 @@ struct receiver_state
 
     /* The delivery of the current message. */
     struct child *child;
-    uint64_t foreign_since_ms; /* when this node first saw that another one has begun the message */
+    uint64_t foreign_since_ms; /* when this node first saw that a former leader had begun the message */
     uint32_t n_failures;
     uint64_t first_failure_ms;
     uint64_t next_attempt_ms;
@@ -72,9 +81,13 @@ struct notifications
     const struct members *members;
     struct view_source *view;
     uint64_t next_poll_ms;
-    int next_receiver; /* A message about thousands of VIPs takes time, so one poll makes at most one. */
+    /*
+     * The receiver at which the next poll continues. One poll composes at most one message, because a
+     * message about thousands of VIPs takes time.
+     */
+    int next_receiver;
     bool is_vip_moving;
-    uint64_t is_vip_moving_until_ms; /* The previous field is valid until then. */
+    uint64_t is_vip_moving_until_ms; /* `is_vip_moving` is cached until this time. */
     char notify_path[PATH_MAX];
     struct receiver_state receivers[RECEIVERS_MAX];
 };
@@ -86,8 +99,11 @@ static const struct receiver *get_receiver(const struct receiver_state *state)
     return &notifications->context->table->receivers[state - notifications->receivers];
 }
 
-/* Sets the update about the receiver's current message, which keeps its count of VIPs that are down. */
-static void set_update(struct receiver_state *state, enum delivery what)
+/*
+ * Records `what` as the new delivery state of the receiver's current message, to be committed to the table.
+ * The message's count of VIPs that are down is kept.
+ */
+static void set_pending_delivery_update(struct receiver_state *state, enum delivery what)
 {
     const struct receiver *receiver = get_receiver(state);
 
@@ -99,14 +115,16 @@ static void set_update(struct receiver_state *state, enum delivery what)
 
 /* ---------------------------------------------------------------- The gathering of events */
 
-static bool is_in_burst(const struct receiver_state *state, uint64_t now_ms)
+static bool is_message_rate_limited(const struct receiver_state *state, uint64_t now_ms)
 {
     uint64_t oldest_ms = state->message_ms[state->n_messages % BURST_MESSAGES];
 
     return state->n_messages >= BURST_MESSAGES && now_ms - oldest_ms < BURST_WINDOW_MS;
 }
 
-/* The scan of all VIPs is cached for one poll interval. A VIP that no node can hold does not count as moving.
+/*
+ * Returns whether any VIP is moving between nodes. A VIP that no node can hold does not count. The result is
+ * cached for one poll interval, because all VIPs are scanned.
  */
 static bool is_any_vip_moving(struct notifications *notifications, uint64_t now_ms)
 {
@@ -138,7 +156,10 @@ static struct notice_due find_due_message(const struct receiver_state *state)
     return due;
 }
 
-/* Notes the new events of the history. Returns whether one of them is a test for this receiver. */
+/*
+ * Marks the new events in the table's history as seen, and starts or prolongs the gathering. Returns whether
+ * one of them is a request to send a test message to this receiver.
+ */
 static bool note_new_events(struct receiver_state *state, uint64_t now_ms)
 {
     const struct table *table = state->notifications->context->table;
@@ -157,8 +178,8 @@ static bool note_new_events(struct receiver_state *state, uint64_t now_ms)
     return has_test;
 }
 
-/* Starts a gathering if VIPs that the last message has reported as down are held again. */
-static void poll_for_recovery(struct receiver_state *state, uint64_t now_ms)
+/* Starts to gather a message if VIPs that the last message has reported as down are up again. */
+static void poll_for_recovered_vips(struct receiver_state *state, uint64_t now_ms)
 {
     if (get_receiver(state)->unheld == 0 || now_ms < state->next_recovery_poll_ms ||
         state->notifications->context->table->format < UNHELD_COUNT_FORMAT) {
@@ -171,19 +192,19 @@ static void poll_for_recovery(struct receiver_state *state, uint64_t now_ms)
     }
 }
 
-/* Follows the history. Returns whether the gathered events should become a message now. */
+/* Checks the table's history for new events. Returns whether the gathered events should be sent now. */
 static bool gather_events(struct receiver_state *state, uint64_t now_ms)
 {
     if (note_new_events(state, now_ms)) {
         return true;
     }
     if (state->first_event_ms == 0) {
-        poll_for_recovery(state, now_ms);
+        poll_for_recovered_vips(state, now_ms);
     }
     if (state->first_event_ms == 0) {
         return false;
     }
-    if (is_in_burst(state, now_ms)) {
+    if (is_message_rate_limited(state, now_ms)) {
         return now_ms >= state->first_event_ms + BURST_GATHER_MS;
     }
     if (now_ms >= state->first_event_ms + GATHER_MAX_MS) {
@@ -193,13 +214,15 @@ static bool gather_events(struct receiver_state *state, uint64_t now_ms)
            !is_any_vip_moving(state->notifications, now_ms);
 }
 
-/* Makes the update that begins a message about the gathered events, or skips them if none is for the
- * receiver. */
-static void close_gathering(struct receiver_state *state, uint64_t now_ms)
+/*
+ * Ends the gathering, and prepares the table update that begins a message about the gathered events. If none
+ * of them concerns the receiver, the update marks them as skipped.
+ */
+static void finish_gathering_events(struct receiver_state *state, uint64_t now_ms)
 {
     struct notice_due due = find_due_message(state);
 
-    set_update(state, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
+    set_pending_delivery_update(state, due.any ? DELIVERY_BEGINS : DELIVERY_SKIPS);
     state->update.end = state->notifications->context->table->n_history;
     state->update.unheld = due.unheld;
     state->first_event_ms = 0;
@@ -233,7 +256,7 @@ static void record_failed_attempt(struct receiver_state *state, bool is_rejected
     log_write(gives_up ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"",
               get_receiver(state)->name, state->n_failures, LOG_QUOTED(state->error));
     if (gives_up) {
-        set_update(state, DELIVERY_LOST);
+        set_pending_delivery_update(state, DELIVERY_LOST);
         TEXT_COPY(state->update.why, state->error);
     }
 }
@@ -242,7 +265,7 @@ static void record_delivery(struct receiver_state *state, const char *output)
 {
     const char *name = get_receiver(state)->name;
 
-    set_update(state, DELIVERY_DONE);
+    set_pending_delivery_update(state, DELIVERY_DONE);
     state->pending_addresses = 0;
     state->n_failures = 0;
     if (output[0] != '\0') {
@@ -303,8 +326,10 @@ static void attempt_delivery(struct receiver_state *state)
     }
 }
 
-/* A message that a former leader has begun may already be out. Returns whether that node could still report
- * so. */
+/*
+ * Returns whether to wait before sending a message that a former leader has begun. That node may have
+ * delivered the message already, and gets some time to report that.
+ */
 static bool must_await_former_leader(struct receiver_state *state, uint64_t now_ms)
 {
     const struct context *context = state->notifications->context;
@@ -321,7 +346,10 @@ static bool must_await_former_leader(struct receiver_state *state, uint64_t now_
            now_ms < state->foreign_since_ms + NOTIFICATION_TIMEOUT_MS;
 }
 
-/* Takes the next step for one receiver. Returns whether that was an expensive one. */
+/*
+ * Gathers events for one receiver, or attempts a delivery to it. Returns whether it has done expensive work,
+ * which is to end a gathering or to compose a message.
+ */
 static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
 {
     const struct table *table = state->notifications->context->table;
@@ -342,13 +370,15 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
         if (!gather_events(state, now_ms)) {
             return false;
         }
-        close_gathering(state, now_ms);
+        finish_gathering_events(state, now_ms);
         return true;
     }
     if (notice_has_test_event(table, receiver, MAX(state->n_events_seen, state->n_events_hurried),
                               table->n_history)) {
-        /* Somebody may have repaired the receiver, and is waiting. The test itself gets its own message
-         * later. */
+        /*
+         * A new test request triggers an immediate retry: the user may have repaired the receiver, and is
+         * waiting. The test itself gets its own message later.
+         */
         state->next_attempt_ms = now_ms;
         state->n_events_hurried = table->n_history;
     }
@@ -361,8 +391,8 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
 
 /* ---------------------------------------------------------------- Updates of the table */
 
-/* Returns whether the table has the receiver's update, or has moved on so that it will never take it. */
-static bool is_update_settled(const struct receiver_state *state)
+/* Returns whether state->update need not be proposed any more, because the table has it or it is obsolete. */
+static bool is_update_applied_or_obsolete(const struct receiver_state *state)
 {
     const struct receiver *receiver = get_receiver(state);
     const struct delivery_item *update = &state->update;
@@ -386,7 +416,7 @@ static bool is_update_settled(const struct receiver_state *state)
 }
 
 /* Proposes the updates of all receivers as one command. */
-static void propose_updates(struct notifications *notifications, uint64_t now_ms)
+static void propose_delivery_updates(struct notifications *notifications, uint64_t now_ms)
 {
     struct command command = {.type = COMMAND_DELIVERY,
                               .at_ms = daemon_wall_ms(),
@@ -396,7 +426,7 @@ static void propose_updates(struct notifications *notifications, uint64_t now_ms
         if (state->update.what == DELIVERY_NONE) {
             continue;
         }
-        if (is_update_settled(state)) {
+        if (is_update_applied_or_obsolete(state)) {
             state->update = (struct delivery_item){.what = DELIVERY_NONE};
             state->proposed_ms = 0;
             notifications->next_poll_ms = 0;
@@ -420,7 +450,7 @@ static void report_deliveries_to_leader(struct notifications *notifications, uin
 {
     FOR_ALL(state, notifications->receivers) {
         const struct delivery_item *update = &state->update;
-        if (update->what != DELIVERY_DONE || is_update_settled(state)) {
+        if (update->what != DELIVERY_DONE || is_update_applied_or_obsolete(state)) {
             state->update.what = DELIVERY_NONE;
             continue;
         }
@@ -454,7 +484,7 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
         return;
     }
     struct receiver_state *state = &notifications->receivers[slot];
-    set_update(state, DELIVERY_DONE);
+    set_pending_delivery_update(state, DELIVERY_DONE);
     state->update.unheld = (uint32_t)MIN(value_get_uint(request->args, "unheld", 0), VIPS_MAX);
 }
 
@@ -483,10 +513,13 @@ void notifications_poll(struct notifications *notifications)
     }
     notifications->next_receiver = 0;
     notifications->next_poll_ms = now_ms + POLL_INTERVAL_MS;
-    propose_updates(notifications, now_ms);
+    propose_delivery_updates(notifications, now_ms);
 }
 
-/* Returns false if this node does not lead, and so knows nothing about the deliveries. */
+/*
+ * Fills in the failed attempts, the last error and the time of the next attempt for one receiver. Returns
+ * false if this node is not the leader, and so knows nothing about deliveries.
+ */
 static bool get_delivery_state(const void *ud, int slot, struct api_delivery_state *ret)
 {
     const struct notifications *notifications = ud;

@@ -31,7 +31,7 @@ void notifications_poll(struct notifications *notifications);
 void notifications_receive_report(struct notifications *notifications, uint64_t from,
                                   const struct control_request *request);
 
-/* Returns the callback through which answers read the state of deliveries. */
+/* Returns the callback through which the API (api/) reads the state of deliveries. */
 struct api_notices notifications_describe(const struct notifications *notifications);
 
 #endif

@@ -1,10 +1,12 @@
 #ifndef VIPD_DAEMON_CONTROL_REQUESTS_H
 #define VIPD_DAEMON_CONTROL_REQUESTS_H
 
-/* Serves clients' requests from the control socket and from other nodes (docs/design/control-protocol.md).
+/*
+ * Serves clients' requests from the control socket and from other nodes (docs/design/control-protocol.md).
  *
- * The module decides which node answers a call, drives the calls that wait, and owns the other modules of
- * control/ that work on calls. */
+ * A request in progress is called a call (struct call). This module decides which node answers a call,
+ * resumes the calls that are waiting, and owns the other modules of control/ that work on calls.
+ */
 
 #include "daemon/cluster/bootstrap.h"
 #include "daemon/cluster/credentials.h"
@@ -37,8 +39,10 @@ struct requests_deps
 struct requests *requests_new(const struct context *context, const struct requests_deps *deps);
 void requests_free(struct requests *requests);
 
-/* Opens the control socket. While the node has no id, every client is only told what it is waiting for.
- * Returns 0, or a negative errno that has been logged. */
+/*
+ * Opens the control socket. While the node has no id, every request is only answered with what the node is
+ * waiting for. Returns 0, or a negative errno that has been logged.
+ */
 NODISCARD int requests_listen(struct requests *requests);
 
 /* Closes the control socket. */
@@ -47,13 +51,15 @@ void requests_stop_listening(struct requests *requests);
 /* Closes the control socket, and ends all calls without an answer. */
 void requests_close(struct requests *requests);
 
-/* Has the waiting calls polled in the loop's next iteration. */
+/* Schedules a check of all waiting requests for the event loop's next iteration. */
 void requests_poll(struct requests *requests);
 
 /* Starts a call for a request that another node has forwarded. */
 void requests_forwarded(struct requests *requests, uint64_t from, const void *data, size_t len);
 
-/* Starts a call for the request of a host with an invitation. The arguments are those of peers_ops.guest. */
+/*
+ * Starts to process the join request of a host with an invitation. The arguments are as in peers_ops.guest.
+ */
 void requests_from_guest(struct requests *requests, uint64_t guest, const struct addr *from, uint64_t until_s,
                          const void *data, size_t len);
 
@@ -66,22 +72,33 @@ void requests_peer_disconnected(struct requests *requests, uint64_t id);
 /* Ends or repeats the calls that depended on the previous leader. */
 void requests_leader_changed(struct requests *requests);
 
-/* Records the log index of the command that the call with this token has proposed. 0 means that Raft rejected
- * it. */
+/*
+ * Records the log index at which the command of the request with this token was appended. The index is 0 if
+ * Raft rejected the command.
+ */
 void requests_proposed(struct requests *requests, uint64_t token, uint64_t index);
 
-/* Executes ACT_REPLY: the core has decided the outcome of a change without a log entry. */
+/*
+ * Executes ACT_REPLY: answers a change request that the ownership state machine has decided without a log
+ * entry.
+ */
 void requests_decided(struct requests *requests, uint64_t token, const struct outcome *outcome);
 
-/* Answers the call that has proposed the entry at `index`. `request` is the id that the applied command
- * carries. */
+/*
+ * Answers the request whose command was appended at `index`, now that this entry is applied. `request` is
+ * the request id in the applied command; if it differs, another leader has replaced the entry, and the
+ * request is tried again.
+ */
 void requests_applied(struct requests *requests, uint64_t index, uint64_t request,
                       const struct outcome *outcome);
 
 /* Continues the calls that wait for a read round up to `round`. */
 void requests_round_confirmed(struct requests *requests, uint64_t round);
 
-/* Answers the clients that wait for the removal of this very node, which the leader no longer talks to. */
+/*
+ * Answers the clients that wait for this node's own removal from the cluster. The leader cannot confirm the
+ * removal to them, because it no longer communicates with this node.
+ */
 void requests_node_removed(struct requests *requests);
 
 #endif

@@ -1,8 +1,13 @@
 #ifndef VIPD_DAEMON_CONTROL_VIEW_H
 #define VIPD_DAEMON_CONTROL_VIEW_H
 
-/* Collects the data from which api/ makes its answers: the table, the core, and what the modules know about
- * this node. It also sends the leader what only this node can know, and keeps such reports of other nodes. */
+/*
+ * Collects the view (struct api_view), which is the data from which api/ builds its answers: the cluster
+ * table, the ownership state machine, and what the modules know about this node.
+ *
+ * The module also sends the leader the diagnostics that only this node can know, and stores those that other
+ * nodes send.
+ */
 
 #include "api/api.h"
 #include "api/events/notices.h"
@@ -44,27 +49,32 @@ struct view_deps
 struct view_source *view_source_new(const struct context *context, const struct view_deps *deps);
 void view_source_free(struct view_source *source);
 
-/* Sets the callback through which answers read the state of notifications. */
+/* Sets the callback through which the API (api/) reads the state of notifications. */
 void view_set_notifications(struct view_source *source, struct api_notices notifications);
 
-/* Returns the current view. It points into the module, and is valid until the next view is made. `local` says
- * that no leader has confirmed this node's table. */
+/*
+ * Returns the current view. It points into this module's memory, and is valid until the next view is made.
+ * `local` says that no leader has confirmed this node's table to be current.
+ */
 struct api_view view_make(struct view_source *source, bool local);
 
-/* Returns a view that also has those findings about this node that take longer to collect. */
+/*
+ * Returns a view like view_make(), plus the diagnostics that take longer to collect: a VIP address that
+ * another program has added here, and a routing rule of the host that could not be copied for a VIP.
+ */
 struct api_view view_make_with_findings(struct view_source *source, bool local);
 
 /* Continues the analysis of which single node failure the cluster survives, for up to `budget_ms`.
  * Returns whether the analysis is complete. */
 bool view_advance_survey(struct view_source *source, const struct api_view *view, uint32_t budget_ms);
 
-/* Returns the pages of the answers' scratch memory to the kernel. */
+/* Returns the scratch memory that is used for building answers to the kernel. */
 void view_release_scratch(struct view_source *source);
 
-/* Sends this node's findings to the leader if they have changed, or have not been sent for a while. */
+/* Sends this node's diagnostics to the leader if they have changed, or have not been sent for a while. */
 void view_send_report(struct view_source *source);
 
-/* Stores the encoded request "node.report" of another node. */
+/* Stores the diagnostics that another node has sent in the encoded request "node.report". */
 void view_store_report(struct view_source *source, uint64_t from, const void *bytes, size_t len);
 
 #endif

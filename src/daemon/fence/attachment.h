@@ -1,7 +1,9 @@
 #ifndef VIPD_DAEMON_FENCE_ATTACHMENT_H
 #define VIPD_DAEMON_FENCE_ATTACHMENT_H
 
-/* Attaches the packet fence and the programs of services to the interfaces, and keeps them there.
+/*
+ * Attaches the eBPF programs of the packet fence and of load-balanced services to the interfaces, and keeps
+ * them attached.
  *
  * The fence goes on every interface, not only on those that carry VIPs, because Linux answers for an address
  * on all of them. One pass over the interfaces is called a round. Without a fence this module does nothing.
@@ -20,8 +22,10 @@ struct attachment_ops
     void (*coverage_changed)(void *ud);
 };
 
-/* Takes over the programs of an earlier process that systemd has kept. The process must still have its
- * privileges. */
+/*
+ * Takes over the eBPF programs of an earlier vipd process, whose descriptors systemd has kept. Call it
+ * before this process drops its privileges.
+ */
 void attachment_inherit(void);
 
 struct attachment *attachment_new(const struct context *context, const struct fence_map *map,
@@ -29,35 +33,42 @@ struct attachment *attachment_new(const struct context *context, const struct fe
                                   void *ud);
 void attachment_free(struct attachment *attachment);
 
-/* Waits for a running round. The programs stay attached. */
+/* Waits until a running pass over the interfaces has ended. The eBPF programs stay attached. */
 void attachment_close(struct attachment *attachment);
 
-/* Makes the first round on the event loop, which replaces the fence of an earlier process. The fence's map
- * must have the table's VIPs by then. */
+/*
+ * Makes the first pass over the interfaces, on the event loop. It replaces the packet fence of an earlier
+ * process. The fence's map must have the table's VIPs by then.
+ */
 void attachment_begin(struct attachment *attachment);
 
-/* Starts a round on a worker thread. It visits new interfaces and those that carry VIPs and, with
- * `checks_others`, some of the remaining ones. Before attachment_begin() it does nothing. */
+/*
+ * Starts a pass over the interfaces on a worker thread. It visits new interfaces and those that carry VIPs
+ * and, with `checks_others`, some of the remaining ones. Before attachment_begin() it does nothing.
+ */
 void attachment_start_round(struct attachment *attachment, bool checks_others);
 
-/* Starts a round that visits every interface, because there are new programs to attach. */
+/* Starts a pass over all interfaces, because there are new eBPF programs to attach. */
 void attachment_start_full_round(struct attachment *attachment);
 
-/* Sets the programs of services that later rounds attach. NULL means that there are none. */
+/* Sets the load balancer's eBPF programs, which later passes attach. NULL means that there are none. */
 void attachment_set_balance(struct attachment *attachment, struct balance *balance);
 
-/* Returns whether a round is running. */
+/* Returns whether a pass over the interfaces is running. */
 bool attachment_is_busy(const struct attachment *attachment);
 
-/* Returns whether the last round found the fence in force on the interface. With `fence: addresses` that is
- * true of every interface, and with a refused fence of none. Before attachment_begin() it is about the fence
- * of an earlier process. */
+/*
+ * Returns whether the last pass found the packet fence in force on the interface.
+ *
+ * With `fence: addresses` the result is always true. If the kernel has refused the fence, it is always
+ * false. Before attachment_begin() the result describes the fence of an earlier process.
+ */
 bool attachment_covers(const struct attachment *attachment, const char *dev);
 
-/* Returns whether the last round attached the current programs of services. */
+/* Returns whether the last pass over the interfaces attached the load balancer's current eBPF programs. */
 bool attachment_serves(const struct attachment *attachment);
 
-/* Returns what the last round found wrong on an interface that carries VIPs, or "". */
+/* Returns the error that the last pass found on an interface that carries VIPs, or "". */
 const char *attachment_last_error(const struct attachment *attachment);
 
 #endif

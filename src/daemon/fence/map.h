@@ -15,10 +15,13 @@ struct fence_map;
 struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report);
 void fence_map_free(struct fence_map *map);
 
-/* Loads the fence without attaching it, so the programs of an earlier process stay in force. If the kernel
- * refuses the fence, a node that `is_member` records the fault and goes on without it.
+/*
+ * Loads the packet fence without attaching it, so the eBPF programs of an earlier process stay in force. If
+ * the kernel refuses the fence and the node is already a cluster member (`is_member`), the node records the
+ * fault and goes on without a fence.
  *
- * Returns 0, or a negative errno that has been logged. */
+ * Returns 0, or a negative errno that has been logged.
+ */
 NODISCARD int fence_map_open(struct fence_map *map, bool is_member);
 
 /* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. */
@@ -33,14 +36,19 @@ bool fence_map_is_locked(const struct fence_map *map);
 /* Returns whether the fence of an earlier process is attached to every interface that can have one. */
 NODISCARD bool fence_map_earlier_is_everywhere(void);
 
-/* Removes the fence of an earlier process if this one has none, because it would block this one's VIPs. The
- * caller has removed or adopted the earlier addresses before. */
+/*
+ * Removes the packet fence of an earlier process if this process has no fence, because the old fence would
+ * block this process's VIPs. The caller must first remove or adopt the earlier process's addresses.
+ */
 void fence_map_remove_earlier(struct fence_map *map);
 
 /* Adds the addresses that an earlier process left in the kernel to the map, whether or not they are VIPs. */
 void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n);
 
-/* Returns the addresses that stay in the map although they are no VIPs, because the kernel still has them. */
+/*
+ * Returns the stray addresses: those that are not VIPs, but stay in the fence's map because they are still
+ * on an interface.
+ */
 const struct addr *fence_map_strays(const struct fence_map *map, uint32_t *ret_n);
 
 /* Removes those stray addresses from the map that the kernel no longer has. */
@@ -52,20 +60,25 @@ uint32_t fence_map_count_ipv6(const struct fence_map *map);
 /* Writes the table's VIPs into the map. Returns whether any of them is new. */
 bool fence_map_table_changed(struct fence_map *map);
 
-/* Marks the VIPs from which this host may send: those that it owns, while their interfaces are up. This must
- * happen before a VIP is announced. */
+/*
+ * Marks in the fence's map which VIPs this host may use as a source address: the VIPs that it owns, while
+ * their interfaces are up. This must happen before a VIP is announced.
+ */
 void fence_map_update_senders(struct fence_map *map);
 
 /* Updates the map after the interface of a link-local VIP has appeared, disappeared or been replaced. */
 void fence_map_follow_interfaces(struct fence_map *map);
 
-/* Prepares the map for the addition of a VIP's address. */
+/* Records in the fence's map that the VIP's address is about to be added to an interface. */
 void fence_map_prepare_address(struct fence_map *map, int slot);
 
 /* Updates the map after this daemon or another program has added or removed the address. */
 void fence_map_address_changed(struct fence_map *map, const struct addr *addr);
 
-/* Stops the host from sending from an address that is on no interface any more, unless it owns that VIP. */
+/*
+ * Call this when an address is on no interface any more. The fence then stops this host from sending from
+ * that address, unless the node still owns the VIP.
+ */
 void fence_map_address_gone(struct fence_map *map, const struct addr *addr);
 
 #endif

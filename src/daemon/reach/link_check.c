@@ -8,7 +8,8 @@
 struct link_state
 {
     int16_t vip;         /* a VIP in the interface's subnet, or SLOT_NONE */
-    bool is_undecided;   /* At the last check, the report said neither that hosts reply nor that none does. */
+    /* At the last check, the interface was up and it was unknown whether hosts reply on it. */
+    bool is_undecided;
     uint32_t since_tick; /* Only replies after this tick count. */
 };
 
@@ -60,7 +61,7 @@ static bool has_node_replied(const struct link_check *check, int link, uint32_t 
     return reach_neighbours_any_node_replied(check->deps.neighbours, link, self, max_age_ticks);
 }
 
-static const char *name_link_state(bool is_answered, bool is_alone)
+static const char *format_hosts_reply_state(bool is_answered, bool is_alone)
 {
     if (is_answered) {
         return "yes";
@@ -72,12 +73,12 @@ static void report_link_state(struct link_check *check, const char *dev, bool is
 {
     if (own_report_set_link_answered(check->deps.own_report, dev, is_answered, is_alone)) {
         check->has_report_changed = true;
-        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev, name_link_state(is_answered, is_alone));
+        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev, format_hosts_reply_state(is_answered, is_alone));
     }
 }
 
 /* Returns whether any node or other host has replied on the interface since it came up. */
-static enum host_presence find_presence(const struct link_check *check, int link)
+static enum host_presence find_host_presence_on_link(const struct link_check *check, int link)
 {
     uint32_t age_ticks = reach_round_tick(check->deps.round) - check->links[link].since_tick;
 
@@ -87,8 +88,10 @@ static enum host_presence find_presence(const struct link_check *check, int link
     return reach_neighbours_find_any_host(check->deps.neighbours, link, (uint64_t)age_ticks * REACH_TICK_MS);
 }
 
-/* The kernel repeats ARP and ND for a silent neighbour only once a second. A request of vipd's own in each
- * tick finds an interface that works again sooner. */
+/*
+ * Sends an ARP request or neighbour solicitation to the next node in the VIP's subnet. The kernel repeats
+ * its own only once a second, so sending one in each tick notices sooner that the interface works again.
+ */
 static void solicit_next_node(struct link_check *check, const struct link *link, const struct addr *vip)
 {
     struct addr target;
@@ -101,7 +104,10 @@ static void solicit_next_node(struct link_check *check, const struct link *link,
     }
 }
 
-/* Checks one interface. Returns whether the other nodes are silent there. */
+/*
+ * Updates whether hosts reply on one interface, and probes other nodes there if that is due. Returns whether
+ * no other node has replied there recently.
+ */
 static bool check_link(struct link_check *check, int link)
 {
     const struct link *in_table = &reach_round_own_node(check->deps.round)->links[link];
@@ -113,8 +119,8 @@ static bool check_link(struct link_check *check, int link)
     if (reach_neighbours_follow_ifindex(check->deps.neighbours, link, ifindex)) {
         *state = (struct link_state){.vip = state->vip};
     }
-    bool is_up =
-        reported && reported->up; /* The table learns later than the report that an interface is down. */
+    /* The node's own report is used because the table learns only later that an interface is down. */
+    bool is_up = reported && reported->up;
     bool is_undecided = is_up && !reported->answered && reported->alone_ms == 0;
     bool has_come_up = is_undecided && !state->is_undecided;
     state->is_undecided = is_undecided;
@@ -126,7 +132,7 @@ static bool check_link(struct link_check *check, int link)
         return false;
     }
 
-    enum host_presence presence = find_presence(check, link);
+    enum host_presence presence = find_host_presence_on_link(check, link);
     if (presence != HOST_UNKNOWN) {
         report_link_state(check, in_table->name, presence == HOST_PRESENT, presence == HOST_ABSENT);
     }
@@ -166,6 +172,6 @@ const struct addr *link_check_run(struct link_check *check)
     if (n_silent == 0) {
         return NULL;
     }
-    /* The silent subnets take turns. */
+    /* If several subnets have no replies, successive calls return them in turn. */
     return context_vip_addr(check->context, vips_on_silent_links[tick / PROBE_TIMEOUT_TICKS % n_silent]);
 }

@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_REACH_LINK_CHECK_H
 #define VIPD_DAEMON_REACH_LINK_CHECK_H
 
-/* Decides for each interface of this node whether any host replies on it, and so whether VIPs may be placed
- * there. It probes the other nodes and, when those are silent, relies on the kernel's neighbours. */
+/*
+ * Decides for each interface of this node whether any host replies on it, and so whether VIPs may be placed
+ * there. It probes the other nodes and, if they do not reply, consults the kernel's neighbour table.
+ */
 
 #include "daemon/context.h"
 #include "daemon/own_report.h"
@@ -28,8 +30,10 @@ void link_check_free(struct link_check *check);
 /* Finds for each interface a VIP that could be on it. Interfaces without one are not checked. */
 void link_check_table_changed(struct link_check *check);
 
-/* Checks the interfaces that are due in this tick, and updates this node's report. Returns the address of a
- * VIP in a subnet where no node has replied lately, or NULL. */
+/*
+ * Checks the interfaces that are due in this tick, and updates this node's health report. Returns the
+ * address of a VIP in a subnet where no node has replied lately, or NULL.
+ */
 const struct addr *link_check_run(struct link_check *check);
 
 #endif

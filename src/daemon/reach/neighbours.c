@@ -29,14 +29,18 @@ struct neighbour_snapshot
     uint64_t taken_ms;
     unsigned n_links;
     unsigned ifindex[LINK_NAMES_MAX];
-    uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64]; /* The routes are searched only for these links. */
+    /* A bit set of the interfaces for which a default gateway is looked up in the routing table. */
+    uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64];
     struct neighbours entries;
-    struct resolve_list to_resolve; /* after this snapshot */
+    struct resolve_list to_resolve; /* the addresses to resolve again after this snapshot */
     struct resolve_list
         resolved; /* after the previous one, so this snapshot shows which of them have replied */
 };
 
-/* Reads the neighbour table. The input is the snapshot's links and the beginning of `to_resolve`. */
+/*
+ * The worker job that reads the kernel's neighbour table. Its input in `snapshot` is the list of interfaces
+ * and the first entries of `to_resolve`.
+ */
 struct snapshot_job
 {
     struct job job;
@@ -114,7 +118,10 @@ static void run_snapshot_job(void *data)
     if (job->err != 0) {
         return;
     }
-    /* The gateways come first, because a host without traffic may know no neighbour at all. */
+    /*
+     * Gateways are listed for resolution before other neighbours, because a host without traffic may have no
+     * neighbour entries at all.
+     */
     for (unsigned i = 0; i < snapshot->n_links; i++) {
         if (bitset_test(snapshot->may_have_gateway, (int)i) &&
             !has_recent_reply(snapshot, snapshot->ifindex[i], RESOLVE_AFTER_MS)) {
@@ -128,7 +135,7 @@ static void run_snapshot_job(void *data)
             resolve_list_add(&snapshot->to_resolve, &entry->addr);
         }
     }
-    /* After an error the kernel still resolves them by itself, only later. */
+    /* If this fails, the kernel still resolves these addresses again by itself, only later. */
     (void)!neighbours_ask_again(snapshot->to_resolve.addrs, snapshot->to_resolve.n);
 }
 
@@ -157,7 +164,10 @@ static void on_snapshot_taken(void *ud)
             link->n_empty_snapshots++;
         }
     }
-    /* After a stale snapshot, an old reply could not be told from none. */
+    /*
+     * If the previous snapshot is too old, its addresses do not count as resolved: a reply from that time
+     * would look like no reply.
+     */
     snapshot->resolved = is_previous_stale ? (struct resolve_list){0} : previous->to_resolve;
     snapshot->taken_ms = daemon_now_ms();
     neighbours->snapshot = *snapshot;

@@ -1,12 +1,15 @@
 #ifndef VIPD_DAEMON_REACH_NEIGHBOURS_H
 #define VIPD_DAEMON_REACH_NEIGHBOURS_H
 
-/* Tracks who replies on each interface of this node: other nodes, and the hosts in the kernel's neighbour
+/*
+ * Tracks who replies on each interface of this node: other nodes, and the hosts in the kernel's neighbour
  * table. If nobody does, it is this node that is cut off.
  *
- * While an address is silent, a worker thread takes a snapshot of the neighbour table and deletes its stale
- * entries. The loop then sends a packet to each of them, so the next snapshot shows who has replied to ARP or
- * ND. An interface is named by its position in this node's entry of the table. */
+ * While a probed address does not reply, a worker thread takes a snapshot of the neighbour table and deletes
+ * its stale entries. The loop then sends a packet to each of those neighbours, so the next snapshot shows
+ * who has replied to ARP or ND. The parameter `link` is an index into this node's list of interfaces in the
+ * cluster table.
+ */
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
@@ -35,7 +38,10 @@ void reach_neighbours_free(struct reach_neighbours *neighbours);
 /* Waits for a running snapshot, and drops it. */
 void reach_neighbours_close(struct reach_neighbours *neighbours);
 
-/* Forgets the replies on `link` if another interface now has that position. Returns whether it did. */
+/*
+ * Stores the kernel's interface index for `link`. If the index has changed, the recorded replies were on
+ * another interface, and are discarded. Returns whether it has changed.
+ */
 bool reach_neighbours_follow_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex);
 
 /* Returns the interface index that reach_neighbours_follow_ifindex() last got for `link`. */
@@ -44,7 +50,7 @@ unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int
 /* Records that the node has replied on `link` in this tick. */
 void reach_neighbours_note_reply(struct reach_neighbours *neighbours, int link, int node);
 
-/* Records that the node replies to ICMP echoes on `link`, so no firewall drops them. */
+/* Records that the node replies to ICMP echoes on `link`, which shows that no firewall drops them. */
 void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, int node);
 
 /* Returns the tick of the node's last reply on `link`, or 0. */
@@ -57,11 +63,14 @@ bool reach_neighbours_has_echoed(const struct reach_neighbours *neighbours, int 
 bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours, int link, int except,
                                        uint32_t max_age_ticks);
 
-/* Takes a snapshot of the neighbour table, at most once a second. The kernel then resolves `silent` again
- * and, on interfaces where nobody has replied, the gateway and earlier neighbours. */
+/*
+ * Takes a snapshot of the neighbour table, at most once a second. The kernel is then made to resolve the
+ * addresses in `silent` again. On interfaces where nobody has replied, it also resolves the gateway and the
+ * known neighbours again.
+ */
 void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent);
 
-/* Returns whether any host replies on `link`, by the snapshots of the last `within_ms`. */
+/* Returns whether any host replies on `link`, according to the snapshots of the last `within_ms`. */
 enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours *neighbours, int link,
                                                   uint64_t within_ms);
 
@@ -69,8 +78,11 @@ enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours 
 enum host_presence reach_neighbours_find_address(const struct reach_neighbours *neighbours,
                                                  const struct addr *addr);
 
-/* Adds to `silence` what the last snapshot shows about a silent VIP of the node `owner`: whether other hosts
- * reply on `link`, and whether the kernel has a MAC address for the VIP that is not the owner's. */
+/*
+ * Adds to `silence` what the last snapshot shows about a VIP of the node `owner` that does not reply:
+ * whether other hosts reply on `link`, and whether the kernel has a MAC address for the VIP that is not the
+ * owner's.
+ */
 void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
                                       const struct addr *vip, struct silence *silence);
 

@@ -14,7 +14,8 @@
 #define URGENT_PROBES_PER_TICK 48
 #define ROUTINE_PROBES_PER_TICK 4
 #define VIPS_SCANNED_PER_TICK 2048
-#define SUSPECT_OWNERS_MAX 8 /* owners of silent VIPs whose own addresses are probed at a time */
+/* The most owners of unresponsive VIPs whose own addresses are probed at a time. */
+#define SUSPECT_OWNERS_MAX 8
 #define LINK_PROOF_TICKS 50  /* For this long, another node's reply shows that this node is not cut off. */
 
 _Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_TICK + NODES_PROBED_PER_LINK +
@@ -46,16 +47,23 @@ struct prober
     int last_urgent_vip;
     int last_routine_vip;
 
-    /* While an address is silent, the prober finds out whether this node or the VIP's owner is at fault. */
+    /*
+     * The following fields serve to find out whether this node or the VIP's owner is at fault when an
+     * address does not reply.
+     */
     struct addr silent_addr;
     uint32_t diagnose_until_tick;
     uint32_t diagnosed_tick;
     unsigned n_suspects;
-    struct probe_target suspects[SUSPECT_OWNERS_MAX]; /* one silent VIP for each owner and address family */
-    struct probe_target last_resolved[NODES_MAX][2];  /* the last of those that the kernel resolved again */
+    /* One unresponsive VIP for each owner and address family. */
+    struct probe_target suspects[SUSPECT_OWNERS_MAX];
+    /* By owner and address family, the last of the `suspects` that the kernel was made to resolve again. */
+    struct probe_target last_resolved[NODES_MAX][2];
 
-    /* The tick of a node's last reply from its own address, by its interface, its slot and the address
-     * family. */
+    /*
+     * The tick at which each node last replied from its own address. The indexes are the position of that
+     * node's interface, the node's slot, and whether the family is IPv6.
+     */
     uint32_t owner_reply_ticks[LINK_NAMES_MAX][NODES_MAX][2];
     struct vip_probe_state vips[VIPS_MAX];
 };
@@ -78,18 +86,21 @@ static int find_owner_link(const struct table *table, const struct probe_target 
     return link ? (int)(link - table->nodes[target->node].links) : SLOT_NONE;
 }
 
-/* ---------------------------------------------------------------- The diagnosis of a silence */
+/* ---------------------------------------------------------------- Why an address does not reply */
 
-/* Starts or prolongs the probing of other hosts in the subnet of a silent address. */
-static void suspect_subnet(struct prober *prober, const struct addr *silent)
+/* Starts or prolongs the probing of other hosts in the subnet of an address that does not reply. */
+static void start_subnet_diagnosis(struct prober *prober, const struct addr *silent)
 {
     prober->diagnose_until_tick =
         reach_round_tick(prober->round) + PROBE_INTERVAL_TICKS + PROBE_TIMEOUT_TICKS;
     prober->silent_addr = *silent;
 }
 
-/* Queues a probe of the own address of a silent VIP's owner. Several silent VIPs of one owner take turns. */
-static void suspect_owner(struct prober *prober, const struct probe_target *target)
+/*
+ * Queues a probe of the node that owns an unresponsive VIP, at that node's own address. If several VIPs of
+ * one owner do not reply, they are chosen in turn.
+ */
+static void queue_owner_probe(struct prober *prober, const struct probe_target *target)
 {
     unsigned next_in_turn = (unsigned)prober->last_resolved[target->node][target->addr.family == 6].vip + 1;
 
@@ -108,7 +119,7 @@ static void suspect_owner(struct prober *prober, const struct probe_target *targ
     }
 }
 
-/* Probes the own address of a silent VIP's owner, preferably the one on the VIP's interface. */
+/* Probes the owner of an unresponsive VIP at its own address, preferably the one on the VIP's interface. */
 static void probe_owner_address(struct prober *prober, const struct probe_target *silent)
 {
     const struct node *owner = &prober->context->table->nodes[silent->node];
@@ -126,9 +137,11 @@ static void probe_owner_address(struct prober *prober, const struct probe_target
                                  false); /* An echo that cannot be sent counts as lost. */
 }
 
-/* Probes the owners of silent VIPs and other nodes in the subnet, and has the kernel resolve the silent VIPs.
+/*
+ * Collects evidence on why VIPs do not reply: probes their owners and other nodes in the subnet, and makes
+ * the kernel resolve the VIPs again by ARP or ND.
  */
-static void diagnose_silence(struct prober *prober)
+static void diagnose_unresponsive_vips(struct prober *prober)
 {
     uint32_t tick = reach_round_tick(prober->round);
     int link = reach_find_probe_interface(prober->context->table, reach_round_own_slot(prober->round),
@@ -156,7 +169,7 @@ static void diagnose_silence(struct prober *prober)
     }
 }
 
-static void log_silence(const struct prober *prober, int vip, const struct silence *silence)
+static void log_unresponsive_vip(const struct prober *prober, int vip, const struct silence *silence)
 {
     log_write(LOG_PROBE_SILENCE,
               "vip=%s other_hosts_reply=%s owner_replies=%s owner_replied_before=%s host_unreachable=%s "
@@ -166,11 +179,13 @@ static void log_silence(const struct prober *prober, int vip, const struct silen
               silence->other_mac ? "yes" : "no");
 }
 
-/* Reports a VIP that has not replied at all, if enough is known about the cause. `has_owner_replied` says
- * that the owner has replied to this kind of probe before.
+/*
+ * Records the result for a VIP that has replied to no probe, if enough is known about the cause.
+ * `has_owner_replied` says that the owner has replied to this kind of probe before.
  *
- * If a host still replies to ARP or ND for the VIP, a firewall may be dropping the probes. */
-static void report_silent_vip(struct prober *prober, const struct probe_target *target,
+ * If a host still replies to ARP or ND for the VIP, a firewall may be dropping the probes.
+ */
+static void report_unresponsive_vip(struct prober *prober, const struct probe_target *target,
                               bool has_owner_replied)
 {
     struct vip_probe_state *state = &prober->vips[target->vip];
@@ -181,7 +196,9 @@ static void report_silent_vip(struct prober *prober, const struct probe_target *
     if (presence == HOST_PRESENT) {
         state->is_unreachable = false;
     }
-    /* Only one VIP of each owner is resolved at a time, and it stands for the others. */
+    /*
+     * Only one VIP of each owner is resolved by ARP or ND at a time. Its result is used for the others too.
+     */
     const struct probe_target *resolved = &prober->last_resolved[target->node][is_ipv6];
     if (presence == HOST_UNKNOWN && find_vip_state(prober, resolved)) {
         presence = reach_neighbours_find_address(prober->neighbours, &resolved->addr);
@@ -197,7 +214,7 @@ static void report_silent_vip(struct prober *prober, const struct probe_target *
         .unfound = state->is_unreachable,
     };
     reach_neighbours_explain_silence(prober->neighbours, target->link, target->node, &target->addr, &silence);
-    log_silence(prober, target->vip, &silence);
+    log_unresponsive_vip(prober, target->vip, &silence);
     if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
         return; /* By the next timeout the kernel will have resolved the address again. */
     }
@@ -222,7 +239,7 @@ static void report_replying_vip(struct prober *prober, const struct probe_target
     enum reach result = REACH_ANSWERED;
 
     if (prober->vips[target->vip].claimed_by_other) {
-        suspect_owner(prober, target);
+        queue_owner_probe(prober, target);
     } else {
         reach_neighbours_note_reply(prober->neighbours, target->link, target->node);
     }
@@ -282,15 +299,15 @@ static void on_echo_timed_out(void *ud, const struct probe_target *target)
     }
     state->n_timeouts = (uint8_t)MIN(state->n_timeouts + 1, PROBE_TIMEOUTS_MAX);
     reach_round_schedule(prober->round, target->vip, 0, true);
-    suspect_subnet(prober, &target->addr);
-    suspect_owner(prober, target);
+    start_subnet_diagnosis(prober, &target->addr);
+    queue_owner_probe(prober, target);
     if (state->n_timeouts < PROBE_TIMEOUTS_MAX) {
         return;
     }
     if (!state->is_unreachable && reach_probes_start_tcp(prober->probes, target)) {
         return;
     }
-    report_silent_vip(prober, target,
+    report_unresponsive_vip(prober, target,
                       reach_neighbours_has_echoed(prober->neighbours, target->link, target->node));
 }
 
@@ -307,7 +324,7 @@ static void on_tcp_probe_finished(void *ud, const struct probe_target *target, b
         report_replying_vip(prober, target);
     } else {
         uint32_t reply_tick = reach_neighbours_last_reply(prober->neighbours, target->link, target->node);
-        report_silent_vip(prober, target, reply_tick != 0);
+        report_unresponsive_vip(prober, target, reply_tick != 0);
     }
 }
 
@@ -356,7 +373,7 @@ void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const
 
 /* ---------------------------------------------------------------- The schedule */
 
-/* Probes the VIP of another node, if this node is one of its probers. Returns whether it is. */
+/* Probes the VIP of another node, if this node is among those selected to probe it. Returns whether it is. */
 static bool probe_remote_vip(struct prober *prober, int slot)
 {
     const struct table *table = prober->context->table;
@@ -385,7 +402,7 @@ static bool probe_remote_vip(struct prober *prober, int slot)
     return true;
 }
 
-/* Returns whether the VIP was due and counts against the tick's limit on probes. */
+/* Probes or checks the VIP if it is due. Returns whether that counts against the tick's limit on probes. */
 static bool probe_vip_if_due(struct prober *prober, int slot)
 {
     const struct vip *vip = &prober->context->table->vips[slot];
@@ -436,7 +453,7 @@ static void probe_routine_vips(struct prober *prober)
     }
 }
 
-static void follow_table_changes(struct prober *prober)
+static void reset_state_of_moved_vips_and_links(struct prober *prober)
 {
     const struct table *table = prober->context->table;
 
@@ -453,7 +470,7 @@ static void follow_table_changes(struct prober *prober)
     }
 }
 
-static void run_tick(void *ud)
+static void run_prober_tick(void *ud)
 {
     struct prober *prober = ud;
 
@@ -462,12 +479,12 @@ static void run_tick(void *ud)
     }
     self_check_begin_tick(prober->self_check);
     reach_probes_poll(prober->probes);
-    follow_table_changes(prober);
+    reset_state_of_moved_vips_and_links(prober);
     const struct addr *in_silent_subnet = link_check_run(prober->link_check);
     if (in_silent_subnet) {
-        suspect_subnet(prober, in_silent_subnet);
+        start_subnet_diagnosis(prober, in_silent_subnet);
     }
-    diagnose_silence(prober);
+    diagnose_unresponsive_vips(prober);
     probe_urgent_vips(prober);
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
@@ -477,8 +494,8 @@ void prober_tick_if_due(struct prober *prober)
 {
     if (prober->is_open &&
         timer_remaining_ms(&prober->tick_timer) <= prober->context->table->timing.interval_ms / 2) {
-        timer_repeat(&prober->tick_timer, run_tick, REACH_TICK_MS, REACH_TICK_MS);
-        run_tick(prober);
+        timer_repeat(&prober->tick_timer, run_prober_tick, REACH_TICK_MS, REACH_TICK_MS);
+        run_prober_tick(prober);
     }
 }
 
@@ -529,7 +546,7 @@ bool prober_open(struct prober *prober)
         return false;
     }
     prober->is_open = true;
-    timer_repeat(&prober->tick_timer, run_tick, REACH_TICK_MS, REACH_TICK_MS);
+    timer_repeat(&prober->tick_timer, run_prober_tick, REACH_TICK_MS, REACH_TICK_MS);
     return true;
 }
 

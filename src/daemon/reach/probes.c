@@ -7,7 +7,10 @@
 #include "daemon/reach/self_check.h"
 #include "io/net/sockaddr.h"
 
-/* Probes on interfaces beyond EAGER_LINKS_MAX have their own ring, so they cannot displace those of VIPs. */
+/*
+ * The size of a second ring of echo probes, for probes of nodes on the interfaces after the first
+ * EAGER_LINKS_MAX. With their own ring they cannot overwrite the probes of VIPs.
+ */
 #define LINK_PROBES_MAX 512
 #define TCP_PROBES_MAX 16
 
@@ -38,7 +41,10 @@ struct reach_probes
     unsigned next_echo;
     unsigned next_link_echo;
     struct tcp_probe tcp[TCP_PROBES_MAX];
-    /* An echo's sequence number is its index. The two rings follow each other; the second has no timeouts. */
+    /*
+     * Two rings, one after the other: ECHO_PROBES_MAX entries, and then LINK_PROBES_MAX entries that never
+     * time out. An echo's sequence number is its index in this array.
+     */
     struct echo_probe echoes[ECHO_PROBES_MAX + LINK_PROBES_MAX];
 };
 
@@ -77,7 +83,7 @@ static void log_probe_event(const struct reach_probes *probes, const struct prob
 
 /* ---------------------------------------------------------------- Sending */
 
-/* Returns the sequence number of the oldest echo in the ring for that target. */
+/* Returns the sequence number for a new echo to `target`. It reuses the oldest entry of the target's ring. */
 static unsigned allocate_sequence_number(struct reach_probes *probes, const struct probe_target *target)
 {
     if (target->vip == SLOT_NONE && target->link >= EAGER_LINKS_MAX) {
@@ -134,8 +140,10 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
     return true;
 }
 
-/* Advances to the next slot of the table. Returns whether it has another node with an address in the VIP's
- * subnet, and then fills in that node and address. */
+/*
+ * Advances the round-robin cursor to the next node slot. Returns whether that slot has another node with an
+ * address in the VIP's subnet; `ret` then has that node and address.
+ */
 static bool try_next_node(struct reach_probes *probes, const struct addr *vip, struct probe_target *ret)
 {
     int slot = (int)(probes->next_node++ % NODES_MAX);
@@ -176,7 +184,10 @@ bool reach_probes_pick_node_address(struct reach_probes *probes, const struct ad
 
 /* ---------------------------------------------------------------- Replies and timeouts */
 
-/* Returns the probe to which an echo belongs, or NULL if the echo is too late or not one of this module. */
+/*
+ * Returns the probe to which an echo reply belongs. Returns NULL if the probe's entry has been reused since,
+ * or if this module did not send the echo.
+ */
 static struct echo_probe *match_echo(struct reach_probes *probes, const struct addr *from,
                                      const struct echo_tag *tag)
 {

@@ -9,15 +9,15 @@
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
 
-#define ECHO_PROBES_MAX 512 /* outstanding ones */
+#define ECHO_PROBES_MAX 512 /* the most echo probes that can be outstanding */
 #define NODES_PROBED_PER_LINK 3
 
-/* What a probe is about. */
+/* The destination of a probe: a VIP, or a node's own address. */
 struct probe_target
 {
     struct addr addr;
     int16_t vip;         /* SLOT_NONE if `addr` is the node's own address */
-    uint64_t move_index; /* of the VIP, when the probe was sent */
+    uint64_t move_index; /* log index of the VIP's last move when the probe was sent */
     int8_t node;         /* the VIP's owner, or the node that has `addr` */
     int16_t link;        /* this node's interface in the subnet of `addr` */
     int16_t
@@ -49,8 +49,10 @@ void reach_probes_free(struct reach_probes *probes);
 /* Closes the sockets of outstanding TCP probes. */
 void reach_probes_close(struct reach_probes *probes);
 
-/* Sends an echo. With `is_repeated` it also asks the other daemon to test its firewall (io/net/echo.h).
- * Returns whether the echo went out. */
+/*
+ * Sends an ICMP echo request. With `is_repeated`, the request also asks the vipd at the destination to test
+ * whether its host's firewall drops the reply (io/net/echo.h). Returns whether the request was sent.
+ */
 bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_target *target, bool is_repeated);
 
 /* Starts a TCP probe. Returns false if too many are outstanding, or if there is no route. */

@@ -29,7 +29,10 @@ struct reach_round *reach_round_new(const struct context *context)
     struct reach_round *round = daemon_alloc(sizeof *round);
 
     round->context = context;
-    /* The id is the pid, as with ping. Only the token in a reply shows whose probe it answers. */
+    /*
+     * The ICMP id is the pid, as with ping, and need not be unique. A reply is matched to its probe by the
+     * token that it carries.
+     */
     round->sockets[0] = (struct echo){.fd = -1, .family = 4, .id = (uint16_t)getpid(), .answers = true};
     round->sockets[1] = (struct echo){.fd = -1, .family = 6, .id = (uint16_t)getpid(), .answers = true};
     return round;
@@ -123,7 +126,7 @@ const uint64_t *reach_round_urgent_vips(const struct reach_round *round)
     return round->urgent_vips;
 }
 
-static const char *name_verdict(enum reach verdict)
+static const char *format_probe_result(enum reach verdict)
 {
     switch (verdict) {
     case REACH_UNKNOWN:
@@ -175,10 +178,10 @@ void reach_round_add_result(struct reach_round *round, int vip, enum reach resul
 {
     if (log_is_enabled(LOG_PROBE_VERDICT)) {
         log_write(LOG_PROBE_VERDICT, "vip=%s verdict=%s", round->context->table->vips[vip].name,
-                  name_verdict(result));
+                  format_probe_result(result));
     }
     if (round->n_results == RESULTS_MAX) {
-        return; /* The VIP's next probe gives another result. */
+        return; /* The result is dropped. The VIP's next probe gives another one. */
     }
     round->results[round->n_results++] = (struct asked_vip){
         .moved = round->vips[vip].move_index, .item = {.vip = (uint16_t)vip, .reach = (uint8_t)result}};

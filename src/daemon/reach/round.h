@@ -9,7 +9,8 @@
 
 #define REACH_TICK_MS 200
 #define PROBE_INTERVAL_TICKS 15 /* between two probes of a VIP that replies */
-#define PROBE_TIMEOUT_TICKS 5   /* for a reply; also the interval between probes of a silent VIP */
+/* The time to wait for a reply, and also the interval between probes of a VIP that does not reply. */
+#define PROBE_TIMEOUT_TICKS 5
 #define PROBE_TIMEOUTS_MAX 2    /* consecutive timeouts before a VIP is reported */
 #define OWN_PROOF_TICKS 25      /* For this long, a node's reply shows that it can reach this node's VIPs. */
 
@@ -32,7 +33,9 @@ void reach_round_close(struct reach_round *round);
  */
 bool reach_round_begin_tick(struct reach_round *round);
 
-/* Passes the tick's results to the core, whose heartbeats carry them to the leader. */
+/*
+ * Passes the tick's probe results to the ownership state machine, whose heartbeats carry them to the leader.
+ */
 void reach_round_end_tick(struct reach_round *round);
 
 /* Returns the number of the current tick. The first one is 1, so 0 can stand for "never". */
@@ -53,7 +56,7 @@ uint64_t reach_round_move_index(const struct reach_round *round, int vip);
 /* Returns whether the VIP has moved since the last call, and then schedules an urgent probe for it. */
 bool reach_round_follow_move(struct reach_round *round, int vip);
 
-/* Makes the VIP due in `delay_ticks`. Urgent VIPs come before the others. */
+/* Schedules the VIP's next probe in `delay_ticks`. VIPs with `is_urgent` are probed before the others. */
 void reach_round_schedule(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent);
 
 /* Returns whether the VIP's time for a probe has come. */

@@ -12,13 +12,19 @@
     6 /* unanswered resolutions, a second apart, before a gateway counts as silent                           \
        */
 #define GATEWAY_MAC_VALID_TICKS 50 /* The MAC address that a gateway has given is trusted this long. */
-#define DROPPED_REPLY_VALID_TICKS                                                                            \
-    150                 /* The next probe arrives sooner, unless thousands of VIPs are silent. */
-#define CLEAR_REPEATS 3 /* "The fault is gone" is reported this often, because heartbeats get lost. */
+/*
+ * How long a reply that this host's firewall has dropped counts as a fault. The next probe of the VIP
+ * arrives sooner, unless thousands of VIPs do not reply.
+ */
+#define DROPPED_REPLY_VALID_TICKS 150
+#define CLEAR_REPEATS 3 /* How many times the end of a fault is reported, because heartbeats can get lost. */
 #define CACHED_SUBNETS_PER_LINK 4
 #define ROUTED_VIPS_PER_TICK 8 /* Routers limit the rate of their own replies. */
-#define ECHO_FROM_OWN_ADDRESS                                                                                \
-    0x4000u /* The sequence number has this bit, ECHO_TO_ROUTER and the VIP's slot. */
+/*
+ * This bit marks an echo that is sent to a router from the node's own address, not from the VIP. The rest of
+ * the sequence number is ECHO_TO_ROUTER and the VIP's slot.
+ */
+#define ECHO_FROM_OWN_ADDRESS 0x4000u
 
 _Static_assert(VIPS_MAX <= ECHO_FROM_OWN_ADDRESS, "a VIP's slot fits below the flags of the sequence number");
 
@@ -31,7 +37,10 @@ struct own_vip_state
     uint8_t n_clears_to_send;
 };
 
-/* The result for all VIPs of one family that are on one interface and in the subnet of `probe_link`. */
+/*
+ * The cached result of find_reply_fault() for all VIPs of one address family that are on one interface and
+ * in the subnet of `probe_link`.
+ */
 struct cached_result
 {
     uint32_t tick; /* 0 if there is no result */
@@ -99,8 +108,10 @@ void self_check_note_dropped_reply(struct self_check *check, int vip)
 
 /* ---------------------------------------------------------------- The gateway to clients outside the subnet
  *
- * Two faults are detected. The gateway does not reply to ARP or ND, which may be so for all nodes. Or the
- * kernel has a static neighbour entry, and the gateway gives another MAC address. */
+ * Two faults are detected. In the first, the gateway does not reply to ARP or ND; that may affect all nodes.
+ * In the second, the kernel has a static neighbour entry for the gateway, but the gateway announces another
+ * MAC address.
+ */
 
 struct gateway_lookup
 {
@@ -121,8 +132,8 @@ static int look_up_gateway(void *arg)
     return neighbour_find((unsigned)hop->ifindex, &hop->via, &lookup->gateway);
 }
 
-/* Returns the state of that gateway. A new gateway replaces the oldest one. */
-static struct gateway_state *track_gateway(struct self_check *check, const struct next_hop *hop)
+/* Returns the state of the gateway `hop`. If the gateway is new, it takes the place of the oldest one. */
+static struct gateway_state *find_or_add_gateway(struct self_check *check, const struct next_hop *hop)
 {
     FOR_ALL(gateway, check->gateways) {
         if (gateway->hop.ifindex == hop->ifindex && addr_equal(&gateway->hop.via, &hop->via)) {
@@ -150,7 +161,10 @@ static enum reach check_unresolved_gateway(struct self_check *check, const struc
     return gateway->n_failures == GATEWAY_FAILURES_MAX ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
 }
 
-/* A static entry counts as right as long as the gateway does not contradict it. */
+/*
+ * Compares the gateway's static neighbour entry with the MAC address in the gateway's ARP or ND replies.
+ * Returns REACH_NO_GATEWAY if they differ, and REACH_UNKNOWN if they match or there is no recent reply.
+ */
 static enum reach check_static_gateway_entry(struct self_check *check, const struct gateway_state *gateway,
                                              const uint8_t static_mac[MAC_SIZE])
 {
@@ -173,7 +187,7 @@ static enum reach find_gateway_fault(struct self_check *check, const struct addr
     if (err != 0 || lookup.packet.hop.via.family == 0) {
         return REACH_UNKNOWN;
     }
-    struct gateway_state *gateway = track_gateway(check, &lookup.packet.hop);
+    struct gateway_state *gateway = find_or_add_gateway(check, &lookup.packet.hop);
     switch (lookup.gateway.is) {
     case NEIGHBOUR_NONE:
         return check_unresolved_gateway(check, gateway);
@@ -292,10 +306,11 @@ static bool check_vip_on_link(struct self_check *check, int vip)
 
 /* ---------------------------------------------------------------- A routed VIP
  *
- * BGP does not tell the sender of a route that it was rejected. So the owner sends its routers an echo from
- * the VIP, whose reply can only return by that route. If none returns, it also sends echoes from its own
- * address. Routers that reply only to those do not route the VIP. About routers that reply to neither,
- * nothing is known. */
+ * BGP does not tell the sender of a route that it was rejected. So the owner sends its routers an ICMP echo
+ * with the VIP as source address, and a reply can only return by that route. If none returns, the owner also
+ * sends echoes from its own address. A router that replies only to the latter does not route the VIP. If a
+ * router replies to neither, nothing is known about it.
+ */
 
 static uint64_t make_router_token(const struct self_check *check, int vip)
 {

@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_REACH_SELF_CHECK_H
 #define VIPD_DAEMON_REACH_SELF_CHECK_H
 
-/* Looks for reasons why the VIPs that this node holds could not reply: a missing route, a sysctl, a firewall,
- * a silent gateway, or routers that reject a BGP route. */
+/*
+ * Looks for reasons why the VIPs that this node holds could not reply: a missing route, a sysctl, a
+ * firewall, a gateway that does not answer ARP or ND, or routers that reject a BGP route.
+ */
 
 #include "daemon/context.h"
 #include "daemon/reach/neighbours.h"
@@ -25,7 +27,10 @@ void self_check_begin_tick(struct self_check *check);
 /* Forgets what is known about a VIP, because it has moved. */
 void self_check_forget_vip(struct self_check *check, int vip);
 
-/* Checks a VIP that this node owns. Returns whether that counts against the tick's limit on probes. */
+/*
+ * Checks whether a VIP that this node owns can reply to clients. Returns whether that counts against the
+ * tick's limit on probes.
+ */
 bool self_check_vip(struct self_check *check, int vip);
 
 /* Records that this host's firewall has dropped the VIP's reply to another node's probe. */

@@ -19,7 +19,7 @@ static uint8_t count_required_passes(const struct service_check *check, const st
     return (uint8_t)MAX(check->rise, n_passes);
 }
 
-static void update_reason(struct backend_health *health, const struct backend_result *result)
+static void update_verdict_reason(struct backend_health *health, const struct backend_result *result)
 {
     bool is_recovering = result->has_passed && health->damping.verdict == DAMPING_FAILS;
 
@@ -46,14 +46,14 @@ bool backend_health_add_result(struct backend_health *health, const struct servi
     }
     health->n_silent_runs = is_silence ? (uint8_t)MIN(health->n_silent_runs + 1, UINT8_MAX) : 0;
     if (is_silence && is_about_to_fail && health->n_silent_runs < rise) {
-        return false; /* A few silent runs do not interrupt a streak of refusals. */
+        return false; /* A few runs without a reply do not interrupt a streak of refused runs. */
     }
     if (damping->verdict == DAMPING_UNKNOWN) {
-        rise = 1; /* A new backend is waiting to be used. */
+        rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
     health->has_last_run_failed = !result->has_passed;
     bool has_changed = damping_result(damping, result->has_passed, check->fall, rise, result->now_ms);
-    update_reason(health, result);
+    update_verdict_reason(health, result);
     if (has_changed) {
         health->counters.changes++;
     }

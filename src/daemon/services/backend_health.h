@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_SERVICES_BACKEND_HEALTH_H
 #define VIPD_DAEMON_SERVICES_BACKEND_HEALTH_H
 
-/* Turns the results of a backend's health check into its verdict. The functions are pure. */
+/*
+ * Decides from the results of a backend's health check whether the backend counts as up or down, which is
+ * called its verdict. The functions do no I/O.
+ */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,18 +29,24 @@ struct backend_result
     const char *detail;
     int64_t now_ms;
 
-    /* A UDP port passes if the host does not refuse the datagram. But a host sends only about one refusal a
-     * second for all of its ports together (icmp_ratelimit). So the more of its ports fail, the more silent
-     * runs it takes to show that one of them listens again. */
+    /*
+     * This is true for a UDP port check, which passes if the host does not refuse the datagram with an ICMP
+     * error. But a host sends only about one such error a second for all of its ports together
+     * (icmp_ratelimit). So the more of its ports are closed, the more runs without an error it takes to show
+     * that one of them is open again.
+     */
     bool passes_by_silence;
     unsigned n_other_refused_ports;
 };
 
-/* Adds a result. Returns whether the verdict has changed. */
+/* Records the result of one run of the check. Returns whether the backend's verdict has changed. */
 bool backend_health_add_result(struct backend_health *health, const struct service_check *check,
                                const struct backend_result *result);
 
-/* Returns whether the last run was refused, or one of the last few before some silent ones. */
+/*
+ * Returns whether the backend's port was refused recently: either the last run failed, or the backend is
+ * down and only a few runs have passed since for lack of an ICMP error.
+ */
 bool backend_health_was_refused(const struct backend_health *health);
 
 #endif

@@ -8,7 +8,8 @@
 #include "table/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
-#define UNANSWERED_SHARE 3          /* Unanswered connections are reported if one in this many is one. */
+/* Unanswered connections are reported if they are at least 1/UNANSWERED_SHARE of the recent connections. */
+#define UNANSWERED_SHARE 3
 #define UDP_JITTER_PERCENT 25
 
 struct checked_backend
@@ -23,16 +24,24 @@ struct checked_backend
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
 
-    /* These are for a service in direct mode, whose backends must have its VIPs. */
+    /*
+     * The following fields are for a service in direct mode, whose backends must have the service's VIPs
+     * configured on their own interfaces.
+     */
     uint8_t vip;                 /* the position in the service of the VIP that is tested */
     bool checks_at_vip;          /* The check connects to that VIP, at the backend's MAC address. */
     struct check_run *vip_probe; /* a separate test of the VIP, for a check that makes no connection */
-    bool probes_own_address;     /* That test is at its second step. */
-    bool lacks_vip;              /* That test has found the VIP missing. */
+    /* The VIP has timed out, so `vip_probe` now tests the backend's own address. */
+    bool probes_own_address;
+    bool lacks_vip;              /* `vip_probe` has found that the backend lacks the VIP. */
 
     uint64_t counted_ms;
     uint64_t window_start_ms;
-    uint64_t flows_at_window[2]; /* the total of flows one to two windows ago, and at the window's start */
+    /*
+     * The backend's total count of flows at the start of the previous and of the current
+     * UNANSWERED_WINDOW_MS.
+     */
+    uint64_t flows_at_window[2];
 };
 
 struct checked_service
@@ -47,7 +56,11 @@ struct backends
     struct datapath *datapath;
     struct timer wake_timer;
     uint64_t table_changed;   /* table->changed as of the last poll */
-    uint64_t caught_up_index; /* Services that were created up to this index are not fresh. */
+    /*
+     * The last applied log index when this node caught up. Only services that are created later get
+     * `is_fresh`.
+     */
+    uint64_t caught_up_index;
     bool checks_any;
     int services_end; /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
@@ -70,7 +83,7 @@ static struct checked_backend *find_backend(const struct checked_service *servic
 
 /* ---------------------------------------------------------------- Results */
 
-/* Returns the kind of node check that carries out the service's check. */
+/* Maps the service's health check to the kind of check that io/check runs for it. */
 static enum check_kind choose_check_kind(const struct service *service)
 {
     switch (service->check.kind) {
@@ -108,7 +121,9 @@ static unsigned count_other_refused_ports(const struct checked_backend *backend)
     return n_refused;
 }
 
-/* Any event makes the dispatcher poll the services, which then write their maps. */
+/*
+ * Posts an empty event. After any event the dispatcher polls the services, which then write their eBPF maps.
+ */
 static void wake_dispatcher(void *ud)
 {
     const struct backends *backends = ud;
@@ -116,7 +131,7 @@ static void wake_dispatcher(void *ud)
     POST_EVENT(backends->context, EV_CONTINUE);
 }
 
-static void record_result(struct checked_backend *backend, bool has_passed, const char *detail)
+static void record_check_result(struct checked_backend *backend, bool has_passed, const char *detail)
 {
     struct backend_health *health = &backend->status.health;
     struct backend_result result = {.has_passed = has_passed,
@@ -141,16 +156,20 @@ static void record_result(struct checked_backend *backend, bool has_passed, cons
 
 /* ---------------------------------------------------------------- Backends in direct mode
  *
- * Such a backend must have the service's VIPs, which a check of its own address would not notice. So a check
- * that connects does so to a VIP, at the backend's MAC address.
+ * Such a backend must have the service's VIPs configured, and a check of its own address would not notice a
+ * missing VIP. So a TCP or HTTP check connects to a VIP instead, at the backend's MAC address.
  *
- * Other checks get a separate TCP probe of the VIP, which a host that has the VIP accepts or refuses. If that
- * probe times out and one of the backend's own address does not, the VIP is missing. If both time out, as
- * behind a firewall, that does not count against the backend. */
+ * Other checks get a separate TCP probe of the VIP, which a host that has the VIP accepts or refuses. If
+ * that probe times out, but a probe of the backend's own address does not, the VIP is missing. If both time
+ * out, as behind a firewall, that does not count against the backend.
+ */
 
-/* Selects a VIP of the backend's address family, of which a valid service has at least one. With `moves_on`
- * it is the next such VIP; otherwise the current one stays if it still fits. */
-static void select_vip(struct checked_backend *backend, bool moves_on)
+/*
+ * Sets backend->vip to the VIP that is tested next. It must have the backend's address family; a valid
+ * service has at least one such VIP. With `moves_on` the next such VIP is chosen. Otherwise the current one
+ * stays if it has that family.
+ */
+static void select_vip_to_test(struct checked_backend *backend, bool moves_on)
 {
     const struct service *service = get_service(backend);
     int first = moves_on ? backend->vip + 1 : backend->vip;
@@ -166,7 +185,7 @@ static void select_vip(struct checked_backend *backend, bool moves_on)
 }
 
 /* Returns the backend's address with `port` or, if that is 0, with the port at which it serves. */
-static struct endpoint make_endpoint(const struct checked_backend *backend, uint16_t port)
+static struct endpoint make_backend_endpoint(const struct checked_backend *backend, uint16_t port)
 {
     struct endpoint endpoint = backend->status.at;
 
@@ -183,7 +202,7 @@ static int redirect_to_vip(void *ud, const struct endpoint *own)
 {
     const struct checked_backend *backend = ud;
     const struct service *service = get_service(backend);
-    const struct endpoint at = make_endpoint(backend, backend->checks_at_vip ? service->check.port : 0);
+    const struct endpoint at = make_backend_endpoint(backend, backend->checks_at_vip ? service->check.port : 0);
     const struct endpoint vip = {
         .addr = *context_vip_addr(backend->backends->context, service->vips[backend->vip]), .port = at.port};
 
@@ -192,11 +211,13 @@ static int redirect_to_vip(void *ud, const struct endpoint *own)
 
 static void on_vip_probe_result(void *ud, bool has_passed, const char *detail);
 
-/* Probes the VIP from `own`, this host's address on the link. With NULL, it probes the backend's own address.
+/*
+ * Starts a TCP probe of the selected VIP at the backend. `own` is this host's address on the backend's link,
+ * and is the probe's source. If `own` is NULL, the backend's own address is probed instead.
  */
 static void start_vip_probe(struct checked_backend *backend, const struct addr *own)
 {
-    const struct endpoint at = make_endpoint(backend, 0);
+    const struct endpoint at = make_backend_endpoint(backend, 0);
     struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = backend->check.timeout_ms};
     const struct check_job job = {.spec = &spec, .own = own, .opening = redirect_to_vip};
 
@@ -219,7 +240,7 @@ static void on_vip_probe_result(void *ud, bool has_passed, const char *detail)
 }
 
 /* Returns this host's address on the backend's link, or NULL if the backend's VIPs are not to be tested. */
-static const struct addr *find_direct_source(const struct checked_backend *backend)
+static const struct addr *find_source_for_vip_test(const struct checked_backend *backend)
 {
     const struct context *context = backend->backends->context;
     const struct datapath *datapath = backend->backends->datapath;
@@ -244,17 +265,21 @@ static void on_check_result(void *ud, bool has_passed, const char *detail)
     if (backend->checks_at_vip) {
         lacks_vip = !has_passed && streq(detail, CHECK_SILENT);
         if (has_passed) {
-            select_vip(backend, true); /* The VIPs take turns, but one that is missing is tested again. */
+            /* The next run tests the next VIP. After a failure, the same VIP is tested again. */
+            select_vip_to_test(backend, true);
         }
     }
     if (lacks_vip) {
-        record_result(backend, false, "no answer at the VIP's address: is it on the backend's lo?");
+        record_check_result(backend, false, "no answer at the VIP's address: is it on the backend's lo?");
     } else {
-        record_result(backend, has_passed, detail);
+        record_check_result(backend, has_passed, detail);
     }
 }
 
-/* Translates the service's check for one backend. Returns whether the check makes a TCP connection. */
+/*
+ * Fills in `ret`, the check_spec that runs the service's health check against the backend at `at`. Returns
+ * whether the check makes a TCP connection.
+ */
 static bool make_check_spec(const struct service *service, const struct endpoint *at, struct check_spec *ret)
 {
     *ret = (struct check_spec){.kind = choose_check_kind(service), .timeout_ms = service->check.timeout_ms};
@@ -284,9 +309,9 @@ static void run_check(uv_timer_t *timer)
 {
     struct checked_backend *backend = timer->data;
     const struct context *context = backend->backends->context;
-    const struct endpoint checked = make_endpoint(backend, get_service(backend)->check.port);
-    const struct endpoint served = make_endpoint(backend, 0);
-    const struct addr *own = find_direct_source(backend);
+    const struct endpoint checked = make_backend_endpoint(backend, get_service(backend)->check.port);
+    const struct endpoint served = make_backend_endpoint(backend, 0);
+    const struct addr *own = find_source_for_vip_test(backend);
     struct check_spec spec;
 
     bool makes_connection = make_check_spec(get_service(backend), &checked, &spec);
@@ -294,14 +319,16 @@ static void run_check(uv_timer_t *timer)
     if (!own) {
         backend->lacks_vip = false;
     } else if (makes_connection) {
-        select_vip(backend, false);
+        select_vip_to_test(backend, false);
     } else if (!backend->vip_probe) {
-        select_vip(backend, !backend->lacks_vip);
+        select_vip_to_test(backend, !backend->lacks_vip);
         start_vip_probe(backend, own);
     }
     if (is_udp_port_check(backend)) {
-        /* Without jitter, the check of another port could always come first, and get all of the host's
-         * refusals. */
+        /*
+         * The interval gets jitter because a host limits the rate of its ICMP errors. Otherwise the check of
+         * another port could always come first, and get all of them.
+         */
         uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
         uv_timer_set_repeat(timer, backend->check.every_ms * percent / 100);
     }
@@ -335,7 +362,7 @@ static bool is_same_check(const struct service_check *a, const struct service_ch
            a->timeout_ms == b->timeout_ms && streq(a->target, b->target);
 }
 
-/* Adapts the check to the backend at that position of the service. */
+/* Updates a backend's check state and timer from the definition in service->backends[position]. */
 static void update_backend(struct checked_backend *backend, const struct service *service, int position)
 {
     struct backend_health *health = &backend->status.health;
@@ -343,7 +370,10 @@ static void update_backend(struct checked_backend *backend, const struct service
     bool takes_no_connections = is_removed || service->backends[position].draining;
 
     if (backend->takes_no_connections && !takes_no_connections) {
-        /* A backend that returns has most likely been restarted or replaced, so earlier results are void. */
+        /*
+         * A backend that is put back into service after a drain or removal has most likely been restarted or
+         * replaced, so its earlier results are discarded.
+         */
         health->damping = (struct damping){0};
         backend->backends->services[backend->service].status.is_fresh = false;
         uv_timer_stop(&backend->timer);
@@ -361,7 +391,7 @@ static void update_backend(struct checked_backend *backend, const struct service
     }
 }
 
-/* Returns NULL without memory. */
+/* Allocates the check state for one backend of a service. Returns NULL if there is no memory. */
 static struct checked_backend *create_backend(struct backends *backends, int service,
                                               const struct endpoint *at)
 {
@@ -384,7 +414,7 @@ static void destroy_backend(struct checked_backend *backend)
     handles_close(backend);
 }
 
-/* Checks the backends that the service now has. Those that it had before keep their results. */
+/* Starts and stops checks to match the service's current backends. Backends that stay keep their results. */
 static void update_service_backends(struct backends *backends, int slot, const struct service *service)
 {
     struct checked_service *checked = &backends->services[slot];
@@ -437,8 +467,8 @@ static const struct service *find_service_to_check(const struct context *context
     return NULL;
 }
 
-/* `service` is NULL if the slot is not to be checked. */
-static void update_service(struct backends *backends, int slot, const struct service *service)
+/* Starts, updates or stops the checks of the service in `slot`. If `service` is NULL, they are stopped. */
+static void update_service_checks(struct backends *backends, int slot, const struct service *service)
 {
     struct checked_service *checked = &backends->services[slot];
 
@@ -474,16 +504,19 @@ void backends_poll(struct backends *backends)
     for (int slot = 0; slot < MAX(backends->services_end, context->table->services_end); slot++) {
         const struct service *service = find_service_to_check(context, slot);
         backends->checks_any |= service != NULL;
-        update_service(backends, slot, service);
+        update_service_checks(backends, slot, service);
     }
     backends->services_end = context->table->services_end;
 }
 
 /* ---------------------------------------------------------------- Counts of flows */
 
-/* Some clients always vanish before the reply. Returns `n_unanswered` if that is a considerable share of the
- * recent flows, and otherwise 0. `n_flows` is the backend's total since the start. */
-static uint32_t filter_unanswered(struct checked_backend *backend, uint32_t n_unanswered, uint64_t n_flows,
+/*
+ * Returns `n_unanswered` if the unanswered connections are a considerable share of the backend's recent
+ * flows, and otherwise 0. A small share is normal, because some clients always vanish before the reply.
+ * `n_flows` is the backend's total since the start.
+ */
+static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uint32_t n_unanswered, uint64_t n_flows,
                                   uint64_t now_ms)
 {
     if (backend->window_start_ms == 0) {
@@ -504,7 +537,10 @@ void backends_store_count(struct backends *backends, const struct balance_count 
     struct checked_backend *backend = find_backend(checked, &count->at);
     uint64_t now_ms = daemon_now_ms();
 
-    /* A count that began before a drain says nothing about that drain. */
+    /*
+     * The count is valid only for the service's definition at the time when it began. A count that began
+     * before a backend was set to drain cannot show that the drain is complete.
+     */
     checked->status.counted_index = MIN(checked->status.changed_index, index);
     if (!backend) {
         return;
@@ -515,10 +551,13 @@ void backends_store_count(struct backends *backends, const struct balance_count 
     status->flows_per_s =
         status->is_counted && elapsed_ms > 0 ? (uint32_t)(n_new_flows * 1000 / elapsed_ms) : 0;
     status->n_open = count->open;
-    /* A repeated SYN makes a connection look new for two seconds. It stays counted while it has no reply. */
+    /*
+     * After a retransmitted SYN, the scan takes a connection for new, and not for unanswered, for two
+     * seconds. So a connection that was counted as unanswered stays counted until it has a reply.
+     */
     uint32_t n_still_unanswered = MIN(status->n_unanswered, count->awaiting);
     status->n_unanswered =
-        filter_unanswered(backend, MAX(count->unanswered, n_still_unanswered), count->total, now_ms);
+        ignore_few_unanswered_flows(backend, MAX(count->unanswered, n_still_unanswered), count->total, now_ms);
     status->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
     status->is_counted = true;
     backend->counted_ms = now_ms;

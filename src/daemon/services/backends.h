@@ -29,8 +29,8 @@ struct backend_status
 struct service_status
 {
     uint64_t created_index; /* 0 if this node does not check the service */
-    uint64_t changed_index; /* the definition that is being checked */
-    uint64_t counted_index; /* the definition that was in force when the flows were last counted */
+    uint64_t changed_index; /* log index of the service's definition that is being checked */
+    uint64_t counted_index; /* log index of the definition in force when the flows were last counted */
     bool is_fresh;          /* The service was created while this node was running. */
     uint8_t n_backends;
 };
@@ -52,7 +52,7 @@ bool backends_any_checked(const struct backends *backends);
 /* Returns which backends pass and which fail, by their positions in the table's current service. */
 struct service_health backends_health(const struct backends *backends, int service);
 
-/* Stores the flows of a backend. `index` is the last applied log index when the counting began. */
+/* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
 void backends_store_count(struct backends *backends, const struct balance_count *count, uint64_t index);
 
 /* Returns the status of the service in that slot. */

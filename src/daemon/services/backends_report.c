@@ -50,7 +50,7 @@ void backends_report_free(struct backends_report *report)
     free(report);
 }
 
-static enum api_backend_health translate_verdict(enum damping_verdict verdict)
+static enum api_backend_health convert_verdict_to_api_health(enum damping_verdict verdict)
 {
     switch (verdict) {
     case DAMPING_UNKNOWN:
@@ -63,14 +63,17 @@ static enum api_backend_health translate_verdict(enum damping_verdict verdict)
     abort();
 }
 
-/* A backend does not count as up before this node could forward to it. */
-static void describe_backend(const struct backends_report *report, const struct backend_status *status,
+/*
+ * Fills in the report about one backend. Even if its check passes, the backend is reported as unchecked
+ * until this node can forward to it.
+ */
+static void fill_backend_report(const struct backends_report *report, const struct backend_status *status,
                              struct api_backend_report *ret)
 {
     const char *error = datapath_error(report->deps.datapath);
 
     ret->at = status->at;
-    ret->verdict = translate_verdict(status->health.damping.verdict);
+    ret->verdict = convert_verdict_to_api_health(status->health.damping.verdict);
     ret->since_ms = status->verdict_since_ms;
     ret->failing = status->health.has_last_run_failed;
     ret->open = status->n_open;
@@ -89,7 +92,7 @@ static void describe_backend(const struct backends_report *report, const struct 
     }
 }
 
-static void describe_service(const struct backends_report *report, int slot, struct api_service_report *ret)
+static void fill_service_report(const struct backends_report *report, int slot, struct api_service_report *ret)
 {
     const struct service_status *status = backends_service_status(report->deps.backends, slot);
 
@@ -97,15 +100,18 @@ static void describe_service(const struct backends_report *report, int slot, str
     ret->created = status->created_index;
     ret->checked = status->changed_index;
     ret->fresh = status->is_fresh;
-    /* `changed` is the definition by which the kernel forwards and has counted. A node that cannot forward
-     * has nothing to wait for. */
+    /*
+     * `changed` is the log index of the service's definition with which the kernel forwards and the flows
+     * were counted. A node that cannot forward never counts flows, so it reports the current definition at
+     * once.
+     */
     ret->changed = status->counted_index;
     if (status->counted_index == 0 && datapath_error(report->deps.datapath)[0] != '\0') {
         ret->changed = status->changed_index;
     }
     ret->n = status->n_backends;
     for (int i = 0; i < status->n_backends; i++) {
-        describe_backend(report, backends_status_at(report->deps.backends, slot, i), &ret->backends[i]);
+        fill_backend_report(report, backends_status_at(report->deps.backends, slot, i), &ret->backends[i]);
     }
 }
 
@@ -121,7 +127,7 @@ static void send_service_report(struct backends_report *report, int slot, bool i
     if (created_index == 0 || created_index != service->created) {
         return;
     }
-    describe_service(report, slot, &current);
+    fill_service_report(report, slot, &current);
     if (!is_forced && now_ms < sent->at_ms + REPORT_REPEAT_MS &&
         memcmp(&current, &sent->service, sizeof current) == 0) {
         return;
@@ -193,12 +199,13 @@ void backends_report_receive(struct backends_report *report, uint64_t from,
 
 static const struct api_service_report *find_service_report(const void *ud, int node, int slot)
 {
-    struct backends_report *report = (struct backends_report *)ud; /* It was registered without const. */
+    /* The cast is safe: backends_report_describe() got a pointer that is not const. */
+    struct backends_report *report = (struct backends_report *)ud;
     const struct table *table = report->context->table;
     uint64_t created_index = table->services[slot].created;
 
     if (table->nodes[node].id == report->context->self) {
-        describe_service(report, slot, &report->own);
+        fill_service_report(report, slot, &report->own);
         return report->own.created == created_index ? &report->own : NULL;
     }
     if (!report->received[node]) {

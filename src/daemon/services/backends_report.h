@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_SERVICES_BACKENDS_REPORT_H
 #define VIPD_DAEMON_SERVICES_BACKENDS_REPORT_H
 
-/* Reports the health of backends to the leader, and gives it to the answers for clients. On the leader, this
- * module also keeps what the other nodes have reported. */
+/*
+ * Reports the health of backends to the leader, and makes it available to the API (api/). On the leader,
+ * this module also keeps what the other nodes have reported.
+ */
 
 #include "api/service/service.h"
 #include "daemon/cluster/members.h"
@@ -39,7 +41,7 @@ void backends_report_peer_connected(struct backends_report *report, uint64_t id)
 void backends_report_receive(struct backends_report *report, uint64_t from,
                              const struct control_request *request);
 
-/* Returns the callbacks through which answers read the health and traffic of backends. */
+/* Returns the callbacks through which the API (api/) reads the health and traffic of backends. */
 struct api_services backends_report_describe(struct backends_report *report);
 
 #endif

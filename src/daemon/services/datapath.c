@@ -27,7 +27,8 @@ struct datapath
     struct served_vip vips[SERVED_VIPS_MAX];
 
     /* These arrays are indexed by VIP slot. */
-    bool has_deleted_neighbour[VIPS_MAX]; /* since the VIP last arrived */
+    /* The VIP's neighbour entry has been deleted since its address was last added to this host. */
+    bool has_deleted_neighbour[VIPS_MAX];
     uint32_t resets_until_s[VIPS_MAX];
 };
 
@@ -104,7 +105,10 @@ const struct addr *datapath_find_own_address(const struct context *context, cons
 
 /* ---------------------------------------------------------------- The list of VIPs */
 
-/* The slot may have been given to another VIP since `addr` was listed. */
+/*
+ * Returns the state that the eBPF programs should have for the VIP with the address `addr`. That VIP was in
+ * `slot` when it was listed, but the slot may have been given to another VIP since.
+ */
 static enum balance_state compute_vip_state(const struct context *context, int slot, const struct addr *addr)
 {
     const struct vip *vip = &context->table->vips[slot];
@@ -186,7 +190,10 @@ uint32_t datapath_resets_until_s(const struct datapath *datapath, int slot)
 
 void datapath_update_vip_states(struct datapath *datapath)
 {
-    /* Across a restart the programs go on forwarding, until the lease ends. */
+    /*
+     * While the daemon restarts, the states are left as they are, so that the eBPF programs go on forwarding
+     * until the lease ends.
+     */
     if (!datapath->balance || datapath->context->is_restart) {
         return;
     }
@@ -196,7 +203,11 @@ void datapath_update_vip_states(struct datapath *datapath)
             continue;
         }
         if (datapath_resets_until_s(datapath, vip->slot) != 0) {
-            datapath->is_stale = true; /* Only a full rewrite keeps the resets going. */
+            /*
+             * The VIP's connections are being reset. That only continues if its state is set by a rewrite of
+             * all maps.
+             */
+            datapath->is_stale = true;
         } else {
             datapath_check(datapath, balance_set_vip_state(datapath->balance, &vip->addr, state));
         }
@@ -246,10 +257,13 @@ static int delete_neighbour_entry(void *arg)
     return neighbours_forget(neighbour->ifindex, &neighbour->addr);
 }
 
-/* Packets for a VIP that leaves are passed on to its next owner, so the kernel must not have the MAC address
- * of an earlier one. The entry is deleted only once: later it holds the packets that wait for the next owner.
+/*
+ * Deletes the kernel's neighbour entry for the VIP, which may have the MAC address of an earlier owner. When
+ * the VIP moves away, packets that still arrive are passed on, and must reach the next owner.
+ *
+ * The entry is deleted only once, because a later entry queues the packets that wait for the next owner.
  */
-static void forget_earlier_owner(struct datapath *datapath, const struct served_vip *vip)
+static void delete_vip_neighbour_entry(struct datapath *datapath, const struct served_vip *vip)
 {
     int err = 0;
 
@@ -268,13 +282,16 @@ static void forget_earlier_owner(struct datapath *datapath, const struct served_
     }
 }
 
-/* The deletion needs the kernel's rtnl lock, which another program may hold just when the VIP leaves. */
+/*
+ * The neighbour entry is deleted in advance because that needs the kernel's rtnl lock, which another program
+ * may hold just when the VIP moves away.
+ */
 void datapath_prepare_next_leave(struct datapath *datapath)
 {
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (vip->state == BALANCE_HERE && !datapath->has_deleted_neighbour[vip->slot] &&
             netlink_has(datapath->context->netlink, &vip->addr)) {
-            forget_earlier_owner(datapath, vip);
+            delete_vip_neighbour_entry(datapath, vip);
             return;
         }
     }
@@ -292,7 +309,7 @@ bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr)
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE &&
             datapath_resets_until_s(datapath, vip->slot) == 0) {
-            forget_earlier_owner(datapath, vip);
+            delete_vip_neighbour_entry(datapath, vip);
             datapath_check(datapath, balance_hand_over_vip(datapath->balance, addr));
             was_forwarded = true;
         }

@@ -1,10 +1,13 @@
 #ifndef VIPD_DAEMON_SERVICES_DATAPATH_H
 #define VIPD_DAEMON_SERVICES_DATAPATH_H
 
-/* The loaded eBPF programs of services, and the state in which they have each VIP of a service.
+/*
+ * Holds the loaded eBPF programs of services, and tracks the forwarding state (enum balance_state) of each
+ * VIP that has a service.
  *
- * A VIP's state follows what this node may hold (docs/safety.md, rule N2). It is updated after each iteration
- * of the loop, and before the VIP's address is added or removed. */
+ * A VIP's state depends on whether this node may hold it (docs/safety.md, rule N2). It is updated after each
+ * iteration of the loop, and before the VIP's address is added or removed.
+ */
 
 #include "daemon/context.h"
 #include "io/balance/balance.h"
@@ -26,23 +29,31 @@ struct datapath;
 struct datapath *datapath_new(const struct context *context);
 void datapath_free(struct datapath *datapath);
 
-/* Sets the loaded programs, which stay the caller's. NULL waits for the module's job, and forgets all VIPs.
+/*
+ * Sets the loaded eBPF programs. The caller keeps ownership of `balance`. With NULL, the function waits for
+ * this module's worker job to end, and empties the list of VIPs.
  */
 void datapath_set_balance(struct datapath *datapath, struct balance *balance);
 
-/* Returns the loaded programs, or NULL if this node has none. */
+/* Returns the load balancer's loaded eBPF programs, or NULL if this node has none. */
 struct balance *datapath_balance(const struct datapath *datapath);
 
-/* Sets whether this node has given up loading the programs. */
+/*
+ * Records whether the eBPF programs cannot be loaded: the kernel has refused them, or there is no packet
+ * fence.
+ */
 void datapath_set_refused(struct datapath *datapath, bool is_refused);
 
-/* Returns what datapath_set_refused() has set. */
+/* Returns whether the eBPF programs cannot be loaded, as datapath_set_refused() has recorded. */
 bool datapath_is_refused(const struct datapath *datapath);
 
 /* Sets why services do not work here, and logs that if it is new. "" says that they work. */
 void datapath_set_error(struct datapath *datapath, const char *message);
 
-/* Sets the error of the last call of io/balance, if that call's `result` is negative. */
+/*
+ * If `result`, the return value of a function of io/balance, is negative, passes that function's error
+ * message to datapath_set_error().
+ */
 void datapath_check(struct datapath *datapath, int result);
 
 /* Returns why services do not work here, or "". */
@@ -61,19 +72,21 @@ void datapath_begin_rewrite(struct datapath *datapath);
 /* Appends a VIP to the list. Returns its current state, which the caller writes into the maps. */
 enum balance_state datapath_add_vip(struct datapath *datapath, int slot);
 
-/* Returns the list of VIPs. */
+/* Returns the VIPs that have services, and stores their number in `*ret_n`. */
 const struct served_vip *datapath_vips(const struct datapath *datapath, int *ret_n);
 
 /* Returns the first listed VIP with that address, or NULL. */
 const struct served_vip *datapath_find_vip(const struct datapath *datapath, const struct addr *addr);
 
-/* Returns the slots of the other nodes that may hold any of the listed VIPs. */
+/* Returns a bit mask of the node slots of the other nodes that may hold any VIP that has a service. */
 uint64_t datapath_standby_nodes(const struct datapath *datapath);
 
 /* Writes the current state of each VIP into the maps. */
 void datapath_update_vip_states(struct datapath *datapath);
 
-/* Has a worker thread adopt the connections of local clients, such as containers, for VIPs that have arrived.
+/*
+ * Starts a worker job that takes over the open connections of masqueraded local clients, such as containers,
+ * to VIPs that have just moved to this node.
  */
 void datapath_adopt_local_connections(struct datapath *datapath);
 
@@ -84,10 +97,13 @@ void datapath_vip_arrives(struct datapath *datapath, int slot);
  * the caller then sends its last flows, and calls datapath_vip_has_left(). */
 bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr);
 
-/* Records that this node no longer counts as the VIP's forwarder. */
+/* Records that this node no longer forwards the VIP, after its last flows have been sent. */
 void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr);
 
-/* Does for one held VIP what would otherwise delay datapath_vip_leaves(). */
+/*
+ * Deletes the kernel's neighbour entry of one VIP that this node holds, if any is left to delete. That would
+ * otherwise delay datapath_vip_leaves() when the VIP moves away.
+ */
 void datapath_prepare_next_leave(struct datapath *datapath);
 
 /* Starts to reset the connections of a disabled VIP. */

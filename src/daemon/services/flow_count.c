@@ -27,7 +27,8 @@ struct count_job
     struct balance_stats stats;
     struct balance_dead_flows silent;
 
-    struct balance_count counts[SERVICES_MAX * BACKENDS_MAX]; /* The input names the backends. */
+    /* On input, these entries identify the backends whose flows are to be counted. */
+    struct balance_count counts[SERVICES_MAX * BACKENDS_MAX];
 };
 
 struct flow_counter

@@ -26,7 +26,9 @@ void flow_counter_start(struct flow_counter *counter);
 /* Permits the next scans sooner than usual, because there are connections to reset. */
 void flow_counter_hurry(struct flow_counter *counter);
 
-/* Returns when the last scan began that found no connection left to reset, in milliseconds of daemon_now().
+/*
+ * Returns the start time of the last scan that found no connection left to reset, in the time of
+ * daemon_now_ms().
  */
 uint64_t flow_counter_resets_done_ms(const struct flow_counter *counter);
 

@@ -12,9 +12,14 @@
 #define IDLE_INTERVAL_MS 100
 
 #define QUERY_INTERVAL_MS 1000      /* for a node that has confirmed all flows */
-#define SESSION_MIN_AGE_MS 1000     /* After a loss, a session is replaced no sooner than this. */
+/* After a datagram was lost, a session is restarted only once it is this old. */
+#define SESSION_MIN_AGE_MS 1000
 #define DATAGRAMS_PER_TICK 48       /* of a full copy */
-#define DATAGRAMS_IN_FLIGHT_MAX 256 /* The receiver's heartbeats wait behind these. */
+/*
+ * The limit on unacknowledged datagrams of a full copy. They delay the heartbeats that the receiver reads
+ * from the same socket.
+ */
+#define DATAGRAMS_IN_FLIGHT_MAX 256
 
 /* The session in which this node sends its flows to one standby node. */
 struct send_session
@@ -36,7 +41,7 @@ struct receive_session
     uint32_t started_s;
 };
 
-/* A VIP whose release is waiting. */
+/* A VIP whose release waits until the next owner has its flows, or until its connections have been reset. */
 struct pending_release
 {
     uint16_t vip;
@@ -48,7 +53,10 @@ struct pending_release
     uint32_t hook_timeout_ms;
 };
 
-/* Reads all flows from the kernel. The loop already sends the first `n_flows` of them while the job runs. */
+/*
+ * The worker job that reads all flows from the kernel. While it runs, the event loop already sends the
+ * `n_flows` flows that have been read so far.
+ */
 struct copy_job
 {
     struct job job;
@@ -67,13 +75,13 @@ struct flow_sync
 
     struct copy_job copy;
     uint64_t copy_receivers; /* the slots of the nodes that are being sent the full copy */
-    size_t n_copy_sent;      /* flows */
+    size_t n_copy_sent;      /* how many flows of the full copy have been sent */
 
     int n_releases;
     struct pending_release releases[SERVED_VIPS_MAX];
 };
 
-static uint32_t count_sent(const struct flow_sync *sync, int node)
+static uint32_t count_sent_datagrams(const struct flow_sync *sync, int node)
 {
     return flows_count_sent(sync->deps.flows, node);
 }
@@ -110,7 +118,7 @@ static void begin_full_copy(struct flow_sync *sync)
     if (sync->copy_receivers == 0) {
         return;
     }
-    /* The buffer may still exist from a copy whose receivers have all gone. */
+    /* The buffer may still exist from an earlier full copy that ended early because no receiver was left. */
     if (!sync->copy.flows) {
         sync->copy.flows = calloc(BALANCE_FLOW_CAPACITY, sizeof *sync->copy.flows);
     }
@@ -131,10 +139,13 @@ static void finish_full_copy(struct flow_sync *sync)
     sync->n_copy_sent = 0;
     FOR_BITS(node, sync->copy_receivers) {
         sync->sending[node].has_full_copy = true;
-        /* Each session counts its datagrams from 0. */
+        /*
+         * A new session counts its datagrams from 0, so the count that a waiting release needs confirmed is
+         * set again.
+         */
         FOR_FIRST(release, sync->releases, sync->n_releases) {
             if (release->next_owner == node) {
-                release->n_needed = count_sent(sync, node);
+                release->n_needed = count_sent_datagrams(sync, node);
             }
         }
     }
@@ -147,7 +158,7 @@ static uint32_t count_datagrams_in_flight(const struct flow_sync *sync)
     uint32_t n_max = 0;
 
     FOR_BITS(node, sync->copy_receivers) {
-        n_max = MAX(count_sent(sync, node) - sync->sending[node].n_acknowledged, n_max);
+        n_max = MAX(count_sent_datagrams(sync, node) - sync->sending[node].n_acknowledged, n_max);
     }
     return n_max;
 }
@@ -180,7 +191,7 @@ static void advance_full_copy(struct flow_sync *sync)
 
 /* ---------------------------------------------------------------- Sessions */
 
-static void send_mark(struct flow_sync *sync, int node, const struct flows_mark *mark)
+static void send_query_or_answer(struct flow_sync *sync, int node, const struct flows_mark *mark)
 {
     uint8_t bytes[FLOWS_MARK_SIZE];
     size_t len = flows_encode_mark(mark, sync->context->table->cluster_id, bytes);
@@ -192,8 +203,8 @@ static void send_mark(struct flow_sync *sync, int node, const struct flows_mark 
 static void send_query(struct flow_sync *sync, int node)
 {
     sync->sending[node].queried_ms = daemon_now_ms();
-    send_mark(sync, node,
-              &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent(sync, node)});
+    send_query_or_answer(sync, node,
+              &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent_datagrams(sync, node)});
 }
 
 static void begin_session(struct flow_sync *sync, int node)
@@ -228,7 +239,7 @@ void flow_sync_peer_connected(struct flow_sync *sync, uint64_t id)
     }
 }
 
-/* Starts, queries or ends the session with a standby node. Returns whether it is waiting for an answer. */
+/* Starts, queries or ends the session with a standby node. Returns whether the session awaits a reply. */
 static bool maintain_session(struct flow_sync *sync, int node)
 {
     const struct node *member = &sync->context->table->nodes[node];
@@ -257,7 +268,10 @@ uint32_t flow_sync_receiving_since_s(const struct flow_sync *sync, int node)
 
 /* ---------------------------------------------------------------- Releases that wait */
 
-/* Runs the user's hook before the release or, if there is none, tells the core to go on. */
+/*
+ * Runs the user's before-release hook or, if there is none, tells the ownership state machine to go on with
+ * the release.
+ */
 static void continue_release(struct flow_sync *sync, const struct pending_release *release)
 {
     const struct table *table = sync->context->table;
@@ -336,14 +350,14 @@ void flow_sync_before_release(struct flow_sync *sync, const struct action *actio
         continue_release(sync, &release);
         return;
     }
-    /* A user's hook keeps half of the time that the core waits. */
+    /* The ownership state machine waits `within_ms`. If there is a user hook, half of that is left for it. */
     bool has_hook = table_hook(table, vip, HOOK_BEFORE_RELEASE) != NULL;
     release.started_ms = daemon_now_ms();
     release.deadline_ms =
         release.started_ms + (has_hook ? action->hook.within_ms / 2 : action->hook.within_ms);
     if (vip->owner != SLOT_NONE) {
         (void)flows_send_updates(sync->deps.flows, FLOWS_LEAVE_BUDGET_US); /* The timer sends what is left. */
-        release.n_needed = count_sent(sync, vip->owner);
+        release.n_needed = count_sent_datagrams(sync, vip->owner);
         sync->sending[vip->owner].is_confirmed =
             false; /* The node may have restarted since the last query. */
     } else {
@@ -369,14 +383,16 @@ static void answer_query(struct flow_sync *sync, int node, const struct flows_ma
         session->started_s = (uint32_t)(daemon_now_ms() / 1000);
         flows_reset_received(sync->deps.flows, node);
     }
-    /* A node that cannot run services confirms everything, because more copies would not help it. */
+    /*
+     * A node that cannot run services confirms all datagrams, because sending them again would not help it.
+     */
     uint32_t n_received = is_refused ? query->sent : flows_count_received(sync->deps.flows, node);
-    send_mark(
+    send_query_or_answer(
         sync, node,
         &(struct flows_mark){.answer = true, .copy = query->copy, .sent = query->sent, .got = n_received});
 }
 
-static void handle_answer(struct flow_sync *sync, int node, const struct flows_mark *answer)
+static void handle_query_answer(struct flow_sync *sync, int node, const struct flows_mark *answer)
 {
     struct send_session *session = &sync->sending[node];
 
@@ -384,7 +400,10 @@ static void handle_answer(struct flow_sync *sync, int node, const struct flows_m
         return;
     }
     if (!session->is_accepted) {
-        /* The node has counted none of the datagrams that it got before this session's first query. */
+        /*
+         * The receiver counts datagrams only from the session's first query on, so this node's count
+         * restarts too.
+         */
         session->is_accepted = true;
         session->n_acknowledged = 0;
         flows_reset_sent(sync->deps.flows, node);
@@ -392,11 +411,14 @@ static void handle_answer(struct flow_sync *sync, int node, const struct flows_m
         return;
     }
     if ((int32_t)(answer->sent - session->n_acknowledged) > 0 &&
-        (int32_t)(count_sent(sync, node) - answer->sent) >= 0) {
+        (int32_t)(count_sent_datagrams(sync, node) - answer->sent) >= 0) {
         session->n_acknowledged = answer->sent;
     }
     if (answer->got < answer->sent) {
-        /* A session that began in the middle of a full copy would take the rest of it for the whole. */
+        /*
+         * No new session begins during a full copy to this node, because it would mistake the rest of that
+         * copy for a complete one.
+         */
         bool may_restart =
             sync->n_releases > 0 || daemon_now_ms() >= session->started_ms + SESSION_MIN_AGE_MS;
         if (may_restart && !has_bit(sync->copy_receivers, node)) {
@@ -418,7 +440,7 @@ void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size
 
     if (flows_decode_mark(bytes, len, cluster_id, &mark) == 0) {
         if (mark.answer) {
-            handle_answer(sync, node, &mark);
+            handle_query_answer(sync, node, &mark);
         } else {
             answer_query(sync, node, &mark);
         }
@@ -463,7 +485,10 @@ static bool maintain_all_sessions(struct flow_sync *sync)
     return is_waiting;
 }
 
-/* Consecutive releases to the same node share one query. */
+/*
+ * Asks the next owner of each waiting VIP how many datagrams it has received. Consecutive releases to the
+ * same node share one query.
+ */
 static void query_next_owners(struct flow_sync *sync)
 {
     int previous_owner = SLOT_NONE;

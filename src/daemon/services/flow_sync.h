@@ -1,14 +1,17 @@
 #ifndef VIPD_DAEMON_SERVICES_FLOW_SYNC_H
 #define VIPD_DAEMON_SERVICES_FLOW_SYNC_H
 
-/* Makes sure that the standby nodes have all flows, so that connections survive a move of their VIP.
+/*
+ * Makes sure that the standby nodes have all flows, so that connections survive a move of their VIP.
  *
- * A standby node could compute the backend of most flows, but not of those from before a change of the pool,
- * nor of those in which the backend speaks first. So the forwarder starts a session with it, sends it a full
- * copy of the flow table, and from then on the updates (services/flows.h). Once a second it asks how many
- * datagrams have arrived. After a loss or a restart, a new session begins.
+ * A standby node could compute the backend of most flows by itself. It cannot for flows that began before
+ * the set of backends changed, nor for flows in which the backend sends before the client does. So
+ * the forwarding node starts a session with it, sends it a full copy of the flow table, and from then on the
+ * updates (services/flows.h). Once a second it asks how many datagrams have arrived. After a lost datagram
+ * or a restart, a new session begins.
  *
- * A planned move waits until the next owner has confirmed all flows, or until its time is up. */
+ * A planned move waits until the next owner has confirmed all flows, or until its time is up.
+ */
 
 #include "daemon/cluster/datagrams.h"
 #include "daemon/cluster/members.h"
@@ -36,7 +39,9 @@ void flow_sync_free(struct flow_sync *sync);
 /* Starts the module's timer, or makes it fire at once, because there may be something to send. */
 void flow_sync_wake(struct flow_sync *sync);
 
-/* Stops the timer, and ends all sessions. Moves that are waiting go on when the core's own timeout expires.
+/*
+ * Stops the timer, and ends all sessions. VIP moves that are waiting for this module go on when the timeout
+ * of the ownership state machine expires.
  */
 void flow_sync_stop(struct flow_sync *sync);
 
@@ -50,8 +55,10 @@ void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size
  */
 uint32_t flow_sync_receiving_since_s(const struct flow_sync *sync, int node);
 
-/* Executes ACT_HOOK for the point before a release. The user's hook runs, and the VIP leaves, once its next
- * owner has its flows. For a disabled VIP that is once its connections have been reset. */
+/*
+ * Executes ACT_HOOK for HOOK_BEFORE_RELEASE. It delays the user's hook, and with it the VIP's release, until
+ * the next owner has the VIP's flows. For a disabled VIP it waits until the connections have been reset.
+ */
 void flow_sync_before_release(struct flow_sync *sync, const struct action *action);
 
 #endif

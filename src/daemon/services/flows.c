@@ -81,13 +81,15 @@ static void flush_batch(struct flows *flows)
     flows->n_batched = 0;
 }
 
-static void batch_flow_update(void *ud, const struct flow_copy *flow)
+static void add_flow_update_to_batch(void *ud, const struct flow_copy *flow)
 {
     struct flows *flows = ud;
     const struct served_vip *vip = datapath_find_vip(flows->datapath, &flow->vip.addr);
     bool is_forwarded_here = vip && (vip->is_anycast || vip->state == BALANCE_HERE);
 
-    /* A node that is only a backend reports ended flows, so that the forwarder learns of refused connections.
+    /*
+     * A node that does not forward the VIP, and is only a backend, sends only the flows that have ended. The
+     * forwarding node learns from them which connections were refused.
      */
     if (!is_forwarded_here && !flow->ended) {
         return;
@@ -101,7 +103,7 @@ static void batch_flow_update(void *ud, const struct flow_copy *flow)
 bool flows_send_updates(struct flows *flows, uint32_t budget_us)
 {
     int result =
-        balance_poll_flow_events(datapath_balance(flows->datapath), batch_flow_update, flows, budget_us);
+        balance_poll_flow_events(datapath_balance(flows->datapath), add_flow_update_to_batch, flows, budget_us);
 
     datapath_check(flows->datapath, result);
     flush_batch(flows);

@@ -9,10 +9,13 @@
 #include "daemon/services/datapath.h"
 #include "wire/flows.h"
 
-#define FLOWS_ROUTINE_BUDGET_US 1000 /* Heartbeats wait while flows are being read. */
-#define FLOWS_LEAVE_BUDGET_US                                                                                \
-    20000 /* for a VIP that leaves; the kernel queues no more than this can read                             \
-           */
+/* The usual time limit for reading flow updates from the kernel. Heartbeats are delayed meanwhile. */
+#define FLOWS_ROUTINE_BUDGET_US 1000
+/*
+ * The time limit for reading flow updates when a VIP moves away. It is enough to read the kernel's whole
+ * queue.
+ */
+#define FLOWS_LEAVE_BUDGET_US 20000
 
 struct flows;
 
@@ -24,7 +27,10 @@ void flows_free(struct flows *flows);
  * ran out before the queue was empty. */
 bool flows_send_updates(struct flows *flows, uint32_t budget_us);
 
-/* Sends as many of the flows as fit into one datagram to each node of the set. Returns how many that were. */
+/*
+ * Sends one datagram with as many flows of `list` as fit to each node in the bit mask `nodes`. Returns the
+ * number of flows in the datagram.
+ */
 size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flow_copy *list, size_t n);
 
 /* Ends flows in the kernel, and tells the standby nodes. The list is overwritten. */

@@ -113,8 +113,8 @@ static struct addr choose_own_address(const struct context *context, const struc
     return (struct addr){0};
 }
 
-/* Also adds the VIP to the datapath's list. */
-static struct balance_vip describe_vip(struct service_maps *maps, int slot)
+/* Returns the VIP's entry for the eBPF maps, and adds the VIP to the datapath's list. */
+static struct balance_vip make_vip_map_entry(struct service_maps *maps, int slot)
 {
     const struct context *context = maps->context;
     const struct vip *vip = &context->table->vips[slot];
@@ -144,7 +144,10 @@ static struct balance_vip describe_vip(struct service_maps *maps, int slot)
     return entry;
 }
 
-/* Such a node runs the same programs, so the backend on it can be shown the client's address. */
+/*
+ * Returns whether `addr` belongs to an admitted node that is no witness. Such a node runs the same eBPF
+ * programs, so a backend on it can be shown the client's address.
+ */
 static bool is_forwarding_node(const struct table *table, const struct addr *addr)
 {
     int node = table_node_by_addr(table, addr);
@@ -152,7 +155,7 @@ static bool is_forwarding_node(const struct table *table, const struct addr *add
     return node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
 }
 
-static void describe_backends(const struct service_maps *maps, int slot, const struct service *chooser,
+static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
                               struct balance_backend ret[BACKENDS_MAX])
 {
     const struct context *context = maps->context;
@@ -184,9 +187,9 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
     size_t position = contents->n_services++;
 
     for (int i = 0; i < service->n_vips; i++) {
-        contents->vips[position][i] = describe_vip(maps, service->vips[i]);
+        contents->vips[position][i] = make_vip_map_entry(maps, service->vips[i]);
     }
-    describe_backends(maps, slot, chooser, contents->backends[position]);
+    make_backend_map_entries(maps, slot, chooser, contents->backends[position]);
     contents->services[position] = (struct balance_service){
         .id = (uint16_t)slot,
         .udp = service->protocol == SERVICE_UDP,
@@ -205,8 +208,8 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
     };
 }
 
-/* Returns 0 or a negative errno. */
-static int write_contents(const struct service_maps *maps, struct map_contents *contents)
+/* Writes the nodes, the subnets and the services into the eBPF maps. Returns 0 or a negative errno. */
+static int write_all_maps(const struct service_maps *maps, struct map_contents *contents)
 {
     int err = write_nodes(maps, contents);
     if (err != 0) {
@@ -233,7 +236,7 @@ bool service_maps_write(struct service_maps *maps)
             append_service(maps, slot, contents);
         }
     }
-    int err = write_contents(maps, contents);
+    int err = write_all_maps(maps, contents);
     datapath_set_error(maps->datapath, err != 0 ? fence_error() : "");
     return true;
 }

@@ -15,8 +15,10 @@ struct service_maps *service_maps_new(const struct context *context, struct data
                                       const struct backends *backends, const struct flow_sync *flow_sync);
 void service_maps_free(struct service_maps *maps);
 
-/* Writes all maps of the loaded programs; io/balance changes only the entries that differ. An error of the
- * kernel becomes the datapath's error. Returns false if there was no memory, and nothing was done. */
+/*
+ * Writes all maps of the loaded eBPF programs; io/balance changes only the entries that differ. An error of
+ * the kernel is passed to datapath_set_error(). Returns false if there was no memory, and nothing was done.
+ */
 bool service_maps_write(struct service_maps *maps);
 
 #endif

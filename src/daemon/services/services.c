@@ -6,12 +6,19 @@
 #include "io/process/manager.h"
 
 #define LOAD_RETRY_MS 60000
-#define ROUND_INTERVAL_MS                                                                                    \
-    1000 /* Each round writes the maps, because routes may have changed, and counts flows. */
-#define ROUND_MS_PER_BACKEND 2 /* The interval grows with the cost of a round. */
+/*
+ * The interval of the periodic update, which counts flows and rewrites the eBPF maps, because routes may
+ * have changed.
+ */
+#define ROUND_INTERVAL_MS 1000
+/* Each backend lengthens ROUND_INTERVAL_MS by this much, because it adds to the cost of an update. */
+#define ROUND_MS_PER_BACKEND 2
 #define HAD_SERVICES_STORE_KEY "services"
 
-/* Loads the programs. The kernel needs a tenth of a second to allocate their flow tables. */
+/*
+ * The worker job that loads the eBPF programs. The kernel needs a tenth of a second to allocate their flow
+ * tables.
+ */
 struct load_job
 {
     struct job job;
@@ -30,9 +37,13 @@ struct services
     struct load_job load;
     bool is_loading;        /* The load job has been queued, and its result is not in use yet. */
     bool has_cleaned_up;    /* Programs that an earlier process may have left are replaced or removed. */
-    bool had_services;      /* as the store has it */
+    bool had_services;      /* the value of HAD_SERVICES_STORE_KEY in the store */
     bool is_resetting;      /* After the last write of the maps, there were connections to reset. */
-    uint64_t unload_at_ms;  /* is set while the connections of the last service are being reset */
+    /*
+     * When to unload the eBPF programs, or 0. It is set while the last service's connections are being
+     * reset.
+     */
+    uint64_t unload_at_ms;
     uint64_t table_changed; /* table->changed as of the last update */
 };
 
@@ -45,7 +56,9 @@ static const char *const TABLE_NAMES[BALANCE_TABLES_N] = {
 
 void services_inherit(void)
 {
-    /* The attached programs lead to their tables, if this process may open them. Otherwise systemd has them.
+    /*
+     * The flow tables are opened through the attached eBPF programs, if this process is permitted to.
+     * Otherwise the descriptors that systemd has kept are used.
      */
     balance_inherit_maps(&inherited_tables);
     for (int i = 0; i < BALANCE_TABLES_N; i++) {
@@ -88,7 +101,7 @@ static void write_maps(struct services *services)
     datapath_adopt_local_connections(services->deps.datapath);
 }
 
-static void run_round(void *ud)
+static void run_periodic_update(void *ud)
 {
     struct services *services = ud;
     const struct table *table = services->context->table;
@@ -101,7 +114,7 @@ static void run_round(void *ud)
             interval_ms += (uint64_t)service->n_backends * ROUND_MS_PER_BACKEND;
         }
     }
-    timer_start(&services->timer, run_round, interval_ms);
+    timer_start(&services->timer, run_periodic_update, interval_ms);
 }
 
 void services_vip_leaves(struct services *services, const struct addr *addr)
@@ -116,7 +129,7 @@ void services_vip_leaves(struct services *services, const struct addr *addr)
 /* ---------------------------------------------------------------- Loading and unloading */
 
 /* Sets why this node cannot forward services, for the log and for the cluster. "" clears the fault. */
-static void set_fault(struct services *services, const char *reason)
+static void set_services_fault(struct services *services, const char *reason)
 {
     datapath_set_error(services->deps.datapath, reason);
     own_report_set_services_fault(services->deps.own_report, reason);
@@ -136,9 +149,12 @@ static void start_loading(struct services *services)
 
     if (!fence) {
         datapath_set_refused(services->deps.datapath, true);
-        /* A refused fence is reported as such, and that node holds no VIP anyway. */
+        /*
+         * If the kernel has refused the packet fence, that fault is already reported and the node holds no
+         * VIP, so no second fault is set.
+         */
         if (!node_faults_include_packet_fence(&own_report_get(services->deps.own_report)->faults)) {
-            set_fault(services, "services need the kernel fence ('fence: addresses' does without it)");
+            set_services_fault(services, "services need the kernel fence ('fence: addresses' does without it)");
         }
         return;
     }
@@ -148,8 +164,10 @@ static void start_loading(struct services *services)
     worker_queue(services->context->workers[WORKER_TABLES], &services->load.job);
 }
 
-/* No round of the attachment may be running. With `detaches`, the programs of any process leave the
- * interfaces. */
+/*
+ * Unloads the eBPF programs of services. With `detaches` they are also detached from the interfaces,
+ * whichever process attached them. The caller makes sure that attachment_is_busy() is false.
+ */
 static void unload_programs(struct services *services, bool detaches)
 {
     struct balance *balance = datapath_balance(services->deps.datapath);
@@ -170,7 +188,10 @@ static void unload_programs(struct services *services, bool detaches)
     balance_close_inherited_maps(&inherited_tables);
 }
 
-/* Lets the next start load the programs while it is still looking for the other nodes. */
+/*
+ * Stores on the disk whether there are services. If so, the next start can load the eBPF programs while it
+ * is still looking for the other nodes.
+ */
 static void store_had_services(struct services *services, bool has_any)
 {
     if (has_any != services->had_services) {
@@ -180,7 +201,10 @@ static void store_had_services(struct services *services, bool has_any)
     }
 }
 
-/* Unloads the programs when the table has no service. Returns false if that must wait. */
+/*
+ * Unloads the eBPF programs when the table has no service. Returns false if that must wait, because
+ * connections are still being reset or programs are being attached.
+ */
 static bool try_unloading(struct services *services)
 {
     if (is_loaded(services) && services->unload_at_ms == 0) {
@@ -192,7 +216,7 @@ static bool try_unloading(struct services *services)
         }
         unload_programs(services, true);
     }
-    set_fault(services, "");
+    set_services_fault(services, "");
     datapath_set_refused(services->deps.datapath, false);
     return true;
 }
@@ -217,7 +241,10 @@ static void load_or_unload_programs(struct services *services)
     services->table_changed = services->context->table->changed;
 }
 
-/* The cause of a refusal may pass, for example a lack of memory. */
+/*
+ * Tries again to load the eBPF programs. The kernel may have refused them for a temporary reason, such as a
+ * lack of memory.
+ */
 static void retry_loading(void *ud)
 {
     struct services *services = ud;
@@ -226,7 +253,7 @@ static void retry_loading(void *ud)
     load_or_unload_programs(services);
 }
 
-static void hand_tables_to_systemd(const struct balance *balance)
+static void store_flow_table_fds_in_systemd(const struct balance *balance)
 {
     struct balance_tables tables;
 
@@ -237,7 +264,10 @@ static void hand_tables_to_systemd(const struct balance *balance)
     }
 }
 
-/* Puts the result of the load job to use. The caller has the programs attached. */
+/*
+ * Starts to use the eBPF programs that the load job has loaded, or records its error. The caller then has
+ * the programs attached to the interfaces.
+ */
 static void finish_loading(struct services *services)
 {
     struct balance *balance = services->load.balance;
@@ -246,7 +276,7 @@ static void finish_loading(struct services *services)
     balance_close_inherited_maps(&inherited_tables);
     datapath_set_refused(services->deps.datapath, services->load.has_failed);
     if (services->load.has_failed) {
-        set_fault(services, services->load.error);
+        set_services_fault(services, services->load.error);
         timer_start(&services->timer, retry_loading, LOAD_RETRY_MS);
         return;
     }
@@ -254,14 +284,14 @@ static void finish_loading(struct services *services)
     datapath_set_balance(services->deps.datapath, balance);
     attachment_set_balance(services->deps.attachment, balance);
     if (node_faults_include_services(&own_report_get(services->deps.own_report)->faults)) {
-        set_fault(services, "");
+        set_services_fault(services, "");
     }
     if (!balance_serves_local_clients(balance)) {
         log_write(LOG_SERVICES_LOCAL, "needed=\"Linux 5.14, and cgroup2\"");
     }
-    hand_tables_to_systemd(balance);
+    store_flow_table_fds_in_systemd(balance);
     write_maps(services);
-    timer_start(&services->timer, run_round, ROUND_INTERVAL_MS);
+    timer_start(&services->timer, run_periodic_update, ROUND_INTERVAL_MS);
     flow_sync_wake(services->deps.flow_sync);
 }
 
@@ -309,7 +339,7 @@ void services_poll(struct services *services)
         return;
     }
     bool has_table_changed = services->table_changed != context->table->changed;
-    /* Unloading is polled here, because a timer might always fire while the attachment is busy. */
+    /* Unloading is retried in each poll, because a timer might always fire while attachment_is_busy(). */
     if (has_table_changed || !services->has_cleaned_up || services->unload_at_ms != 0) {
         load_or_unload_programs(services);
     }

@@ -39,18 +39,28 @@ void services_inherit(void);
 struct services *services_new(const struct context *context, const struct services_deps *deps);
 void services_free(struct services *services);
 
-/* Starts to load the programs if the node had services before, so that they are ready when the table is. */
+/*
+ * Starts to load the eBPF programs if the node had services before it was stopped, so that they are ready by
+ * the time the table has caught up.
+ */
 void services_begin(struct services *services);
 
-/* Closes the programs, which must happen before the fence is closed. With `keeps_programs` they stay
- * attached. */
+/*
+ * Closes the eBPF programs of services, which must happen before the packet fence is closed. With
+ * `keeps_programs` they stay attached.
+ */
 void services_close(struct services *services, bool keeps_programs);
 
-/* Waits until the programs are loaded, and writes their maps. That happens before this node holds any VIP. */
+/*
+ * Waits until the eBPF programs are loaded, and writes their maps. Call it when the table has caught up,
+ * before this node holds any VIP.
+ */
 void services_caught_up(struct services *services);
 
-/* Follows the table, the health of backends and what this node may hold. The dispatcher calls it after each
- * iteration of the loop in which the core has run. */
+/*
+ * Brings the eBPF programs and maps up to date with the table, the health of backends and the VIPs that this
+ * node may hold. The dispatcher calls it after each iteration of the loop in which it processed an event.
+ */
 void services_poll(struct services *services);
 
 /* Stops forwarding for a VIP whose address is about to be removed, and sends its last flows to the standby

@@ -16,8 +16,10 @@
 #define LIFETIME_MARGIN_S 2
 #define VIPS_PER_LIFETIME_S 80 /* The lifetime grows by one second for this many VIPs in the table. */
 
-/* To renew one address the kernel walks the list of all, so the lifetime also grows by this much for each
- * pair of VIPs. */
+/*
+ * To renew one address, the kernel walks the list of all addresses, so the total cost is quadratic. The
+ * lifetime is therefore at least this much times the square of the number of VIPs of the family.
+ */
 #define LIFETIME_PER_IPV4_PAIR_US 10
 #define LIFETIME_PER_IPV6_PAIR_US 75
 
@@ -30,7 +32,7 @@ struct addresses
     struct announce *announce;
     struct timer renew_timer;
     int next_renewed_slot;        /* The next batch of renewals begins at this VIP. */
-    uint32_t shortest_lifetime_s; /* among those given since the current round of renewals began */
+    uint32_t shortest_lifetime_s; /* the shortest lifetime given since the current round of renewals began */
     struct netlink_item batch[BATCH_MAX];
 };
 
@@ -39,9 +41,12 @@ struct addresses
  * A VIP goes on the interface whose network contains it. A VIP with a virtual MAC address goes on a macvlan
  * device on top of that interface, which is created and deleted with the address. */
 
-/* Chooses the form of a VIP's address by the host's own addresses on the interface
- * (docs/design/addresses.md). */
-static void choose_form(const struct link *link, struct netlink_item *item)
+/*
+ * Chooses the form of a VIP's address: whether it has the subnet's prefix length, and whether it is
+ * preferred or deprecated. That depends on the host's own addresses on the interface
+ * (docs/design/addresses.md).
+ */
+static void choose_address_form(const struct link *link, struct netlink_item *item)
 {
     const struct prefix *vip = &item->address;
     bool has_own_address = false;
@@ -56,7 +61,9 @@ static void choose_form(const struct link *link, struct netlink_item *item)
         return;
     }
     FOR_FIRST(own, link->prefixes, link->n_prefixes) {
-        /* A prefix that is no host's address stands for an on-link route. */
+        /*
+         * An entry of link->prefixes that is not a host address stands for an on-link route, and is skipped.
+         */
         if (own->addr.family == vip->addr.family && prefix_is_host(own)) {
             has_own_address = true;
             has_own_in_vip_subnet |= prefix_contains(vip, &own->addr);
@@ -68,9 +75,11 @@ static void choose_form(const struct link *link, struct netlink_item *item)
     item->preferred = !has_own_address;
 }
 
-/* Returns the request for a VIP's address on `link`, which may be NULL. If the VIP has a virtual MAC address,
- * `ret_mac` receives it. */
-static struct netlink_item describe_address(const struct addresses *addresses, int slot,
+/*
+ * Returns the netlink request for a VIP's address on `link`, which may be NULL. If the VIP has a virtual MAC
+ * address, `ret_mac` receives it.
+ */
+static struct netlink_item make_address_request(const struct addresses *addresses, int slot,
                                             const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &addresses->context->table->vips[slot];
@@ -80,7 +89,7 @@ static struct netlink_item describe_address(const struct addresses *addresses, i
     if (!link) {
         return item;
     }
-    choose_form(link, &item);
+    choose_address_form(link, &item);
     if (vip->settings.vmac) {
         vmac_compute_address(&vip->address.addr, vip->settings.vmac, ret_mac);
         netlink_vmac_name((unsigned)slot, ret_mac, item.dev);
@@ -98,7 +107,7 @@ static int prepare_interface(struct addresses *addresses, int slot, struct netli
     const struct link *link = core_link_for(context->core, slot);
     uint8_t mac[MAC_SIZE];
 
-    *ret = describe_address(addresses, slot, link, mac);
+    *ret = make_address_request(addresses, slot, link, mac);
     if (!link || !context->table->vips[slot].settings.vmac) {
         return 0;
     }
@@ -141,9 +150,9 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
     const struct vip *vip = &context->table->vips[slot];
     uint8_t mac[MAC_SIZE];
     const struct netlink_item item =
-        describe_address(addresses, slot, core_link_for(context->core, slot), mac);
+        make_address_request(addresses, slot, core_link_for(context->core, slot), mac);
 
-    /* BGP or a cloud provider directs the traffic of the VIPs that are not announced. */
+    /* Some VIPs get no ARP or ND announcements, because BGP or a cloud provider directs their traffic. */
     if (item.dev[0] == '\0' || !vip_is_announced(vip)) {
         return;
     }
@@ -206,11 +215,15 @@ void addresses_update_metrics(const struct addresses *addresses)
 
 /* ---------------------------------------------------------------- Lifetimes and renewals */
 
-/* Returns the lifetime of an address in seconds.
+/*
+ * Returns the lifetime of an address in seconds.
  *
- * Without the packet fence only the lifetime limits how long a dead daemon's host answers, so it is as short
- * as whole seconds permit. With the fence it merely cleans up. It then grows with the number of VIPs, so that
- * renewals take about 0.3 % of a processor even if one node holds all of them. */
+ * Without the packet fence, only the lifetime limits how long a host keeps answering for a VIP after its
+ * daemon has died. It is then as short as whole seconds permit.
+ *
+ * With the fence, the lifetime merely removes leftover addresses. It then grows with the number of VIPs, so
+ * that renewals take about 0.3 % of a processor even if one node holds all of them.
+ */
 static uint32_t compute_lifetime_s(const struct addresses *addresses)
 {
     const struct table *table = addresses->context->table;
@@ -259,7 +272,10 @@ static void on_batch_renewed(void *ud)
     timer_start(&addresses->renew_timer, renew_next_batch, delay_ms);
 }
 
-/* Puts the next held addresses into addresses->batch. Returns their number. */
+/*
+ * Puts the next held addresses whose lifetimes are to be renewed into addresses->batch. Returns their
+ * number.
+ */
 static int collect_renewals(struct addresses *addresses)
 {
     const struct context *context = addresses->context;
@@ -278,7 +294,9 @@ static int collect_renewals(struct addresses *addresses)
     return n;
 }
 
-/* A failed renewal needs no handling: the address expires, netlink reports that, and the core adds it again.
+/*
+ * Renews the lifetimes of the next batch of addresses. A failed renewal needs no handling: the address
+ * expires, netlink reports that, and the ownership state machine adds it again.
  */
 static void renew_next_batch(void *ud)
 {
@@ -289,7 +307,10 @@ static void renew_next_batch(void *ud)
         addresses->ops->renewal_begins(addresses->ud);
     }
     int n = collect_renewals(addresses);
-    /* The fence needs the lifetime even for an empty batch, because of addresses from an earlier process. */
+    /*
+     * grant_lifetime_s() is called even for an empty batch: the fence needs an expiry time for the addresses
+     * that an earlier process has left, too.
+     */
     uint32_t lifetime_s = grant_lifetime_s(addresses);
     if (n == 0 || !netlink_renew(addresses->context->netlink, addresses->batch, n, lifetime_s,
                                  on_batch_renewed, addresses)) {
@@ -297,7 +318,7 @@ static void renew_next_batch(void *ud)
     }
 }
 
-static void renew_within(struct addresses *addresses, uint64_t delay_ms)
+static void schedule_renewal_within(struct addresses *addresses, uint64_t delay_ms)
 {
     /* The timer is inactive while the worker renews a batch. */
     if (timer_is_active(&addresses->renew_timer)) {
@@ -307,12 +328,12 @@ static void renew_within(struct addresses *addresses, uint64_t delay_ms)
 
 void addresses_reschedule_renewal(struct addresses *addresses)
 {
-    renew_within(addresses, renewal_interval_ms(compute_lifetime_s(addresses)));
+    schedule_renewal_within(addresses, renewal_interval_ms(compute_lifetime_s(addresses)));
 }
 
 void addresses_renew_soon(struct addresses *addresses)
 {
-    renew_within(addresses, RENEW_BATCH_INTERVAL_MS);
+    schedule_renewal_within(addresses, RENEW_BATCH_INTERVAL_MS);
 }
 
 /* ---------------------------------------------------------------- Corrections */
@@ -336,7 +357,7 @@ static void replace_address(struct addresses *addresses, int slot, struct netlin
     (void)!netlink_add(netlink, item, 1, grant_lifetime_s(addresses), 0);
 }
 
-static enum netlink_form check_form(const struct context *context, int slot, const struct link *link,
+static enum netlink_form check_address_form(const struct context *context, int slot, const struct link *link,
                                     const struct netlink_item *item)
 {
     enum netlink_form form = netlink_check_form(context->netlink, item);
@@ -358,8 +379,8 @@ enum netlink_form addresses_correct(struct addresses *addresses, int slot)
     if (!link) {
         return NETLINK_FORM_CORRECT;
     }
-    struct netlink_item item = describe_address(addresses, slot, link, mac);
-    enum netlink_form form = check_form(context, slot, link, &item);
+    struct netlink_item item = make_address_request(addresses, slot, link, mac);
+    enum netlink_form form = check_address_form(context, slot, link, &item);
 
     switch (form) {
     case NETLINK_FORM_CORRECT:
@@ -380,8 +401,8 @@ enum netlink_form addresses_correct(struct addresses *addresses, int slot)
 
 /* ---------------------------------------------------------------- Actions of the core */
 
-/* Returns how many of the addresses were handled within the time budget. */
-static int add_batch(struct addresses *addresses, const struct action *actions, int n)
+/* Adds the addresses of `n` actions to the kernel. Returns how many were handled within BATCH_BUDGET_MS. */
+static int add_address_batch(struct addresses *addresses, const struct action *actions, int n)
 {
     struct netlink_item *batch = addresses->batch;
     int interface_errors[BATCH_MAX] = {0};
@@ -409,8 +430,11 @@ static int add_batch(struct addresses *addresses, const struct action *actions, 
     return n_done;
 }
 
-/* Returns how many of the addresses were handled within the time budget. */
-static int remove_batch(struct addresses *addresses, const struct action *actions, int n)
+/*
+ * Removes the addresses of `n` actions from the kernel. Returns how many were handled within
+ * BATCH_BUDGET_MS.
+ */
+static int remove_address_batch(struct addresses *addresses, const struct action *actions, int n)
 {
     struct netlink *netlink = addresses->context->netlink;
 
@@ -420,7 +444,10 @@ static int remove_batch(struct addresses *addresses, const struct action *action
         addresses->ops->before_remove(addresses->ud, addr);
     }
     int n_done = netlink_del(netlink, addresses->batch, n, BATCH_BUDGET_MS);
-    /* Only the kernel's own notification proves a removal (N3). After an error the cache is read anew. */
+    /*
+     * Only the kernel's own notification proves a removal (N3), so the pending notifications are read now.
+     * After an error, the netlink cache is reloaded from the kernel.
+     */
     int err = netlink_sync(netlink);
     if (err != 0 && !requester_is_late_or_busy(err)) {
         log_write(LOG_NETLINK, "what=sync");
@@ -428,8 +455,11 @@ static int remove_batch(struct addresses *addresses, const struct action *action
     return n_done;
 }
 
-/* Reports the outcome of an addition or removal to the core, the fence, the log and the cluster. */
-static void report_result(struct addresses *addresses, const struct netlink_item *item, bool is_addition)
+/*
+ * Reports the outcome of adding or removing an address to the ownership state machine, the packet fence, the
+ * log and the cluster.
+ */
+static void report_address_result(struct addresses *addresses, const struct netlink_item *item, bool is_addition)
 {
     const struct context *context = addresses->context;
     const struct addr *addr = &item->address.addr;
@@ -439,7 +469,11 @@ static void report_result(struct addresses *addresses, const struct netlink_item
                                      .present = netlink_has(context->netlink, addr)}};
 
     if (item->result == REQUESTER_BUSY || (item->result == REQUESTER_LATE && !event.kernel.late)) {
-        return; /* The outcome is unknown. The core repeats the action when the requester is free again. */
+        /*
+         * The outcome is unknown. The ownership state machine repeats the action when the requester thread
+         * is free again.
+         */
+        return;
     }
     event.kernel.failed = event.kernel.present != is_addition;
     fence_map_address_changed(addresses->deps.map, addr);
@@ -471,14 +505,14 @@ unsigned addresses_execute(struct addresses *addresses, const struct action *act
         n++;
     }
     if (!is_addition) {
-        n_done = remove_batch(addresses, actions, (int)n);
+        n_done = remove_address_batch(addresses, actions, (int)n);
     } else if (!context_is_stopping(addresses->context)) {
-        n_done = add_batch(addresses, actions, (int)n);
+        n_done = add_address_batch(addresses, actions, (int)n);
     }
     FOR_FIRST(item, addresses->batch, n_done) {
-        report_result(addresses, item, is_addition);
+        report_address_result(addresses, item, is_addition);
     }
-    return n; /* The core repeats the actions for which the time budget did not suffice. */
+    return n; /* The ownership state machine repeats the actions that did not fit into the time budget. */
 }
 
 /* ---------------------------------------------------------------- Start and stop */

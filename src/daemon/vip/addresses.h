@@ -1,10 +1,13 @@
 #ifndef VIPD_DAEMON_VIP_ADDRESSES_H
 #define VIPD_DAEMON_VIP_ADDRESSES_H
 
-/* Adds, removes, renews and announces the addresses of the VIPs that this node holds.
+/*
+ * Adds, removes, renews and announces the addresses of the VIPs that this node holds.
  *
- * The core waits for the kernel's answer to each change (docs/safety.md, rule N3). Every address has a
- * lifetime that this module renews, so the address expires if the daemon dies and never returns. */
+ * The ownership state machine waits for the kernel's answer to each change (docs/safety.md, rule N3). Every
+ * address has a lifetime that this module renews, so the address expires if the daemon dies and never
+ * returns.
+ */
 
 #include "daemon/context.h"
 #include "daemon/fence/map.h"
@@ -50,11 +53,17 @@ void addresses_close(struct addresses *addresses);
  * same type that follow it. Returns the number of actions that it has consumed. */
 unsigned addresses_execute(struct addresses *addresses, const struct action *actions, unsigned n_actions);
 
-/* Puts the address of a held VIP on the right interface in the right form, and announces it there.
- * Returns which correction was made, or NETLINK_FORM_CORRECT if none was needed or possible. */
+/*
+ * Corrects the address of a held VIP if it is on the wrong interface or has the wrong form, such as its
+ * prefix length, and announces it on a new interface. Returns which correction was made, or
+ * NETLINK_FORM_CORRECT if none was needed or possible.
+ */
 enum netlink_form addresses_correct(struct addresses *addresses, int slot);
 
-/* Brings the next renewal forward if the table has shrunk, which shortens the lifetimes. */
+/*
+ * Moves the next renewal of address lifetimes earlier if necessary. With fewer VIPs in the table, the
+ * lifetimes are shorter.
+ */
 void addresses_reschedule_renewal(struct addresses *addresses);
 
 /* Starts the next renewal within a few milliseconds. */

@@ -11,19 +11,30 @@ struct adopt;
 struct adopt *adopt_new(const struct context *context, struct fence_map *map);
 void adopt_free(struct adopt *adopt);
 
-/* Lists the addresses with vipd's mark. They stay if this node `is_member` and the earlier fence is in force
- * on every interface; otherwise they are removed.
+/*
+ * Finds the addresses with vipd's mark that an earlier process has left. They are kept if this node
+ * `is_member` of a cluster and that process's packet fence is in force on every interface; otherwise they
+ * are removed.
  *
- * Returns 0, or a negative errno after it has stopped the daemon. */
+ * Returns 0, or a negative errno after it has stopped the daemon.
+ */
 NODISCARD int adopt_open(struct adopt *adopt, bool is_member);
 
-/* Removes the addresses if an interface without a fence has appeared before the table has caught up. */
+/*
+ * Removes the earlier process's addresses if an interface without a packet fence has appeared before the
+ * table has caught up.
+ */
 void adopt_links_changed(struct adopt *adopt);
 
-/* Returns the number of addresses that wait to be passed to the core. */
+/*
+ * Returns how many addresses of an earlier process have not yet been passed to the ownership state machine.
+ */
 uint32_t adopt_count(const struct adopt *adopt);
 
-/* Returns whether the address waits to be passed to the core. */
+/*
+ * Returns whether an earlier process left this address, and it has not yet been passed to the ownership
+ * state machine.
+ */
 bool adopt_has(const struct adopt *adopt, const struct addr *addr);
 
 /* Returns whether the table lets this node keep everything that the earlier process may still serve. */
@@ -40,7 +51,10 @@ void adopt_forget(struct adopt *adopt);
  * length. */
 bool adopt_keeps_form(const struct adopt *adopt, int slot);
 
-/* Records that this process adds the VIP's address itself, in the current form. */
+/*
+ * Clears adopt_keeps_form() for the VIP, because this process now adds the address itself, with the scope
+ * and prefix length of this version.
+ */
 void adopt_drop_form(struct adopt *adopt, int slot);
 
 #endif

@@ -14,7 +14,8 @@
 #include "io/bgp/bird.h"
 #include "table/bgp.h"
 
-#define POLL_INTERVAL_MS 500 /* A lost session is noticed within this time, and the end of BIRD at once. */
+/* A BGP session that goes down is noticed within this time. If BIRD exits, that is noticed at once. */
+#define POLL_INTERVAL_MS 500
 #define BGP_PORT 179
 
 struct bird_file
@@ -32,7 +33,8 @@ struct bgp
     struct bird bird;
     struct timer poll_timer;
     bool must_reload; /* BIRD has not yet read the current file. */
-    bool has_polled;  /* This process knows the sessions, or that BIRD does not run. */
+    /* The first poll has ended, with the sessions' states or with the result that BIRD does not run. */
+    bool has_polled;
     struct bird_config config;
     struct bird_file written;
     int logged_error;
@@ -104,7 +106,7 @@ static void add_neighbor(const struct bgp *bgp, struct bird_config *config, cons
 }
 
 /* Adds the neighbors from the node's file, each with the interface in whose subnet it is. */
-static void add_named_neighbors(const struct bgp *bgp, struct bird_config *config)
+static void add_configured_neighbors(const struct bgp *bgp, struct bird_config *config)
 {
     const struct config_bgp *own = &bgp->context->config->bgp;
     const struct report *report = own_report_get(bgp->deps.own_report);
@@ -131,7 +133,10 @@ static void add_default_gateways(const struct bgp *bgp, struct bird_config *conf
     }
 }
 
-/* Returns the node's IPv4 address or, if it listens on IPv6, a number derived from its data directory. */
+/*
+ * Returns the BGP router id: the node's IPv4 address or, if it listens on IPv6, a number derived from the
+ * random id of its data directory.
+ */
 static uint32_t choose_router_id(const struct context *context)
 {
     const struct addr *listen = &context->config->listen.addr;
@@ -155,7 +160,7 @@ static void update_bird_config(struct bgp *bgp)
                                  .password = own->password};
 
     if (own->n > 0) {
-        add_named_neighbors(bgp, &config);
+        add_configured_neighbors(bgp, &config);
     } else {
         add_default_gateways(bgp, &config, 4);
         add_default_gateways(bgp, &config, 6);
@@ -199,7 +204,9 @@ void bgp_fill_report(const struct bgp *bgp, struct report *report)
     const struct node *self = context_find_node(context, context->self);
 
     if (self && !bgp->has_polled && context->table->settings.bgp_as != 0) {
-        /* A restarted daemon must keep its VIPs, so it repeats the table's sessions until BIRD has answered.
+        /*
+         * Until BIRD has answered, a restarted daemon reports the session states that the table has for it.
+         * Otherwise it would lose its routed VIPs.
          */
         report->n_neighbors = self->n_neighbors;
         memcpy(report->neighbors, self->neighbors, report->n_neighbors * sizeof *report->neighbors);

@@ -17,7 +17,9 @@ struct bgp;
 
 struct bgp_ops
 {
-    /* bgp_fill_report() now has other results than those in this node's report. */
+    /*
+     * The BGP neighbors or their session states have changed, so this node's health report must be rebuilt.
+     */
     void (*sessions_changed)(void *ud);
 };
 
@@ -32,18 +34,22 @@ struct bgp *bgp_new(const struct context *context, const struct bgp_deps *deps, 
                     void *ud);
 void bgp_free(struct bgp *bgp);
 
-/* Sets the paths of BIRD's file and socket. Returns 0, or -ENAMETOOLONG if the data directory's is too long.
+/*
+ * Sets the paths of BIRD's configuration file and control socket. Returns 0, or -ENAMETOOLONG if the path of
+ * the data directory is too long.
  */
 NODISCARD int bgp_open(struct bgp *bgp);
 
 /* Closes the connection to BIRD. */
 void bgp_close(struct bgp *bgp);
 
-/* Starts or stops polling BIRD, depending on whether the cluster has an AS number. Updates routes' metrics.
+/*
+ * Starts or stops polling BIRD, depending on whether the cluster has an AS number. If it has, this also
+ * updates the metrics of the VIPs' routes.
  */
 void bgp_table_changed(struct bgp *bgp);
 
-/* Adds the neighbors to a report, and marks those of its interfaces that may carry routed VIPs. */
+/* Adds the BGP neighbors to a health report, and marks the report's interfaces that may carry routed VIPs. */
 void bgp_fill_report(const struct bgp *bgp, struct report *report);
 
 #endif

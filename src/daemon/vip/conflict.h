@@ -35,7 +35,10 @@ bool conflict_table_changed(struct conflict_detector *detector);
 /* Sets the interfaces on which the module watches ARP and ND packets. */
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names);
 
-/* Executes ACT_PROBE. The result reaches the core as EV_PROBE or EV_FOREIGN. */
+/*
+ * Executes ACT_PROBE: probes whether another host has the VIP's address. The result is posted as EV_PROBE or
+ * EV_FOREIGN.
+ */
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action);
 
 /* Sends one probe for a VIP that this node holds, to find out whether another host has its address, too. */
@@ -45,8 +48,11 @@ void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot);
 void conflict_solicit(struct conflict_detector *detector, const char *dev, const struct addr *target,
                       const struct addr *from);
 
-/* Lists the gateways and the hosts that have asked for the VIP, in batches. `*at` is 0 before the first batch
- * and after the last one. Returns the number of hosts in `ret`. */
+/*
+ * Lists the gateways and the hosts that have sent ARP or ND requests for the VIP, one batch for each call.
+ * `*at` is a cursor, which is 0 before the first batch and after the last one. Returns the number of hosts
+ * in `ret`.
+ */
 int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip, uint32_t *at,
                           struct announce_user ret[ANNOUNCE_USERS_MAX]);
 

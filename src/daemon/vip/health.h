@@ -1,7 +1,10 @@
 #ifndef VIPD_DAEMON_VIP_HEALTH_H
 #define VIPD_DAEMON_VIP_HEALTH_H
 
-/* Runs this node's health checks, and passes their results to the core (docs/design/health-checks.md). */
+/*
+ * Runs this node's health checks, and passes their results to the ownership state machine
+ * (docs/design/health-checks.md).
+ */
 
 #include "api/api.h"
 #include "daemon/context.h"

@@ -15,17 +15,23 @@ struct hooks;
 struct hooks *hooks_new(const struct context *context);
 void hooks_free(struct hooks *hooks);
 
-/* Lets the queued hooks run for a few more seconds. Unless `has_addresses_left`, it first queues
- * after-release for the VIPs that the stop has removed. Before a restart it drops all hooks. */
+/*
+ * Gives the queued hooks a few more seconds to run while the daemon stops. It first queues after-release for
+ * the VIPs that the stop has removed, unless `has_addresses_left` says that addresses remain. If the daemon
+ * is restarting, all hooks are dropped instead.
+ */
 void hooks_close(struct hooks *hooks, bool has_addresses_left);
 
-/* Executes ACT_HOOK: queues a hook. If the core waits for the hook, its result comes as EV_HOOK. */
+/*
+ * Executes ACT_HOOK: queues a hook. If the ownership state machine waits for it, the result comes as
+ * EV_HOOK.
+ */
 void hooks_queue(struct hooks *hooks, const struct action *action);
 
-/* Starts checks of whether the programs that VIPs name can be run, so that `doctor` has the results. */
+/* Starts to check whether the hook programs that VIPs name can be run, for `vipctl doctor`. */
 void hooks_check_programs(struct hooks *hooks);
 
-/* Returns the counters of hooks, and the callbacks through which answers read their last results. */
+/* Returns the counters of hooks, and the callbacks through which the API (api/) reads their last results. */
 struct api_hooks hooks_describe(struct hooks *hooks);
 
 /* Writes the path of a program in hooks-dir. Returns false if `program` is not a plain file name; such a path

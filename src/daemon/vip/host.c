@@ -140,7 +140,7 @@ static int write_linkdown_sysctl(void *arg)
     return 0;
 }
 
-/* Writes the sysctl, and updates `entry`, which is an element of host->linkdown_devs. */
+/* Sets or clears LINKDOWN_SYSCTL on `dev`, and records that in `entry`, an element of host->linkdown_devs. */
 static void set_linkdown_sysctl(struct host *host, char entry[DEV_SIZE], const char *dev, bool ignores_routes)
 {
     struct linkdown_request request = {.ignores_routes = ignores_routes};
@@ -229,7 +229,7 @@ static void on_source_routes_set(void *ud)
     }
 }
 
-static void on_source_timer(void *ud)
+static void on_source_routes_timer(void *ud)
 {
     struct host *host = ud;
     struct source_routes_job *job = &host->source_job;
@@ -247,7 +247,7 @@ static void on_source_timer(void *ud)
 void host_schedule_source_update(struct host *host)
 {
     if (!context_is_stopping(host->context)) {
-        timer_within(&host->source_timer, on_source_timer, SOURCE_UPDATE_DELAY_MS);
+        timer_within(&host->source_timer, on_source_routes_timer, SOURCE_UPDATE_DELAY_MS);
     }
 }
 
@@ -266,7 +266,7 @@ bool host_has_route(const struct addr *from, const struct addr *to)
 {
     AUTO_CLOSE int fd = socket_to(from, &(struct endpoint){.addr = *to, .port = DISCARD_PORT}, SOCK_DGRAM);
 
-    /* These two errors say nothing about the route. */
+    /* EADDRNOTAVAIL and EMFILE do not show that the route is missing, so they count as success. */
     return fd >= 0 || fd == -EADDRNOTAVAIL || fd == -EMFILE;
 }
 
@@ -278,8 +278,10 @@ const struct addr *host_remote_address(const struct addr *addr)
     return addr->family == 6 ? &REMOTE_IPV6 : &REMOTE_IPV4;
 }
 
-/* Returns whether a packet from the VIP to `to` leaves directly by an interface outside the VIP's subnet.
- * Returns false while the kernel does not answer. */
+/*
+ * Returns whether a packet from the VIP to `to` leaves without a gateway, by an interface outside the VIP's
+ * subnet. Returns false if the route lookup fails or times out.
+ */
 static bool leaves_by_other_network(const struct context *context, const struct node *self,
                                     const struct addr *vip, const struct addr *to)
 {
@@ -305,7 +307,10 @@ bool host_misroutes_subnet(const struct context *context, const struct node *sel
     struct addr second = *neighbour;
     uint8_t *last_byte = &second.bytes[addr_size(neighbour) - 1];
 
-    /* The second address is next to the neighbour's, and must not be one of this host. */
+    /*
+     * A second address, next to the neighbour's, is tested too, so that a host route for the neighbour alone
+     * does not count. It must not be an address of this host.
+     */
     *last_byte ^= 1;
     if (netlink_has(context->netlink, &second)) {
         *last_byte ^= 3;
@@ -325,7 +330,9 @@ bool host_answers_arp(const struct context *context, const char *dev, const stru
     if (vip->family != 4) {
         return true;
     }
-    /* With arp_ignore 8 the kernel never answers, and with 2 only hosts in a subnet of the interface. */
+    /*
+     * With arp_ignore 8 the kernel never answers. With 2 it answers only hosts in a subnet of the interface.
+     */
     int arp_ignore = device_read_effective_sysctl(dev, "arp_ignore");
     const struct mirror_address *entry = mirror_find(netlink_mirror(context->netlink), vip);
     bool interface_has_subnet = has_own_address_in_subnet || (entry && entry->len < addr_bits(vip));

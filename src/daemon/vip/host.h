@@ -50,11 +50,17 @@ const struct gateways *host_get_gateways(const struct host *host, int family);
 /* Returns whether the kernel has a route from the address `from` to the host `to`. */
 bool host_has_route(const struct addr *from, const struct addr *to);
 
-/* Returns an address of the same family that only a default route covers (RFC 5737, RFC 3849). */
+/*
+ * Returns a documentation address (RFC 5737, RFC 3849) of the same family as `addr`. It stands for a remote
+ * client in route lookups, because only a default route covers it.
+ */
 const struct addr *host_remote_address(const struct addr *addr);
 
-/* Returns whether the VIP's replies to its subnet leave by an interface in another network, for example by a
- * container bridge with the same prefix. A host route for the one `neighbour` does not count. */
+/*
+ * Returns whether the VIP's replies to its subnet leave by an interface in another network, for example by a
+ * container bridge with the same prefix. `neighbour` is the address in the subnet that is tested; a host
+ * route for that address alone does not count.
+ */
 bool host_misroutes_subnet(const struct context *context, const struct node *self, const struct addr *vip,
                            const struct addr *neighbour);
 
@@ -62,8 +68,10 @@ bool host_misroutes_subnet(const struct context *context, const struct node *sel
 bool host_answers_arp(const struct context *context, const char *dev, const struct addr *vip,
                       bool has_own_address_in_subnet);
 
-/* Returns whether rp_filter accepts a packet for the VIP that arrives on that interface. While the kernel
- * does not answer, the result is `if_unknown`. */
+/*
+ * Returns whether rp_filter accepts a packet for the VIP that arrives on that interface. Returns
+ * `if_unknown` if the kernel does not answer the route lookup in time.
+ */
 bool host_accepts_packet(const struct context *context, const char *dev, const struct addr *from,
                          const struct addr *vip, bool if_unknown);
 

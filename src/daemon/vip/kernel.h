@@ -65,10 +65,15 @@ NODISCARD int kernel_open(struct kernel *kernel, bool is_member);
 /* Closes the packet fence and removes all VIPs before it returns. Before a restart it leaves everything. */
 void kernel_release(struct kernel *kernel);
 
-/* Returns whether kernel_release() has left addresses, because of an error or for the next process. */
+/*
+ * Returns whether VIP addresses remain after kernel_release(), because of an error or for the next process.
+ */
 bool kernel_has_left_addresses(const struct kernel *kernel);
 
-/* Closes the modules of vip/, and removes routes and rules unless addresses were left. */
+/*
+ * Closes the modules of vip/. It removes the VIPs' routes and rules, unless VIP addresses remain on the
+ * host.
+ */
 void kernel_close(struct kernel *kernel);
 
 /* Executes ACT_LEASE: stores the end of the lease for the packet fence. */
@@ -77,11 +82,16 @@ void kernel_set_lease(struct kernel *kernel, time_ns end);
 /* Updates the fence, the socket filter and BGP, if the table has changed since the last call. */
 void kernel_table_changed(struct kernel *kernel);
 
-/* Lets kernel_table_changed() skip a command that affects only placement. `changed_before` is table->changed
- * as it was before the command. */
+/*
+ * Marks the table as already handled if `command` affects only the placement of VIPs, so that the next
+ * kernel_table_changed() has nothing to do. `changed_before` is table->changed as it was before the command.
+ */
 void kernel_skip_command(struct kernel *kernel, const struct command *command, uint64_t changed_before);
 
-/* Carries out what a successful command means for the VIPs that this node already holds. */
+/*
+ * Applies a successful command to the VIPs that this node already holds: updates their interfaces, routes
+ * and rules, or announces them again.
+ */
 void kernel_command_applied(struct kernel *kernel, const struct command *command);
 
 /* Attaches the fence, and builds the first report. If this node goes on holding all the addresses that it has

@@ -8,10 +8,13 @@
 #include "table/track.h"
 
 #define LOST_SUBNET_GRACE_MS 5000
-#define SHARED_SUBNET_POLL_MS                                                                                \
-    1000                       /* Routes and rp_filter decide the order of interfaces, and may change.       \
-                                */
-#define NEIGHBOUR_CANDIDATES 7 /* Addresses next to the host's own that are tried as a packet's source. */
+/*
+ * How often interfaces in the same subnet are sorted again. Their order depends on routes and rp_filter,
+ * which may change.
+ */
+#define SHARED_SUBNET_POLL_MS 1000
+/* How many addresses next to the host's own are tried, to find a source address for a test of rp_filter. */
+#define NEIGHBOUR_CANDIDATES 7
 #define NO_MEMORY_RETRY_MS 100
 #define NO_DELAY UINT64_MAX /* Nothing requires another update. */
 
@@ -27,7 +30,7 @@ struct links
     int n_lost;
 };
 
-/* Returns the interface with that name in the previous report, or NULL. */
+/* Returns the interface with that name in this node's previous health report, or NULL. */
 static const struct link *find_previous_link(const struct links *links, const char *name)
 {
     return own_report_find_link(links->deps.own_report, name);
@@ -39,7 +42,10 @@ static const struct link *find_previous_link(const struct links *links, const ch
  * service restarts. No VIP should move for that. So the subnet stays in the report for LOST_SUBNET_GRACE_MS,
  * and vipd provides its route. An interface that is down or gone gets no such grace period. */
 
-/* A VIP that was deleted together with the host's address counts, because the core adds it again. */
+/*
+ * Returns whether this node has a VIP in `subnet` on `link`. A VIP that the kernel has deleted together with
+ * the host's address counts, because the ownership state machine adds it again.
+ */
 static bool has_vip_in_subnet(const struct context *context, const struct link *link,
                               const struct prefix *subnet)
 {
@@ -84,7 +90,7 @@ static uint64_t find_loss_time_ms(const struct links *links, const char *dev, co
 }
 
 /* Returns whether the interface has lost a subnet of the previous report that its VIPs still need. */
-static bool misses_subnet(const struct links *links, const struct report *report, const struct link *link,
+static bool has_lost_needed_subnet(const struct links *links, const struct report *report, const struct link *link,
                           const struct prefix *subnet)
 {
     if (!prefix_is_subnet(subnet) || link_carries(link, &subnet->addr)) {
@@ -96,8 +102,10 @@ static bool misses_subnet(const struct links *links, const struct report *report
     return !has_subnet_moved(links, report, subnet) && has_vip_in_subnet(links->context, link, subnet);
 }
 
-/* Adds the subnets that are in their grace period to the report.
- * Returns the milliseconds until the first grace period ends, or NO_DELAY. */
+/*
+ * Puts the subnets that interfaces have just lost back into the health report, as long as their grace period
+ * lasts. Returns the milliseconds until the first grace period ends, or NO_DELAY.
+ */
 static uint64_t keep_lost_subnets(struct links *links, struct report *report)
 {
     struct lost_subnet lost[LOST_SUBNETS_MAX];
@@ -115,7 +123,7 @@ static uint64_t keep_lost_subnets(struct links *links, struct report *report)
                 break;
             }
             uint64_t since_ms = find_loss_time_ms(links, link->name, subnet, now_ms);
-            if (now_ms - since_ms >= LOST_SUBNET_GRACE_MS || !misses_subnet(links, report, link, subnet)) {
+            if (now_ms - since_ms >= LOST_SUBNET_GRACE_MS || !has_lost_needed_subnet(links, report, link, subnet)) {
                 continue;
             }
             lost[n_lost] = (struct lost_subnet){.subnet = *subnet, .since_ms = since_ms};
@@ -134,9 +142,12 @@ static uint64_t keep_lost_subnets(struct links *links, struct report *report)
 /* ---------------------------------------------------------------- Two interfaces in one subnet
  *
  * A VIP goes to the first interface that can carry it. With strict rp_filter the kernel accepts packets only
- * on the interface through which it would reply, so that one must come first. Among equals the older
- * interface comes first, unless the node's file lists the interfaces: a container bridge with the same prefix
- * must not take VIPs away. While the kernel does not answer, a pair keeps its previous order. */
+ * on the interface through which it would reply, so that one must come first.
+ *
+ * Otherwise the older interface comes first, so that a container bridge with the same prefix does not take
+ * VIPs away. That rule does not apply if the node's file lists the interfaces. If a route lookup times out,
+ * the two interfaces keep their previous order.
+ */
 
 /* Returns the first address of `link` in a subnet that `other` has too, or NULL. */
 static const struct prefix *find_shared_subnet(const struct link *link, const struct link *other)
@@ -184,7 +195,8 @@ static bool must_precede(const struct links *links, const struct link *link, con
     const struct context *context = links->context;
 
     if (!find_shared_subnet(link, other) && !find_shared_subnet(other, link)) {
-        return false; /* This is the case for nearly all pairs, and a router has tens of thousands. */
+        /* Nearly all pairs end here, which matters because a router has tens of thousands of pairs. */
+        return false;
     }
     unsigned ifindex = netlink_index(context->netlink, link->name);
     unsigned other_ifindex = netlink_index(context->netlink, other->name);
@@ -209,7 +221,7 @@ static bool must_precede(const struct links *links, const struct link *link, con
 }
 
 /* Sorts interfaces that share a subnet. Returns the milliseconds until that must be repeated, or NO_DELAY. */
-static uint64_t sort_shared_links(const struct links *links, struct report *report)
+static uint64_t sort_links_sharing_subnet(const struct links *links, struct report *report)
 {
     bool depends_on_routes = false;
 
@@ -250,7 +262,7 @@ static bool may_change_tracked_links(const struct command *command)
            command->type == COMMAND_APPLY;
 }
 
-static bool has_other_tracked_links(const struct links *links)
+static bool have_tracked_links_changed(const struct links *links)
 {
     const struct report *report = own_report_get(links->deps.own_report);
     struct tracked_link tracked[TRACKED_MAX];
@@ -266,7 +278,7 @@ void links_command_applied(struct links *links, const struct command *command)
     }
     /* The cluster's format decides how many interfaces the report may have. */
     bool may_change_format = command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT;
-    if (may_change_format || (may_change_tracked_links(command) && has_other_tracked_links(links))) {
+    if (may_change_format || (may_change_tracked_links(command) && have_tracked_links_changed(links))) {
         links_update(links);
     }
 }
@@ -274,7 +286,7 @@ void links_command_applied(struct links *links, const struct command *command)
 /* ---------------------------------------------------------------- The report */
 
 /* Fills the zeroed report with this node's identity and with the interfaces as the kernel has them. */
-static void begin_report(const struct links *links, struct report *report)
+static void fill_report_identity_and_links(const struct links *links, struct report *report)
 {
     const struct context *context = links->context;
     const struct report *previous = own_report_get(links->deps.own_report);
@@ -294,9 +306,11 @@ static void begin_report(const struct links *links, struct report *report)
     report->links_full = interfaces_exceed_limit(context->netlink, links_limit(format));
 }
 
-/* Applies the fence's coverage and the prober's findings to an interface. Announces its VIPs if it has come
- * up. */
-static void complete_link(struct links *links, struct link *link)
+/*
+ * Updates an interface in the new report: it counts as up only if the packet fence is in force on it, and it
+ * keeps the prober's result on whether hosts reply. Announces its VIPs if it has come up.
+ */
+static void apply_fence_and_probe_state(struct links *links, struct link *link)
 {
     const struct link *previous = find_previous_link(links, link->name);
 
@@ -322,8 +336,11 @@ static bool is_cluster_link_down(const struct context *context, const struct rep
     return false;
 }
 
-/* Interfaces without a subnet, such as those of containers, come and go too often to be logged. */
-static void log_lost_links(const struct links *links, const struct report *report)
+/*
+ * Logs the interfaces that have gone down or vanished since the previous report. Those without a subnet,
+ * such as the interfaces of containers, come and go too often to be logged.
+ */
+static void log_links_gone_down(const struct links *links, const struct report *report)
 {
     const struct report *previous_report = own_report_get(links->deps.own_report);
 
@@ -392,14 +409,14 @@ void links_update(struct links *links)
         return;
     }
 
-    begin_report(links, report);
+    fill_report_identity_and_links(links, report);
     uint64_t grace_delay_ms = keep_lost_subnets(links, report);
     FOR_FIRST(link, report->links, report->n_links) {
-        complete_link(links, link);
+        apply_fence_and_probe_state(links, link);
     }
-    log_lost_links(links, report);
+    log_links_gone_down(links, report);
     watch_reported_links(links, report);
-    uint64_t order_delay_ms = sort_shared_links(links, report);
+    uint64_t order_delay_ms = sort_links_sharing_subnet(links, report);
     if (MIN(grace_delay_ms, order_delay_ms) != NO_DELAY) {
         timer_start(&links->update_timer, on_update_timer, MIN(grace_delay_ms, order_delay_ms));
     }

@@ -1,11 +1,13 @@
 #ifndef VIPD_DAEMON_VIP_LINKS_H
 #define VIPD_DAEMON_VIP_LINKS_H
 
-/* Builds the list of interfaces in this node's report from the kernel's state.
+/*
+ * Builds the list of interfaces in this node's health report from the kernel's state.
  *
  * The list differs from the kernel's in three ways. An interface counts as up only while the packet fence is
- * in force on it. A subnet that an interface has just lost stays for a few seconds. And of two interfaces in
- * one subnet, the one on which the kernel accepts packets comes first. */
+ * in force on it. A subnet in which an interface has just lost its address stays for a few seconds. And of
+ * two interfaces in one subnet, the one on which the kernel accepts packets comes first.
+ */
 
 #include "daemon/context.h"
 #include "daemon/fence/attachment.h"
@@ -37,14 +39,17 @@ struct links_deps
 struct links *links_new(const struct context *context, const struct links_deps *deps);
 void links_free(struct links *links);
 
-/* Sets the public half of this node's credential, which every report carries. */
+/* Sets the public key of this node's credential, which every health report carries. */
 void links_set_credential(struct links *links, const uint8_t credential[CREDENTIAL_SIZE]);
 
 /* Records that the reachability prober runs. Without it, every interface is reported as one on which other
  * hosts answer. */
 void links_expect_prober(struct links *links);
 
-/* Rebuilds the report, passes it to the core, and announces the VIPs on interfaces that have come up. */
+/*
+ * Rebuilds this node's health report, passes it to the ownership state machine, and announces the VIPs on
+ * interfaces that have come up.
+ */
 void links_update(struct links *links);
 
 /* Calls links_update() if the command has changed which interfaces belong into the report. */

@@ -1,8 +1,10 @@
 #ifndef VIPD_DAEMON_VIP_MEMBER_MAC_H
 #define VIPD_DAEMON_VIP_MEMBER_MAC_H
 
-/* Tells the MAC addresses of the cluster's nodes from those of other hosts. The functions only read the
- * table. */
+/*
+ * Distinguishes the MAC addresses of the cluster's nodes from those of other hosts. The functions only read
+ * the table.
+ */
 
 #include "table/table.h"
 

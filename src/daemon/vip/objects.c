@@ -23,7 +23,7 @@ bool vip_object_is_rule(enum vip_object_kind kind)
     abort();
 }
 
-static void init_object(struct vip_object *object, enum vip_object_kind kind, const char *setting)
+static void init_route_or_rule(struct vip_object *object, enum vip_object_kind kind, const char *setting)
 {
     memset(object, 0, sizeof *object);
     object->kind = kind;
@@ -32,7 +32,7 @@ static void init_object(struct vip_object *object, enum vip_object_kind kind, co
 
 void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object *ret)
 {
-    init_object(ret, VIP_OBJECT_SUBNET_ROUTE, "");
+    init_route_or_rule(ret, VIP_OBJECT_SUBNET_ROUTE, "");
     ret->route.to = prefix_network(*prefix);
     ret->route.priority = ROUTE_METRIC;
     ret->route.scope = VIP_SCOPE_UNSPECIFIED;
@@ -42,7 +42,7 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
 
 void vip_object_make_bgp_route(const struct vip_objects_input *input, struct vip_object *ret)
 {
-    init_object(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE, "");
+    init_route_or_rule(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE, "");
     ret->route = bgp_build_vip_route(input->table, input->vip);
     ret->route.table = input->bgp_table;
 }
@@ -57,13 +57,13 @@ static bool needs_subnet_route(const struct vip_objects_input *input)
     return !link_carries(input->link, &address->addr);
 }
 
-static void list_named_routes(const struct vip *vip, const char *setting, vip_object_fn *callback, void *ud)
+static void list_configured_routes(const struct vip *vip, const char *setting, vip_object_fn *callback, void *ud)
 {
     const char *rest = setting;
     struct vip_object object;
 
     for (;;) {
-        init_object(&object, VIP_OBJECT_ROUTE, setting);
+        init_route_or_rule(&object, VIP_OBJECT_ROUTE, setting);
         if (!vip_route_parse_next(&rest, &object.route, NULL)) {
             return;
         }
@@ -79,13 +79,13 @@ static void list_default_route(const struct vip *vip, vip_object_fn *callback, v
 {
     struct vip_object object;
 
-    init_object(&object, VIP_OBJECT_DEFAULT_ROUTE, "");
+    init_route_or_rule(&object, VIP_OBJECT_DEFAULT_ROUTE, "");
     object.route.scope = VIP_SCOPE_UNSPECIFIED;
     object.route.source = vip->address.addr;
     callback(ud, &object);
 }
 
-static void list_bgp_objects(const struct vip_objects_input *input, vip_object_fn *callback, void *ud)
+static void list_bgp_route_and_blackhole_rule(const struct vip_objects_input *input, vip_object_fn *callback, void *ud)
 {
     const struct addr *addr = &input->vip->address.addr;
     struct vip_object object;
@@ -93,7 +93,7 @@ static void list_bgp_objects(const struct vip_objects_input *input, vip_object_f
     vip_object_make_bgp_route(input, &object);
     callback(ud, &object);
 
-    init_object(&object, VIP_OBJECT_BLACKHOLE_RULE, "");
+    init_route_or_rule(&object, VIP_OBJECT_BLACKHOLE_RULE, "");
     object.rule.act = VIP_RULE_BLACKHOLE;
     object.rule.suppress = -1;
     object.rule.to = (struct prefix){.addr = *addr, .len = addr_bits(addr)};
@@ -101,13 +101,13 @@ static void list_bgp_objects(const struct vip_objects_input *input, vip_object_f
     callback(ud, &object);
 }
 
-static void list_named_rules(const char *setting, vip_object_fn *callback, void *ud)
+static void list_configured_rules(const char *setting, vip_object_fn *callback, void *ud)
 {
     const char *rest = setting;
     struct vip_object object;
 
     while (*rest != '\0') {
-        init_object(&object, VIP_OBJECT_RULE, setting);
+        init_route_or_rule(&object, VIP_OBJECT_RULE, setting);
         if (!vip_rule_parse_next(&rest, &object.rule, NULL)) {
             return;
         }
@@ -139,7 +139,9 @@ const struct prefix *vip_objects_match_host_rule(const struct vip_objects_input 
     return NULL;
 }
 
-/* On a host with two uplinks, a VIP's replies must leave like those of the host's address in the same subnet.
+/*
+ * Lists copies of the host's policy routing rules, with the VIP as their source. On a host with two uplinks,
+ * a VIP's replies must take the same uplink as those of the host's own address in that subnet.
  */
 static void list_copied_rules(const struct vip_objects_input *input, vip_object_fn *callback, void *ud)
 {
@@ -150,12 +152,15 @@ static void list_copied_rules(const struct vip_objects_input *input, vip_object_
         if (!subnet) {
             continue;
         }
-        init_object(&object, VIP_OBJECT_RULE, "");
+        init_route_or_rule(&object, VIP_OBJECT_RULE, "");
         memcpy(&object.rule, &host_rule->rule, sizeof object.rule);
         object.rule.from.addr = input->vip->address.addr;
         callback(ud, &object);
 
-        /* A second rule before it sends replies to neighbours directly, whatever the other table contains. */
+        /*
+         * A second rule, which is evaluated before the copy, sends replies to the VIP's own subnet by the
+         * main table, whatever the copy's table contains.
+         */
         object.rule.to = *subnet;
         object.rule.table = ROUTE_TABLE_MAIN;
         object.rule.priority--;
@@ -178,18 +183,18 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
 
     const char *routes = table_get_vip_string(input->table, vip, VIP_SET_ROUTE);
     if (routes[0] != '\0') {
-        list_named_routes(vip, routes, callback, ud);
+        list_configured_routes(vip, routes, callback, ud);
     } else if (vip->settings.source) {
         list_default_route(vip, callback, ud);
     }
 
     if (vip->settings.bgp && !vip_is_everywhere(vip)) {
-        list_bgp_objects(input, callback, ud);
+        list_bgp_route_and_blackhole_rule(input, callback, ud);
     }
 
     const char *rules = table_get_vip_string(input->table, vip, VIP_SET_RULE);
     if (rules[0] != '\0') {
-        list_named_rules(rules, callback, ud);
+        list_configured_rules(rules, callback, ud);
     } else {
         list_copied_rules(input, callback, ud);
     }

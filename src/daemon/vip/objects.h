@@ -38,10 +38,10 @@ struct vip_object
     enum vip_object_kind kind;
     struct vip_route route;
     struct vip_rule rule;
-    const char *setting; /* the text of the VIP's attribute that names the object, or "" */
+    const char *setting; /* the value of the VIP's attribute that defines this route or rule, or "" */
 };
 
-/* Everything on which a VIP's objects depend. */
+/* Everything on which a VIP's routes and rules depend. */
 struct vip_objects_input
 {
     const struct table *table;
@@ -50,12 +50,16 @@ struct vip_objects_input
     int32_t ifindex;         /* that interface's index; only needed if the host has rules */
     const struct host_rules *host_rules;
     uint32_t bgp_table; /* the routing table from which BIRD reads */
-    bool is_held;       /* The node may hold the VIP. Otherwise it only still has the address. */
+    /* The node may hold the VIP. If false, the address merely has not been removed yet. */
+    bool is_held;
 };
 
 typedef void vip_object_fn(void *ud, const struct vip_object *object);
 
-/* Calls `callback` for each object of a VIP whose address is in the kernel, always in the same order. */
+/*
+ * Calls `callback` for each route and rule of a VIP whose address is in the kernel, always in the same
+ * order.
+ */
 void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *callback, void *ud);
 
 /* Returns whether objects of that kind are rules, and not routes. */
@@ -67,10 +71,13 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
 /* Fills in the route that BIRD announces for a routed VIP. */
 void vip_object_make_bgp_route(const struct vip_objects_input *input, struct vip_object *ret);
 
-/* Tests whether a rule of the host concerns the VIP. It does if it is for a host address in the VIP's subnet,
- * and sends the replies through the VIP's interface while the main table would not.
+/*
+ * Tests whether a policy routing rule of the host must also apply to the VIP. That is so if the rule's
+ * source is a host address in the VIP's subnet, and the rule routes through the VIP's interface while the
+ * main table does not.
  *
- * Returns the subnet that the VIP and that address share, or NULL if the rule does not concern the VIP. */
+ * Returns the subnet that the VIP and that address share, or NULL if the rule does not apply.
+ */
 const struct prefix *vip_objects_match_host_rule(const struct vip_objects_input *input,
                                                  const struct host_rule *rule);
 

@@ -13,13 +13,19 @@ void resets_free(struct resets *resets);
 /* Finds out whether this kernel can reset connections. */
 void resets_open(struct resets *resets);
 
-/* Waits for a running sweep, and drops its result. */
+/* Waits for a running scan of the host's sockets, and drops its result. */
 void resets_close(struct resets *resets);
 
-/* Executes ACT_RESET: queues a VIP for the next sweep, whose end the core learns as EV_RESET. */
+/*
+ * Executes ACT_RESET: queues a VIP whose connections the next scan of the host's sockets resets. The end of
+ * that scan is posted as EV_RESET.
+ */
 void resets_queue(struct resets *resets, const struct action *action);
 
-/* Starts one sweep over the host's sockets for all queued VIPs, unless a sweep is running. */
+/*
+ * Starts one scan of the host's sockets that resets the connections of all queued VIPs, unless one is
+ * running.
+ */
 void resets_poll(struct resets *resets);
 
 /* Returns the number of connections that this process has reset. */

@@ -39,13 +39,13 @@ struct kernel_object
 struct route_entry
 {
     struct kernel_object object;
-    bool is_needed; /* The current pass has found a VIP that needs the object. */
+    bool is_needed; /* The current pass has found a VIP that needs this route or rule. */
     bool is_installed;
-    bool is_unverified;    /* The object was added, but the kernel may have deleted it since. */
+    bool is_unverified;    /* It was added, but the kernel may have deleted it since. */
     int error;             /* the result of the last addition */
     struct addr error_vip; /* the VIP for which that error was reported */
-    uint64_t delete_at_ms; /* 0 while the object is needed */
-    uint64_t restored_ms;  /* when the object was last restored after another program had deleted it */
+    uint64_t delete_at_ms; /* when to delete the route or rule; 0 while it is needed */
+    uint64_t restored_ms;  /* when it was last added again after another program had deleted it */
     uint16_t n_deletions;  /* consecutive deletions by another program */
 };
 
@@ -58,20 +58,24 @@ struct vip_routes
     bool must_verify_all; /* The next repair marks all entries as unverified. */
     time_ns repair_ns;    /* how long the current repair has waited for the kernel */
     int last_verified;    /* the entry at which vip_routes_repair_some() has stopped */
-    bool has_logged_full; /* An object did not fit into `entries`. */
+    bool has_logged_full; /* A route or rule did not fit into `entries`. */
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
     char warning[WARNING_SIZE];
-    int last_found; /* VIPs list their objects in the same order in every pass, so a search starts here. */
+    /*
+     * The entry that the last search found. The next search starts after it, because VIPs list their routes
+     * and rules in the same order in every pass.
+     */
+    int last_found;
     int n_entries;
     struct route_entry entries[VIP_OBJECTS_MAX];
 };
 
-/* Says for whom objects are being installed. */
+/* The VIP, or the subnet in its grace period, for which routes and rules are being installed. */
 struct object_owner
 {
     struct vip_routes *routes;
-    struct addr vip;     /* has no family for the route of a lost subnet */
+    struct addr vip;     /* has no family for the route of a struct lost_subnet */
     const char *dev;     /* the VIP's interface */
     bool reports_errors; /* Errors go into this node's report, under the VIP's address. */
 };
@@ -99,9 +103,12 @@ static int execute_object_request(void *arg)
     return gateway_set_route(&object->gateway, request->is_addition, &request->reason);
 }
 
-/* Returns what gateway_set_route() returns, or REQUESTER_LATE or REQUESTER_BUSY. After those two,
- * vip/kernel.c starts a repair as soon as the requester is free. */
-static int add_object(struct vip_routes *routes, const struct kernel_object *object,
+/*
+ * Adds one route or rule to the kernel. Returns what gateway_set_route() or gateway_set_rule() returns,
+ * REQUESTER_LATE if the kernel has not answered in time, or REQUESTER_BUSY if an earlier request is still
+ * running. In the last two cases, vip/kernel.c starts a repair as soon as the requester thread is free.
+ */
+static int add_route_or_rule(struct vip_routes *routes, const struct kernel_object *object,
                       struct kernel_reason *ret_reason)
 {
     struct object_request request = {.object = *object, .is_addition = true};
@@ -112,7 +119,7 @@ static int add_object(struct vip_routes *routes, const struct kernel_object *obj
     return err;
 }
 
-static int delete_object(struct vip_routes *routes, const struct kernel_object *object)
+static int delete_route_or_rule(struct vip_routes *routes, const struct kernel_object *object)
 {
     struct object_request request = {.object = *object, .is_addition = false};
 
@@ -122,7 +129,9 @@ static int delete_object(struct vip_routes *routes, const struct kernel_object *
 
 /* ---------------------------------------------------------------- The list of entries */
 
-/* Returns NULL if the object is new and the list is full. */
+/*
+ * Returns the entry for a route or rule, and creates it if there is none. Returns NULL if the list is full.
+ */
 static struct route_entry *find_or_create_entry(struct vip_routes *routes, const struct kernel_object *object)
 {
     for (int i = 0; i < routes->n_entries; i++) {
@@ -142,7 +151,7 @@ static struct route_entry *find_or_create_entry(struct vip_routes *routes, const
 }
 
 /* Returns whether this pass is a repair that has time left. If its time is used up, schedules another one. */
-static bool may_repair(struct vip_routes *routes)
+static bool has_repair_time_left(struct vip_routes *routes)
 {
     if (!routes->is_repairing) {
         return false;
@@ -155,13 +164,13 @@ static bool may_repair(struct vip_routes *routes)
     return false;
 }
 
-static const char *name_object_type(const struct kernel_object *object)
+static const char *get_route_or_rule_word(const struct kernel_object *object)
 {
     return vip_object_is_rule(object->kind) ? "rule" : "route";
 }
 
-/* Formats the VIP to which the object belongs or, for a subnet route, the subnet. Returns `ret`. */
-static const char *format_object_owner(const struct kernel_object *object, char ret[PREFIX_TEXT_MAX])
+/* Formats the VIP to which the route or rule belongs or, for a subnet route, the subnet. Returns `ret`. */
+static const char *format_owning_vip_or_subnet(const struct kernel_object *object, char ret[PREFIX_TEXT_MAX])
 {
     if (object->vip.family == 0) {
         return prefix_format(&object->gateway.route.to, ret);
@@ -170,15 +179,15 @@ static const char *format_object_owner(const struct kernel_object *object, char 
 }
 
 /* Logs why a route or rule could not be added, and reports that to the cluster. */
-static void report_failure(const struct object_owner *owner, const struct kernel_object *object,
+static void report_route_or_rule_failure(const struct object_owner *owner, const struct kernel_object *object,
                            const char *setting, const char *error)
 {
     const struct prefix *destination = &object->gateway.route.to;
     char name[PREFIX_TEXT_MAX];
     char message[KERNEL_ERROR_TEXT_SIZE];
 
-    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", name_object_type(object),
-              format_object_owner(object, name), setting, error);
+    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", get_route_or_rule_word(object),
+              format_owning_vip_or_subnet(object, name), setting, error);
     if (!owner->reports_errors) {
         return;
     }
@@ -195,8 +204,8 @@ static void report_failure(const struct object_owner *owner, const struct kernel
 static const struct backoff RESTORE_BACKOFF = {.first_ms = RESTORE_BACKOFF_FIRST_MS,
                                                .max_delay_ms = RESTORE_BACKOFF_MAX_MS};
 
-/* Counts that another program had deleted the entry's object, and warns if that keeps happening. */
-static void count_deletion(struct route_entry *entry, uint64_t now_ms)
+/* Records that another program had deleted the entry's route or rule, and warns if that keeps happening. */
+static void record_external_deletion(struct route_entry *entry, uint64_t now_ms)
 {
     struct backoff backoff = RESTORE_BACKOFF;
     char name[PREFIX_TEXT_MAX];
@@ -209,11 +218,11 @@ static void count_deletion(struct route_entry *entry, uint64_t now_ms)
             LOG_NETLINK,
             "what=\"something removes a route or rule of a VIP again and again; it is put back less and less "
             "often\" %s-of=%s",
-            name_object_type(&entry->object), format_object_owner(&entry->object, name));
+            get_route_or_rule_word(&entry->object), format_owning_vip_or_subnet(&entry->object, name));
     }
 }
 
-/* Adds the entry's object to the kernel, unless its backoff is still running. */
+/* Adds the entry's route or rule to the kernel, unless its backoff is still running. */
 static void install_entry(const struct object_owner *owner, struct route_entry *entry, const char *setting)
 {
     struct vip_routes *routes = owner->routes;
@@ -226,7 +235,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
     }
     struct kernel_reason reason;
     time_ns started = daemon_now();
-    int err = add_object(routes, &entry->object, &reason);
+    int err = add_route_or_rule(routes, &entry->object, &reason);
     if (entry->is_installed) {
         routes->repair_ns += daemon_now() - started;
     }
@@ -234,22 +243,25 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
         return;
     }
     if (err < 0 && err != entry->error) {
-        report_failure(owner, &entry->object, setting, kernel_reason_text(&reason, err));
+        report_route_or_rule_failure(owner, &entry->object, setting, kernel_reason_text(&reason, err));
         entry->error_vip = owner->reports_errors ? owner->vip : (struct addr){0};
-        /* The cause may pass at once: an IPv6 source address is tentative for a moment, or the gateway's
-         * subnet comes with the next VIP. */
+        /*
+         * A retry follows soon, because the cause may be temporary: an IPv6 source address is tentative for
+         * a moment, or the gateway's subnet is added with the next VIP.
+         */
         timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     }
     if (err == 0 && entry->is_installed) {
-        count_deletion(entry, now_ms); /* If the object had still existed, the result would be ROUTE_THERE. */
+        /* The result 0 means that the route or rule was missing; otherwise it would be ROUTE_THERE. */
+        record_external_deletion(entry, now_ms);
     }
     entry->error = err;
     entry->is_installed = err >= 0;
     entry->is_unverified = false;
 }
 
-/* Marks the object as needed in this pass, and installs it if it is missing or unverified. */
-static void require_kernel_object(const struct object_owner *owner, const struct kernel_object *object,
+/* Marks a route or rule as needed in this pass, and installs it if it is missing or unverified. */
+static void ensure_resolved_route_or_rule(const struct object_owner *owner, const struct kernel_object *object,
                                   const char *setting)
 {
     struct vip_routes *routes = owner->routes;
@@ -257,7 +269,7 @@ static void require_kernel_object(const struct object_owner *owner, const struct
 
     if (!entry) {
         if (!routes->has_logged_full) {
-            report_failure(
+            report_route_or_rule_failure(
                 owner, object, setting,
                 FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", VIP_OBJECTS_MAX));
         }
@@ -268,14 +280,15 @@ static void require_kernel_object(const struct object_owner *owner, const struct
         return;
     }
     entry->is_needed = true;
-    if (!entry->is_installed || (entry->is_unverified && may_repair(routes))) {
+    if (!entry->is_installed || (entry->is_unverified && has_repair_time_left(routes))) {
         install_entry(owner, entry, setting);
     }
 }
 
-/* ---------------------------------------------------------------- From a VIP's objects to the kernel's */
+/* ---------------------------------------------------------------- Resolving and installing routes and rules
+ */
 
-/* An interface that does not exist has the index 0, which the kernel refuses. */
+/* Returns the interface's index, or 0 if it does not exist. The kernel then refuses the route. */
 static int32_t find_ifindex(const struct vip_routes *routes, const char *dev)
 {
     return (int32_t)netlink_index(routes->context->netlink, dev);
@@ -289,7 +302,7 @@ static int look_up_vrf_table(void *arg)
     return route_find_vrf_table(route->vrf, &route->table);
 }
 
-static void resolve_named_route(const struct object_owner *owner, struct gateway *gateway)
+static void resolve_configured_route(const struct object_owner *owner, struct gateway *gateway)
 {
     struct vip_route *route = &gateway->route;
 
@@ -337,7 +350,10 @@ static bool resolve_default_route(const struct object_owner *owner, struct kerne
     return found.n > 0;
 }
 
-/* Resolves the names of interfaces and VRFs. Returns false if the object cannot exist on this host now. */
+/*
+ * Converts a route or rule to the form that the kernel gets, by resolving the names of interfaces and VRFs.
+ * Returns false if it cannot exist on this host now.
+ */
 static bool resolve_object(const struct object_owner *owner, const struct vip_object *object,
                            struct kernel_object *ret)
 {
@@ -356,7 +372,7 @@ static bool resolve_object(const struct object_owner *owner, const struct vip_ob
         ret->gateway.ifindex[0] = find_ifindex(owner->routes, owner->dev);
         break;
     case VIP_OBJECT_ROUTE:
-        resolve_named_route(owner, &ret->gateway);
+        resolve_configured_route(owner, &ret->gateway);
         break;
     case VIP_OBJECT_DEFAULT_ROUTE:
         return resolve_default_route(owner, ret);
@@ -372,17 +388,17 @@ static bool resolve_object(const struct object_owner *owner, const struct vip_ob
     return true;
 }
 
-static void require_object(void *ud, const struct vip_object *object)
+static void ensure_route_or_rule(void *ud, const struct vip_object *object)
 {
     const struct object_owner *owner = ud;
     struct kernel_object resolved;
 
     if (resolve_object(owner, object, &resolved)) {
-        require_kernel_object(owner, &resolved, object->setting);
+        ensure_resolved_route_or_rule(owner, &resolved, object->setting);
     }
 }
 
-/* Returns the reported interface that carries the VIP, or NULL. */
+/* Returns the interface in this node's health report that carries the VIP, or NULL. */
 static const struct link *find_vip_link(const struct vip_routes *routes, const struct vip *vip)
 {
     const struct report *report = own_report_get(routes->deps.own_report);
@@ -390,7 +406,7 @@ static const struct link *find_vip_link(const struct vip_routes *routes, const s
     return links_find(report->links, report->n_links, vip);
 }
 
-static struct vip_objects_input describe_vip(const struct vip_routes *routes, const struct vip *vip,
+static struct vip_objects_input make_vip_objects_input(const struct vip_routes *routes, const struct vip *vip,
                                              const struct link *link, bool is_held)
 {
     const struct host_rules *host_rules = host_get_rules(routes->deps.host);
@@ -408,8 +424,8 @@ static struct vip_objects_input describe_vip(const struct vip_routes *routes, co
     return input;
 }
 
-/* Requires all objects of a VIP whose address is in the kernel. */
-static void require_vip_objects(struct vip_routes *routes, int slot, bool is_held)
+/* Marks all routes and rules of a VIP whose address is in the kernel as needed, and installs missing ones. */
+static void ensure_vip_routes_and_rules(struct vip_routes *routes, int slot, bool is_held)
 {
     const struct vip *vip = &routes->context->table->vips[slot];
     const struct link *link = find_vip_link(routes, vip);
@@ -419,13 +435,15 @@ static void require_vip_objects(struct vip_routes *routes, int slot, bool is_hel
     }
     struct object_owner owner = {
         .routes = routes, .vip = vip->address.addr, .dev = link->name, .reports_errors = true};
-    const struct vip_objects_input input = describe_vip(routes, vip, link, is_held);
-    vip_objects_list(&input, require_object, &owner);
+    const struct vip_objects_input input = make_vip_objects_input(routes, vip, link, is_held);
+    vip_objects_list(&input, ensure_route_or_rule, &owner);
 }
 
-/* Requires the route of a VIP that every node announces. A disabled VIP keeps it as long as its address is
- * here, which is while its connections are being reset. */
-static void require_anycast_route(struct vip_routes *routes, const struct vip *vip, bool has_address)
+/*
+ * Marks the BGP route of an anycast VIP as needed, and installs it if it is missing. A disabled VIP keeps
+ * the route while its address is still on this host, which is while its connections are being reset.
+ */
+static void ensure_anycast_route(struct vip_routes *routes, const struct vip *vip, bool has_address)
 {
     const struct link *link = find_vip_link(routes, vip);
     int self = context_own_slot(routes->context);
@@ -436,19 +454,19 @@ static void require_anycast_route(struct vip_routes *routes, const struct vip *v
         return;
     }
     struct object_owner owner = {.routes = routes, .vip = vip->address.addr, .dev = link->name};
-    const struct vip_objects_input input = describe_vip(routes, vip, link, false);
+    const struct vip_objects_input input = make_vip_objects_input(routes, vip, link, false);
     struct vip_object object;
     vip_object_make_bgp_route(&input, &object);
-    require_object(&owner, &object);
+    ensure_route_or_rule(&owner, &object);
 }
 
-static void require_lost_subnet_route(struct vip_routes *routes, const struct lost_subnet *lost)
+static void ensure_lost_subnet_route(struct vip_routes *routes, const struct lost_subnet *lost)
 {
     struct object_owner owner = {.routes = routes, .dev = lost->dev};
     struct vip_object object;
 
     vip_object_make_subnet_route(&lost->subnet, &object);
-    require_object(&owner, &object);
+    ensure_route_or_rule(&owner, &object);
 }
 
 void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_subnet *lost, int n_lost)
@@ -466,10 +484,10 @@ void vip_routes_install(struct vip_routes *routes, int slot)
             entry->is_installed = false;
         }
     }
-    require_vip_objects(routes, slot, true);
+    ensure_vip_routes_and_rules(routes, slot, true);
 }
 
-/* ---------------------------------------------------------------- A pass */
+/* ---------------------------------------------------------------- A pass over all VIPs */
 
 /* Returns whether an entry that no VIP needs must stay for now, and schedules its later deletion. */
 static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry)
@@ -479,7 +497,7 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     int slot = table_vip_by_addr(context->table, &object->vip);
     uint64_t now_ms = daemon_now_ms();
 
-    /* A VIP that this node may no longer hold keeps its objects until its address is removed. */
+    /* A VIP that this node may no longer hold keeps its routes and rules until its address is removed. */
     if (object->kind != VIP_OBJECT_ANYCAST_ROUTE && slot != SLOT_NONE &&
         netlink_has(context->netlink, &object->vip) && !context_may_hold(context, slot)) {
         return true;
@@ -505,7 +523,7 @@ static void delete_unneeded_entries(struct vip_routes *routes)
         if (must_keep_entry(routes, entry)) {
             continue;
         }
-        if (delete_object(routes, &entry->object) != 0) {
+        if (delete_route_or_rule(routes, &entry->object) != 0) {
             continue; /* The next pass tries again. */
         }
         routes->n_entries--;
@@ -514,8 +532,10 @@ static void delete_unneeded_entries(struct vip_routes *routes)
     }
 }
 
-/* When an IPv6 address is deleted, the kernel keeps its routes but clears their source. They must be added
- * anew. */
+/*
+ * Deletes the routes that had the VIP as their source address, so that they are added anew. When an IPv6
+ * address is deleted, the kernel keeps such routes but clears their source.
+ */
 static void delete_routes_with_source(struct vip_routes *routes, const struct addr *vip)
 {
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
@@ -523,14 +543,16 @@ static void delete_routes_with_source(struct vip_routes *routes, const struct ad
 
         if (!vip_object_is_rule(cleared.kind) && addr_equal(&cleared.gateway.route.source, vip)) {
             cleared.gateway.route.source = (struct addr){0};
-            (void)delete_object(routes, &cleared); /* After a failure the route stays, without its source. */
+            (void)delete_route_or_rule(routes, &cleared); /* After a failure the route stays, without its source. */
             entry->is_installed = false;
         }
     }
 }
 
-/* Corrects the address of a held VIP, and then installs its objects again. Returns whether that was
- * necessary. */
+/*
+ * Corrects the address of a held VIP, and then installs its routes and rules again. Returns whether the
+ * address needed a correction.
+ */
 static bool correct_address(struct vip_routes *routes, int slot)
 {
     const struct addr *addr = context_vip_addr(routes->context, slot);
@@ -557,15 +579,15 @@ static void reconcile_vip(struct vip_routes *routes, int slot, time_ns now)
     if (has_address) {
         bool is_held = core_may_hold(context->core, slot, now);
         bool was_corrected = false;
-        if (is_held && may_repair(routes)) {
+        if (is_held && has_repair_time_left(routes)) {
             was_corrected = correct_address(routes, slot);
         }
         if (!was_corrected) {
-            require_vip_objects(routes, slot, is_held);
+            ensure_vip_routes_and_rules(routes, slot, is_held);
         }
     }
     if (vip_is_everywhere(vip) && core_is_leased(context->core, now)) {
-        require_anycast_route(routes, vip, has_address);
+        ensure_anycast_route(routes, vip, has_address);
     }
 }
 
@@ -579,7 +601,9 @@ static bool has_failed_entry(const struct vip_routes *routes, const struct addr 
     return routes->has_logged_full;
 }
 
-/* Withdraws the errors whose route or rule was added or is no longer needed, and all errors of deleted VIPs.
+/*
+ * Removes errors from this node's health report: those whose route or rule has been added or is no longer
+ * needed, and all errors of deleted VIPs.
  */
 static void clear_resolved_errors(struct vip_routes *routes)
 {
@@ -600,7 +624,10 @@ void vip_routes_reconcile(struct vip_routes *routes)
     const struct context *context = routes->context;
     time_ns now = daemon_now();
 
-    /* Until the table has caught up, it is unknown what the addresses of an earlier process need. */
+    /*
+     * Nothing is done while addresses of an earlier process await adoption: which routes they need is known
+     * only once the table has caught up.
+     */
     if (context_is_stopping(context) || adopt_count(routes->deps.adopt) > 0) {
         return;
     }
@@ -608,7 +635,7 @@ void vip_routes_reconcile(struct vip_routes *routes)
         entry->is_needed = false;
     }
     FOR_FIRST(lost, routes->lost, routes->n_lost) {
-        require_lost_subnet_route(routes, lost);
+        ensure_lost_subnet_route(routes, lost);
     }
     FOR_USED_VIPS(slot, vip, context->table) {
         reconcile_vip(routes, slot, now);
@@ -673,7 +700,10 @@ static bool has_copyable_rule(const struct host_rules *host_rules, const struct 
     return false;
 }
 
-/* Returns a VIP on this host that has no rules of its own and that the host's rule concerns, or NULL. */
+/*
+ * Returns a VIP on this host that has no rules of its own and to which the host's rule should apply, or
+ * NULL.
+ */
 static const struct vip *find_vip_for_rule(const struct vip_routes *routes, const struct host_rule *rule)
 {
     const struct context *context = routes->context;
@@ -687,7 +717,7 @@ static const struct vip *find_vip_for_rule(const struct vip_routes *routes, cons
         if (!link) {
             continue;
         }
-        struct vip_objects_input input = describe_vip(routes, vip, link, false);
+        struct vip_objects_input input = make_vip_objects_input(routes, vip, link, false);
         input.ifindex = find_ifindex(routes, link->name);
         if (vip_objects_match_host_rule(&input, rule)) {
             return vip;
@@ -764,7 +794,7 @@ int vip_routes_open(struct vip_routes *routes)
 void vip_routes_remove_all(struct vip_routes *routes)
 {
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
-        (void)!delete_object(routes,
+        (void)!delete_route_or_rule(routes,
                              &entry->object); /* The next start or `vipd --clean` deletes what stays. */
     }
 }

@@ -16,7 +16,8 @@
 #include "daemon/vip/adopt.h"
 #include "daemon/vip/host.h"
 
-#define LOST_SUBNETS_MAX 32 /* If more subnets are lost at a time, the VIPs in the others move at once. */
+/* The most subnets that can be in their grace period at a time. VIPs in any further ones move at once. */
+#define LOST_SUBNETS_MAX 32
 
 /* A subnet in which an interface has just lost its address, and may soon have one again. */
 struct lost_subnet
@@ -46,13 +47,16 @@ NODISCARD int vip_routes_open(struct vip_routes *routes);
 /* Deletes all routes and rules of VIPs. */
 void vip_routes_remove_all(struct vip_routes *routes);
 
-/* Sets the lost subnets, whose routes vipd provides in place of the host. The next pass adds them. */
+/*
+ * Sets the subnets in which an interface has just lost its address. vipd provides their routes in place of
+ * the host, from the next vip_routes_reconcile() on.
+ */
 void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_subnet *lost, int n_lost);
 
 /* Installs the routes and rules of a VIP whose address was just added. */
 void vip_routes_install(struct vip_routes *routes, int slot);
 
-/* Makes one pass over all VIPs. */
+/* Adds the missing routes and rules of all VIPs, and deletes those that no VIP needs any more. */
 void vip_routes_reconcile(struct vip_routes *routes);
 
 /* Repairs all addresses, routes and rules. Must not be called while the dispatcher executes actions. */
@@ -61,8 +65,10 @@ void vip_routes_repair(struct vip_routes *routes);
 /* Schedules vip_routes_repair() a few milliseconds ahead. This is safe in any callback of the loop. */
 void vip_routes_schedule_repair(struct vip_routes *routes);
 
-/* Repairs all addresses, but only the next few routes and rules. This is the periodic check, which finds the
- * routes that the kernel deletes without a notification. */
+/*
+ * Repairs all addresses, but only a few routes and rules, which are taken in turn. This is the periodic
+ * check, which finds the routes that the kernel deletes without a notification.
+ */
 void vip_routes_repair_some(struct vip_routes *routes);
 
 /* Schedules the repair of all addresses for the loop's next iteration. */
