@@ -87,7 +87,7 @@ static size_t encode_utf8_character(char *to, uint32_t code)
     return n_continuations + 1;
 }
 
-size_t utf16_convert_into(const char *bytes, size_t size, char *ret)
+size_t utf16_to_utf8_in_buffer(const char *bytes, size_t size, char *ret)
 {
     const unsigned char *input = (const unsigned char *)bytes;
     bool is_big_endian = input[0] == 0xfe || input[0] == 0;
@@ -113,6 +113,6 @@ char *utf16_to_utf8(const char *bytes, size_t size, size_t *ret_size)
         *ret_size = 0;
         return NULL;
     }
-    *ret_size = utf16_convert_into(bytes, size, text);
+    *ret_size = utf16_to_utf8_in_buffer(bytes, size, text);
     return text;
 }

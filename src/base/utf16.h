@@ -20,10 +20,10 @@ bool utf16_is_detected(const char *bytes, size_t size);
 /* Converts bytes for which utf16_is_detected() is true to NUL-terminated UTF-8 in `ret`, which has
  * UTF16_CONVERTED_SIZE(size) bytes. The byte-order mark is dropped, and an unpaired surrogate becomes U+FFFD.
  * Returns the length of the result. The function keeps no other copy, so it is suitable for secrets. */
-size_t utf16_convert_into(const char *bytes, size_t size, char *ret);
+size_t utf16_to_utf8_in_buffer(const char *bytes, size_t size, char *ret);
 
-/* Calls utf16_convert_into() with a newly allocated buffer, and stores the length of the result in *ret_size.
- * Returns the buffer, which the caller frees, or NULL if there is no memory. */
+/* Calls utf16_to_utf8_in_buffer() with a newly allocated buffer, and stores the length of the result in
+ * *ret_size. Returns the buffer, which the caller frees, or NULL if there is no memory. */
 char *utf16_to_utf8(const char *bytes, size_t size, size_t *ret_size);
 
 #endif

@@ -291,8 +291,8 @@ static int report_config_file_exists(struct cli *cli, const struct host *host)
     if (node != NULL) {
         node[strcspn(node, ",\n")] = '\0';
     }
-    const char *hint =
-        FORMAT_TEMP("%s; to begin anew, stop vipd and run vipctl reset", choose_hint_for_host_that_is_a_node(host));
+    const char *hint = FORMAT_TEMP("%s; to begin anew, stop vipd and run vipctl reset",
+                                   choose_hint_for_host_that_is_a_node(host));
     return complain(cli, VIPD_CONFLICT, hint, "this host is a node already: %s has %s", host->config,
                     node != NULL ? node : "one");
 }
@@ -395,7 +395,7 @@ int host_locate_files(struct cli *cli, struct host *ret)
     return 0;
 }
 
-int host_prepare(struct cli *cli, struct host *ret)
+int host_prepare_node_setup(struct cli *cli, struct host *ret)
 {
     const char *name = arguments_option(cli, "name");
 

@@ -49,7 +49,7 @@ int host_locate_files(struct cli *cli, struct host *ret);
 /* Fills in *ret from the options --name, --config, --data and --start, and checks that this host can become a
  * node. Returns 0, or an exit code if the user is not root, vipd is not installed, or the host already has
  * the configuration or the data of a node and --replace is not given. */
-int host_prepare(struct cli *cli, struct host *ret);
+int host_prepare_node_setup(struct cli *cli, struct host *ret);
 
 /* Returns whether a data directory holds more than an earlier attempt to join leaves behind. */
 bool host_directory_has_node_data(const char *path);

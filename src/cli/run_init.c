@@ -152,7 +152,7 @@ int run_init(struct cli *cli)
     struct host host;
     char endpoint[HOST_ENDPOINT_SIZE];
     char dev[IF_NAMESIZE];
-    int err = host_prepare(cli, &host);
+    int err = host_prepare_node_setup(cli, &host);
 
     if (err != 0) {
         return err;

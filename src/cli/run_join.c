@@ -17,7 +17,8 @@
 #include "cli/host.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
-#define FIREWALL_HINT_DELAY_MS 3000 /* vipctl prints a hint about firewalls if the node is not up by then. */
+#define FIREWALL_HINT_DELAY_MS 3000 /* vipctl prints a hint about firewalls if the node is not up by then.   \
+                                     */
 /* time to wait until the cluster has promoted enough nodes to have three voters */
 #define PROMOTION_TIMEOUT_MS 15000
 #define STATUS_REQUEST_TIMEOUT_MS 1000
@@ -413,7 +414,7 @@ static int join_cluster(struct cli *cli, const char *token)
 {
     struct host host;
     struct join_reply reply = {.remote_time_ms = 0};
-    int err = host_prepare(cli, &host);
+    int err = host_prepare_node_setup(cli, &host);
 
     if (err != 0) {
         return err;

@@ -323,7 +323,7 @@ int run_service_show(struct cli *cli)
 }
 
 static const char *format_cell_of_explain_table(const struct vipd_value *row, const char *key,
-                                                 char buf[TEXT_SIZE], enum colour *ret)
+                                                char buf[TEXT_SIZE], enum colour *ret)
 {
     if (streq(key, "address")) {
         return text_backend(row, buf);

@@ -802,8 +802,8 @@ static struct suggestion match_template(const char *template, const struct typed
  * Matches a template against the typed line, and keeps the resulting suggestion if it is the best or the
  * second best so far. The two suggestions that are kept belong to different commands.
  */
-static void keep_template_if_among_best_two(const char *template, const struct typed_line *line, struct suggestion *best,
-                          struct suggestion *runner_up)
+static void keep_template_if_among_best_two(const char *template, const struct typed_line *line,
+                                            struct suggestion *best, struct suggestion *runner_up)
 {
     struct suggestion candidate = match_template(template, line);
 
@@ -880,7 +880,8 @@ char *words_suggest_command_lines(int argc, char **argv)
     FOR_FIRST(command, commands, commands_n) {
         /* A command with alternative arguments has one entry in EXTRA_TEMPLATES for each alternative. */
         if (strchr(command->args, '|') == NULL) {
-            keep_template_if_among_best_two(FORMAT_TEMP("%s %s", command->words, command->args), &line, &best, &runner_up);
+            keep_template_if_among_best_two(FORMAT_TEMP("%s %s", command->words, command->args), &line, &best,
+                                            &runner_up);
         }
     }
     FOR_ALL(template, EXTRA_TEMPLATES) {

@@ -47,7 +47,7 @@ bool context_may_hold(const struct context *context, int slot)
     return core_may_hold(context->core, slot, daemon_now());
 }
 
-const char *context_dev_of(const struct context *context, const struct addr *addr)
+const char *context_find_interface_with_address(const struct context *context, const struct addr *addr)
 {
     const struct mirror *cache = netlink_mirror(context->netlink);
     const struct mirror_address *entry = mirror_find(cache, addr);

@@ -173,7 +173,7 @@ bool context_may_hold(const struct context *context, int slot);
 
 /* Returns the name of an interface that has the address, or "". The name is valid until the loop's next
  * iteration. */
-const char *context_dev_of(const struct context *context, const struct addr *addr);
+const char *context_find_interface_with_address(const struct context *context, const struct addr *addr);
 
 /* Declares `slot` and `node`, and loops over all members except this node. */
 #define FOR_OTHERS(slot, node, context)                                                                      \

@@ -111,7 +111,7 @@ void core_log_write(const struct modules *modules, const struct action *action)
     const struct context *context = modules->context;
 
     if (action->log.id == LOG_READD && context_is_stopping(context)) {
-        return; /* The address has vanished because kernel_release() removed it. */
+        return; /* The address has vanished because kernel_release_all_vips() removed it. */
     }
     if (action->log.id == LOG_LEASE_LOST) {
         context->metrics->leases_lost++;

@@ -56,7 +56,7 @@ static void on_overdue(void *ud)
 static void close_kernel(struct daemon *d)
 {
     const struct modules *modules = &d->modules;
-    bool has_addresses_left = kernel_has_left_addresses(modules->kernel);
+    bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
 
     kernel_close(modules->kernel);
     netlink_close(d->context.netlink);
@@ -77,7 +77,7 @@ static void close_all(void *ud)
     health_close(modules->health);
     prober_close(modules->prober);
     backends_close(modules->backends);
-    hooks_close(modules->hooks, kernel_has_left_addresses(modules->kernel));
+    hooks_close(modules->hooks, kernel_has_remaining_vip_addresses(modules->kernel));
     notifications_close(modules->notifications);
     resets_close(modules->resets);
     requests_close(modules->requests);
@@ -98,7 +98,7 @@ static void daemon_stop(struct daemon *d, int status)
         return;
     }
     d->context.phase = PHASE_STOPPING;
-    kernel_release(d->modules.kernel);
+    kernel_release_all_vips(d->modules.kernel);
     manager_stopping();
     /* not at once: the actions of this step, with the last heartbeat among them, are carried out first */
     timer_start(&d->close_timer, close_all, 0);
@@ -159,7 +159,7 @@ static void on_restart(uv_signal_t *handle, int number)
     timer_repeat(&d->close_timer, on_hand_over, 0, HAND_OVER_MS);
     struct consensus *consensus = raft_node_consensus(d->modules.raft);
     if (consensus && core_is_leader(d->context.core)) {
-        raft_node_check(d->modules.raft, consensus_transfer(consensus, 0, daemon_now_ms()), "transfer");
+        raft_node_fail_on_error(d->modules.raft, consensus_transfer(consensus, 0, daemon_now_ms()), "transfer");
     }
 }
 
@@ -194,7 +194,7 @@ static void listen_to(struct daemon *d, uv_signal_t *handle, int number, uv_sign
 static int start_raft(struct daemon *d)
 {
     const struct consensus_state *state = storage_loaded_state(d->modules.storage);
-    uint32_t n_adopted = adopt_count(d->modules.adopt);
+    uint32_t n_adopted = adopt_count_earlier_addresses(d->modules.adopt);
 
     if (n_adopted >= MANY_HELD) {
         pages_take_large(dispatcher_core(d->dispatcher), core_size());
@@ -280,7 +280,7 @@ static void on_requester_freed(void *ud, uint64_t ms)
 {
     struct daemon *d = ud;
 
-    kernel_requester_freed(d->modules.kernel, ms);
+    kernel_retry_after_slow_request(d->modules.kernel, ms);
 }
 
 static int open_threads(struct daemon *d)
@@ -311,7 +311,7 @@ static int open_data_directory(struct daemon *d)
     if (err != 0) {
         return err;
     }
-    links_set_credential(modules->links, credential_get_public_key(credentials_own(modules->credentials)));
+    links_set_credential(modules->links, credential_get_public_key(credentials_get_own(modules->credentials)));
     d->context.identity = store_identity(storage_store(modules->storage));
     return storage_start(modules->storage, &d->context.self);
 }

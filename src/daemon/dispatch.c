@@ -54,7 +54,7 @@ static void propose_command(struct dispatcher *dispatcher, uint64_t token, const
     uint64_t index = raft_node_propose(dispatcher->modules->raft, command);
 
     if (token != 0) {
-        requests_proposed(dispatcher->modules->requests, token, index);
+        requests_record_proposal_index(dispatcher->modules->requests, token, index);
     } else {
         dispatcher_post_result(dispatcher, &(struct event){.type = EV_PROPOSED, .proposed.index = index});
     }
@@ -115,14 +115,14 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         datagrams_send_heartbeat(modules->datagrams, action->to, &action->heartbeat);
         break;
     case ACT_ANSWER:
-        datagrams_send_answer(modules->datagrams, action->to, action->answer);
+        datagrams_send_heartbeat_ack(modules->datagrams, action->to, action->answer);
         break;
     case ACT_LEASE:
         kernel_set_lease(modules->kernel, action->lease_end);
         break;
     case ACT_ADDR_DEL:
         kernel_replace_earlier_fence(modules->kernel);
-        return addresses_execute(modules->addresses, action, n_left);
+        return addresses_execute_actions(modules->addresses, action, n_left);
     case ACT_ADDR_ADD:
         if (dispatcher->step_began_with_earlier_fence) {
             /* The core chose the interface while only the earlier fence was there. The replacement reports
@@ -130,7 +130,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
             kernel_replace_earlier_fence(modules->kernel);
             break;
         }
-        return addresses_execute(modules->addresses, action, n_left);
+        return addresses_execute_actions(modules->addresses, action, n_left);
     case ACT_PROBE:
         conflict_start_probe(modules->conflict, action);
         break;
@@ -150,7 +150,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         resets_queue(modules->resets, action);
         break;
     case ACT_CONFIGURE:
-        raft_node_configure(modules->raft, action->to, action->configure);
+        raft_node_change_server_role(modules->raft, action->to, action->configure);
         break;
     case ACT_PROPOSE:
         propose_command(dispatcher, action->propose.token, action->propose.command);
@@ -159,18 +159,18 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         report_barrier_index(dispatcher);
         break;
     case ACT_REPLY:
-        requests_decided(modules->requests, action->reply.token, &action->reply.outcome);
+        requests_answer_without_log_entry(modules->requests, action->reply.token, &action->reply.outcome);
         break;
     case ACT_REPORT:
         send_node_report_to_leader(dispatcher, action->to);
         break;
     case ACT_ELECT:
         /* If Raft declines to start the election, its own timeout is the fallback. */
-        raft_node_check(modules->raft, consensus_elect(consensus, daemon_now_ms()), "election");
+        raft_node_fail_on_error(modules->raft, consensus_elect(consensus, daemon_now_ms()), "election");
         break;
     case ACT_TRANSFER:
-        raft_node_check(modules->raft, consensus_transfer(consensus, action->to, daemon_now_ms()),
-                        "transfer");
+        raft_node_fail_on_error(modules->raft, consensus_transfer(consensus, action->to, daemon_now_ms()),
+                                "transfer");
         break;
     case ACT_LOG:
         core_log_write(modules, action);
@@ -360,7 +360,7 @@ static void poll_modules(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
 
-    bootstrap_propose(modules->bootstrap);
+    bootstrap_propose_initial_table(modules->bootstrap);
     health_poll(modules->health);
     backends_poll(modules->backends);
     backends_report_poll(modules->backends_report);

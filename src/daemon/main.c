@@ -182,7 +182,7 @@ int main(int argc, char **argv)
         return show_check(path, &config);
     }
     if (credential) {
-        return credential_file_print(&config);
+        return credential_file_print_public_key(&config);
     }
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a file that may not grow is a disk without room */

@@ -35,7 +35,7 @@ static void on_log_entry_applied(void *ud, uint64_t index, uint64_t request, con
 {
     struct modules *modules = ud;
 
-    requests_applied(modules->requests, index, request, outcome);
+    requests_answer_applied_entry(modules->requests, index, request, outcome);
 }
 
 static void on_table_changed(void *ud)
@@ -43,7 +43,7 @@ static void on_table_changed(void *ud)
     struct modules *modules = ud;
 
     members_table_changed(modules->members);
-    admission_table_changed(modules->admission);
+    admission_on_table_changed(modules->admission);
     /*
      * kernel_table_changed() scans all VIPs. So while the log is replayed at startup it is not called for
      * each entry, but once in on_caught_up().
@@ -93,7 +93,7 @@ static void on_role_changed(void *ud, bool is_leader)
     struct modules *modules = ud;
 
     if (!is_leader) {
-        bootstrap_leadership_lost(modules->bootstrap);
+        bootstrap_on_leadership_lost(modules->bootstrap);
     }
     members_update_idle_connections(modules->members);
     requests_leader_changed(modules->requests);
@@ -157,7 +157,7 @@ static void on_request_received(void *ud, uint64_t from, const void *data, size_
 {
     struct modules *modules = ud;
 
-    requests_forwarded(modules->requests, from, data, len);
+    requests_handle_forwarded(modules->requests, from, data, len);
 }
 
 static void on_reply_received(void *ud, uint64_t from, const void *data, size_t len)
@@ -168,11 +168,11 @@ static void on_reply_received(void *ud, uint64_t from, const void *data, size_t 
 }
 
 static void on_join_request_received(void *ud, uint64_t guest, const struct addr *from, uint64_t until_s,
-                                      const void *data, size_t len)
+                                     const void *data, size_t len)
 {
     struct modules *modules = ud;
 
-    requests_from_guest(modules->requests, guest, from, until_s, data, len);
+    requests_handle_join_request(modules->requests, guest, from, until_s, data, len);
 }
 
 static const struct storage_ops STORAGE_OPS = {.written = on_raft_write_done};
@@ -246,7 +246,7 @@ static void before_address_added(void *ud, int slot)
 {
     struct modules *modules = ud;
 
-    datapath_vip_arrives(modules->datapath, slot);
+    datapath_before_address_added(modules->datapath, slot);
 }
 
 static void after_address_added(void *ud, int slot)
@@ -260,7 +260,7 @@ static void before_address_removed(void *ud, const struct addr *addr)
 {
     struct modules *modules = ud;
 
-    services_vip_leaves(modules->services, addr);
+    services_hand_over_vip(modules->services, addr);
 }
 
 static void on_address_renewal_begins(void *ud)
@@ -438,7 +438,7 @@ static void create_control_modules(struct modules *modules)
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->view);
-    view_set_notifications(modules->view, notifications_describe(modules->notifications));
+    view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
     modules->requests =
         requests_new(context, &(struct requests_deps){.credentials = modules->credentials,
                                                       .raft = modules->raft,

@@ -57,7 +57,7 @@ static void on_post_timer(void *ud)
 static void schedule_report_post(struct own_report *own)
 {
     if (own->context->caught_up) {
-        timer_within(&own->post_timer, on_post_timer, 0);
+        timer_start_unless_due_sooner(&own->post_timer, on_post_timer, 0);
     }
 }
 

@@ -53,7 +53,7 @@ void timer_start(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
     timer_repeat(timer, callback, delay_ms, 0);
 }
 
-void timer_within(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
+void timer_start_unless_due_sooner(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
 {
     if (!timer_is_active(timer) || timer_remaining_ms(timer) > delay_ms) {
         timer_repeat(timer, callback, delay_ms, uv_timer_get_repeat(&timer->handle));

@@ -34,7 +34,7 @@ void timer_start(struct timer *timer, timer_fn *callback, uint64_t delay_ms);
 void timer_repeat(struct timer *timer, timer_fn *callback, uint64_t delay_ms, uint64_t interval_ms);
 
 /* Calls `callback` after `delay_ms`, unless the timer is due sooner. A repeating timer keeps its interval. */
-void timer_within(struct timer *timer, timer_fn *callback, uint64_t delay_ms);
+void timer_start_unless_due_sooner(struct timer *timer, timer_fn *callback, uint64_t delay_ms);
 
 /* Cancels the scheduled call, if there is one. */
 void timer_stop(struct timer *timer);

@@ -111,7 +111,7 @@ int key_text_parse(const char *text, size_t len, struct config_keys *ret, char r
     if (utf16_has_byte_order_mark(text, len)) {
         /* PowerShell writes UTF-16 when the output of a command is redirected to a file. */
         char converted[UTF16_CONVERTED_SIZE(KEY_TEXT_MAX)];
-        size_t converted_len = utf16_convert_into(text, len, converted);
+        size_t converted_len = utf16_to_utf8_in_buffer(text, len, converted);
 
         err = parse_key_lines(converted, converted_len, MISDECODED_UTF8_BOM, &keys, ret_why);
         explicit_bzero(converted, sizeof converted);

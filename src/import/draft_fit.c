@@ -50,7 +50,7 @@ static bool service_has_vip(const struct draft_service *service, const char *vip
  * this service's VIPs, and no service may use the backend's port on that VIP.
  */
 static bool backend_is_balanced_again(const struct draft *draft, const struct draft_service *service,
-                                     const struct draft_backend *backend, const char *vip_name)
+                                      const struct draft_backend *backend, const char *vip_name)
 {
     if (service_has_vip(service, vip_name)) {
         return true;

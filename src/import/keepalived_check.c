@@ -71,7 +71,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
 
 /* Sets the interval and timeout of a check from a vrrp_script, within the limits for the check's kind. */
 static void read_interval_and_timeout(struct import *import, const struct ka_statement *definition,
-                               struct draft_check *check)
+                                      struct draft_check *check)
 {
     const struct ka_statement *timeout = statement_find_last(definition, "timeout");
     uint32_t interval_ms =

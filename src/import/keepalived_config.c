@@ -146,7 +146,8 @@ static bool parse_tracking_weight(const struct ka_statement *statement, int i, i
 /* Reads a line "NAME [weight N]" of a track_script or track_process block. `kind` is the keyword that defines
  * NAME. If the line has no weight, the weight in that definition applies. */
 static void read_tracked_script_or_process(struct import *import, const struct ka_statement *root,
-                                const struct ka_statement *line, const char *kind, struct ka_tracks *tracks)
+                                           const struct ka_statement *line, const char *kind,
+                                           struct ka_tracks *tracks)
 {
     const struct ka_statement *definition = statement_find_named(root, kind, line->words[0]);
 

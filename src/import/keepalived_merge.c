@@ -42,7 +42,7 @@ struct ka_merge
 };
 
 static const struct ka_config *get_entry_node_config(const struct ka_merge *merge,
-                                                const struct address_entry *entry)
+                                                     const struct address_entry *entry)
 {
     return merge->members[entry->member].config;
 }
@@ -166,8 +166,8 @@ static void unify_link_local_identity(struct ka_merge *merge, struct address_ent
         other_node_has_same_vip(merge, entry)) {
         return;
     }
-    for (const struct address_entry *earlier = merge->entries; get_entry_node_config(merge, earlier) != config;
-         earlier++) {
+    for (const struct address_entry *earlier = merge->entries;
+         get_entry_node_config(merge, earlier) != config; earlier++) {
         bool is_same_router = get_entry_instance(merge, earlier)->virtual_router_id == virtual_router_id;
 
         if (is_same_router && addr_equal(&earlier->address->prefix.addr, &entry->address->prefix.addr) &&
@@ -397,7 +397,7 @@ static const char *make_vip_name(struct import *import, const struct ka_instance
  * address in keepalived.
  */
 static uint64_t determine_eligible_nodes(const struct ka_merge *merge, const struct failover_unit *unit,
-                                    const struct vip_entries *same_vip)
+                                         const struct vip_entries *same_vip)
 {
     const struct ka_address *address = same_vip->entries[0].address;
     uint64_t nodes = 0;
@@ -551,8 +551,8 @@ static const char *convert_route_syntax(struct import *import, const struct ka_s
  * node's file may add one. For a later file, this only checks that a VIP has the route or rule already.
  * Returns whether one of the VIPs now has it.
  */
-static bool assign_route_or_rule_to_vip(struct import *import, const char *text, bool is_rule, bool is_first_file,
-                                 struct draft_vip *vips, size_t n_vips)
+static bool assign_route_or_rule_to_vip(struct import *import, const char *text, bool is_rule,
+                                        bool is_first_file, struct draft_vip *vips, size_t n_vips)
 {
     FOR_FIRST(vip, vips, n_vips) {
         struct draft_route_list *list = is_rule ? &vip->rules : &vip->routes;

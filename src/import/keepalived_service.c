@@ -51,8 +51,8 @@ static const struct draft_vip *add_vip_for_virtual_server(struct import *import,
 
 /* Adds the VIP and port of a line such as "10.0.0.50 80" to a service. The address is word `address_index`.
  */
-static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line, int address_index,
-                          struct draft_service *service)
+static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line,
+                                       int address_index, struct draft_service *service)
 {
     const char *address = statement_get_word(line, address_index);
     unsigned port = parse_port_or_zero(statement_get_word(line, address_index + 1));

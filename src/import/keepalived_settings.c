@@ -86,7 +86,7 @@ static uint32_t read_garp_setting(struct import *import, const struct ka_config 
 }
 
 static void read_gratuitous_arp_settings(struct import *import, const struct ka_config *configs,
-                                       size_t n_configs)
+                                         size_t n_configs)
 {
     struct draft *draft = &import->draft;
     uint32_t delay_ms =

@@ -256,7 +256,7 @@ enum failure_effect
 };
 
 static enum failure_effect predict_effect_of_master_failure(const struct unit_priorities *priorities,
-                                                     const struct tracked_object *object, int master)
+                                                            const struct tracked_object *object, int master)
 {
     int lowered_priority = compute_effective_priority(&priorities->nodes[master], object->weight[master]);
     enum failure_effect effect = FAILURE_KEEPS_MASTER;

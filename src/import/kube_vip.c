@@ -134,7 +134,7 @@ static void parse_manifest(struct manifest *manifest, const struct import_source
 /* Returns the last non-empty environment variable called `name` or `old_name`, or NULL if there is none.
  * `old_name` is the variable's name in older versions of kube-vip, and may be NULL. */
 static const struct manifest_variable *find_env_variable(const struct manifest *manifest, const char *name,
-                                                     const char *old_name)
+                                                         const char *old_name)
 {
     const struct manifest_variable *found = NULL;
 

@@ -214,8 +214,10 @@ static void read_address_resource(struct cib *cib, const struct xml_element *res
                                   const struct xml_element *group)
 {
     struct import *import = cib->import;
-    struct cib_address address = {
-        .element = resource, .name = get_attribute_or_empty(resource, "id"), .group = group, .unit = cib->n_addresses};
+    struct cib_address address = {.element = resource,
+                                  .name = get_attribute_or_empty(resource, "id"),
+                                  .group = group,
+                                  .unit = cib->n_addresses};
     struct place at = get_element_file_and_line(cib, resource);
     const char *ip = find_instance_attribute(cib, resource, "ip");
 
@@ -335,8 +337,9 @@ static int get_colocation_score(const struct xml_element *constraint)
     return parse_score(get_attribute_or_empty(constraint, "score"));
 }
 
-static bool colocation_names_both_addresses(const struct xml_element *constraint, const struct cib_address *address,
-                                    const struct cib_address *other)
+static bool colocation_names_both_addresses(const struct xml_element *constraint,
+                                            const struct cib_address *address,
+                                            const struct cib_address *other)
 {
     return address_has_resource_id(address, get_attribute_or_empty(constraint, "rsc")) &&
            address_has_resource_id(other, get_attribute_or_empty(constraint, "with-rsc"));
@@ -370,7 +373,8 @@ static void apply_negative_colocation(struct cib *cib, const struct xml_element 
     }
     FOR_FIRST(address, cib->addresses, cib->n_addresses) {
         FOR_FIRST(other, cib->addresses, cib->n_addresses) {
-            if (!colocation_names_both_addresses(constraint, address, other) || address->unit == other->unit) {
+            if (!colocation_names_both_addresses(constraint, address, other) ||
+                address->unit == other->unit) {
                 continue;
             }
             struct draft_vip *vip = &draft->vips[address->vip];
@@ -699,7 +703,8 @@ static void convert_cib_to_draft(struct cib *cib)
     }
     for (const struct xml_element *element = cib->root; element != NULL;
          element = xml_next_element(cib->root, element)) {
-        if (element_has_tag(element, "primitive") && streq(get_attribute_or_empty(element, "type"), "IPsrcaddr")) {
+        if (element_has_tag(element, "primitive") &&
+            streq(get_attribute_or_empty(element, "type"), "IPsrcaddr")) {
             read_ipsrcaddr_resource(cib, element);
         }
     }

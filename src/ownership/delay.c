@@ -193,7 +193,8 @@ void delay_fill_heartbeat(const struct core *core, struct heartbeat *beat)
  * event loop counts double. A stalled loop also delays its node's heartbeats and acks, so it is the likely
  * cause of other delays of about the same length.
  */
-static void merge_into_longest_delay(struct delay *longest, const struct delay *delay, const struct core *core)
+static void merge_into_longest_delay(struct delay *longest, const struct delay *delay,
+                                     const struct core *core)
 {
     if (delay->cause == DELAY_NONE || delay->node < 0 || !core->table->nodes[delay->node].used) {
         return;

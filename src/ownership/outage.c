@@ -57,8 +57,8 @@ static bool node_held_vip(const struct core *core, int node, int vip)
 }
 
 /* Updates the start time of the outage of a VIP that was added or moved. */
-static void update_outage_start_on_vip_move(struct core *core, const struct history_event *event, const struct history *entry,
-                            time_ns now)
+static void update_outage_start_on_vip_move(struct core *core, const struct history_event *event,
+                                            const struct history *entry, time_ns now)
 {
     int vip = table_vip_by_name(core->table, event->subject);
 

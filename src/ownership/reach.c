@@ -491,7 +491,8 @@ static void evaluate_vip_reachability(struct core *core, int vip, time_ns now, s
             known->silent_since = now;
         }
         /* The first recorded reason stays, because the probers may report different reasons in turn. */
-        if (v->silence == 0 && now - known->silent_since >= RECORD_AFTER_NS && is_unreachability_confirmed(known)) {
+        if (v->silence == 0 && now - known->silent_since >= RECORD_AFTER_NS &&
+            is_unreachability_confirmed(known)) {
             ret->silence = (uint8_t)why;
         }
         break;

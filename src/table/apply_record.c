@@ -28,8 +28,8 @@ static uint64_t get_newest_history_position(const struct table *table)
  * Tries to append an event in compact form to the newest history entry (table/history.h). Returns false if
  * the event needs its own entry. `set` and `enabled` apply only to HISTORY_VIP_SET.
  */
-static bool try_pack_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
-                           int to, const char *subject, uint32_t set, bool enabled)
+static bool try_pack_history_event(const struct apply *apply, enum history_kind kind, enum reason reason,
+                                   int from, int to, const char *subject, uint32_t set, bool enabled)
 {
     struct history event = {.index = apply->index,
                             .kind = kind,
@@ -91,7 +91,8 @@ void apply_record_vip_attribute_change(const struct apply *apply, enum reason re
     bool enabled = (set & VIP_SET_ENABLED) != 0 && vip->settings.enabled;
 
     if (!renamed) {
-        if (try_pack_history_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set, enabled)) {
+        if (try_pack_history_event(apply, HISTORY_VIP_SET, reason, SLOT_NONE, SLOT_NONE, vip->name, set,
+                                   enabled)) {
             return;
         }
     }

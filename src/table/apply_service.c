@@ -50,7 +50,7 @@ bool apply_validate_service(const struct apply *apply, const struct service *ser
  * its backends is a VIP and port of `to`. The user should list the backends of `to` instead.
  */
 static bool validate_no_backend_is_service(const struct apply *apply, const struct service *from,
-                                      const struct service *to)
+                                           const struct service *to)
 {
     for (int i = 0; i < to->n_vips; i++) {
         const struct vip *vip = &apply->table->vips[to->vips[i]];
@@ -70,7 +70,7 @@ static bool validate_no_backend_is_service(const struct apply *apply, const stru
 
 /* Returns false, and sets the outcome, if two services use the same port or one forwards to the other. */
 static bool validate_services_do_not_conflict(const struct apply *apply, const struct service *service,
-                                  const struct service *other)
+                                              const struct service *other)
 {
     int vip = 0;
     uint16_t port = service_find_port_conflict(service, other, &vip);
@@ -197,7 +197,7 @@ static void append_removed_backends(const struct service *old, struct service *s
  * entry. Names that do not fit are left out.
  */
 static void record_changed_attributes_in_history(const struct apply *apply, const struct service *old,
-                                const struct service *updated)
+                                                 const struct service *updated)
 {
     const char *keys[SERVICE_ATTRIBUTES_N + 1];
     char text[NAME_SIZE] = "";
@@ -267,7 +267,8 @@ static void delete_service(const struct apply *apply, int slot)
 
 /* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
  * service was last changed at the log index that the command expects (rule L0 in docs/safety.md). */
-static int find_service_and_check_unchanged(const struct apply *apply, const char *name, uint64_t expected_index)
+static int find_service_and_check_unchanged(const struct apply *apply, const char *name,
+                                            uint64_t expected_index)
 {
     int slot = table_service_by_name(apply->table, name);
     uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
@@ -281,7 +282,8 @@ static int find_service_and_check_unchanged(const struct apply *apply, const cha
 void apply_service_set(const struct apply *apply)
 {
     const struct service *wanted = &apply->command->service.spec;
-    int slot = find_service_and_check_unchanged(apply, apply->command->service.name, apply->command->service.changed);
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
+                                                apply->command->service.changed);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -319,7 +321,8 @@ void apply_service_set(const struct apply *apply)
 
 void apply_service_delete(const struct apply *apply)
 {
-    int slot = find_service_and_check_unchanged(apply, apply->command->service.name, apply->command->service.changed);
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
+                                                apply->command->service.changed);
 
     if (apply->outcome->code != OUTCOME_DONE) {
         return;
@@ -384,7 +387,8 @@ bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
 }
 
 /* Returns whether the table has this service and the document neither changes nor deletes it. */
-static bool is_service_unaffected_by_document(const struct apply_command *wanted, const struct service *service)
+static bool is_service_unaffected_by_document(const struct apply_command *wanted,
+                                              const struct service *service)
 {
     if (service->name[0] == '\0') {
         return false;
@@ -441,12 +445,14 @@ static bool validate_document_service(const struct apply *apply, uint32_t i)
         return false;
     }
     for (uint32_t k = 0; k < i; k++) {
-        if (!wanted->services[k].gone && !validate_services_do_not_conflict(apply, service, &wanted->services[k].spec)) {
+        if (!wanted->services[k].gone &&
+            !validate_services_do_not_conflict(apply, service, &wanted->services[k].spec)) {
             return false;
         }
     }
     FOR_FIRST(other, apply->table->services, apply->table->services_end) {
-        if (is_service_unaffected_by_document(wanted, other) && !validate_services_do_not_conflict(apply, service, other)) {
+        if (is_service_unaffected_by_document(wanted, other) &&
+            !validate_services_do_not_conflict(apply, service, other)) {
             return false;
         }
     }

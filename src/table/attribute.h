@@ -46,8 +46,8 @@ enum attribute_type
     ATTRIBUTE_HOOKS,
 
     /* The following types are used only by objects other than VIPs. */
-    ATTRIBUTE_NUMBER,           /* an unsigned integer from `min` to `max` */
-    ATTRIBUTE_TIME,             /* a uint32_t duration in milliseconds, from `min` to `max` */
+    ATTRIBUTE_NUMBER, /* an unsigned integer from `min` to `max` */
+    ATTRIBUTE_TIME,   /* a uint32_t duration in milliseconds, from `min` to `max` */
     /* The `target` of a struct check_spec. The row's index in CHECK_ATTRIBUTES is the check's `kind`. */
     ATTRIBUTE_TARGET,
     ATTRIBUTE_CLUSTER_FAILBACK, /* the cluster-wide `failback_ms` of struct settings */

@@ -116,7 +116,8 @@ static void rewind_packed_event(struct history_iterator *walk)
 
     /* Skip this event's terminating NUL, then search backwards for the NUL of the event before it. */
     walk->names_offset -= 2;
-    while (walk->names_offset > first_offset && read_packed_events_byte(walk->table, walk->names_offset - 1) != 0) {
+    while (walk->names_offset > first_offset &&
+           read_packed_events_byte(walk->table, walk->names_offset - 1) != 0) {
         walk->names_offset--;
     }
 }
@@ -216,7 +217,8 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     }
     /* Packing begins only after the command has added HISTORY_UNPACKED_EVENTS_MAX separate entries. */
     if (last->n_names == 0 &&
-        !can_events_share_entry(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX), event)) {
+        !can_events_share_entry(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX),
+                                event)) {
         return false;
     }
     append_packed_events_byte(table, event->from + NODE_BIAS);

@@ -62,7 +62,7 @@ struct receiver
     /* The notification being sent covers the history entries from `told` to before `end`. If no
      * notification is being sent, `end` is 0. */
     uint64_t end;
-    uint64_t sender;             /* the id of the node that started to send the current notification */
+    uint64_t sender; /* the id of the node that started to send the current notification */
     /* the number of VIPs that no node held when the last notification was sent */
     uint32_t unheld;
     int64_t begun_ms;            /* the Unix time at which sending of the current notification started */

@@ -31,7 +31,7 @@ static bool parse_prefix_selector(struct route_words *words, struct vip_rule *ru
  * it returns false but records no syntax error.
  */
 static bool parse_substring_as_number(const char *begin, const char *end, uint32_t min, uint32_t max,
-                                 uint32_t *ret)
+                                      uint32_t *ret)
 {
     struct route_words part = {.at = begin, .end = end};
 

@@ -72,7 +72,8 @@ static uint32_t get_non_draining_backends(const struct service *service)
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family)
 {
-    uint32_t candidates = get_non_draining_backends(service) & service_get_backends_of_family(service, family);
+    uint32_t candidates =
+        get_non_draining_backends(service) & service_get_backends_of_family(service, family);
 
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }

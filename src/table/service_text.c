@@ -349,8 +349,8 @@ static bool ends_with_udp_suffix(const char *text)
 /* Splits a list at its commas, and calls add_item() for each item. On an error, *ret_invalid_item points to
  * the item that caused it. */
 static const char *parse_comma_separated_items(struct service *service, int attribute,
-                                  const char *(*add_item)(struct service *, const char *), const char *text,
-                                  const char **ret_invalid_item)
+                                               const char *(*add_item)(struct service *, const char *),
+                                               const char *text, const char **ret_invalid_item)
 {
     char item[LIST_ITEM_SIZE];
     /* In a list like "25,587/udp", the protocol of the last port applies to all ports. */
@@ -398,7 +398,7 @@ static bool is_valid_http_path(const char *text)
 
 /* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. */
 static const char *set_backend_health_check(struct service_check *check, enum service_check_kind kind,
-                                     const char *text)
+                                            const char *text)
 {
     _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
     const char *target = "";
@@ -431,7 +431,7 @@ static const char *set_backend_health_check(struct service_check *check, enum se
 
 /* Stores a number in the attribute's field, if the number is within the attribute's range. */
 static const char *store_number_if_in_range(struct service *service, const struct attribute *row,
-                                         uint64_t number)
+                                            uint64_t number)
 {
     if (number < row->min || number > row->max) {
         return row->expected;

@@ -22,9 +22,9 @@ enum outcome_code;
 
 struct session
 {
-    uint64_t request;      /* the id of the client's last request, which is never 0 */
-    uint64_t index;        /* outcome.index of the request: its log index, or 0 if it changed nothing */
-    uint64_t at;           /* the index of the log entry at which the request was executed or rejected */
+    uint64_t request; /* the id of the client's last request, which is never 0 */
+    uint64_t index;   /* outcome.index of the request: its log index, or 0 if it changed nothing */
+    uint64_t at;      /* the index of the log entry at which the request was executed or rejected */
     /* The response starts in the ring buffer `answers` at this offset modulo the buffer's size. */
     uint64_t answer_at;
     uint32_t answer_size;  /* the response's size in bytes */

@@ -83,7 +83,8 @@ bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING
     if (range->fastest_ms == 0 && range->slowest_ms == 0) {
         return true;
     }
-    if (!is_predefined_heartbeat_interval(range->fastest_ms) || !is_predefined_heartbeat_interval(range->slowest_ms)) {
+    if (!is_predefined_heartbeat_interval(range->fastest_ms) ||
+        !is_predefined_heartbeat_interval(range->slowest_ms)) {
         snprintf(ret_why, TIMING_ERROR_SIZE, "fastest and slowest are expected to be " TIMING_STEP_NAMES);
         return false;
     }

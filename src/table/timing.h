@@ -11,7 +11,7 @@
 
 #define TIMING_INTERVAL_MIN_MS 5u
 #define TIMING_INTERVAL_MAX_MS 60000u
-#define TIMING_MAX_MS 600000u   /* A lease of more than ten minutes would be useless for failover. */
+#define TIMING_MAX_MS 600000u /* A lease of more than ten minutes would be useless for failover. */
 /* A daemon that has announced its restart may send no heartbeats for this long. */
 #define TIMING_RESTART_MS 2000u
 

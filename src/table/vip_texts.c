@@ -12,7 +12,7 @@
 
 #include <string.h>
 
-#define FIRST_RECORD_OFFSET 1u        /* Offset 0 is reserved to mean that a VIP has no record. */
+#define FIRST_RECORD_OFFSET 1u /* Offset 0 is reserved to mean that a VIP has no record. */
 /* Replaced records of up to this total size never cause a compaction. */
 #define TOLERATED_GARBAGE_BYTES 4096u
 
@@ -108,8 +108,9 @@ struct vip_texts table_get_vip_strings(const struct table *table, int slot)
  * Builds a VIP's new record. The attributes in the bitmap `set` come from `texts`, and the others keep their
  * current strings. Returns the record's size, or 0 if all strings are empty and the VIP needs no record.
  */
-static uint32_t build_vip_strings_record(const struct text_store *store, int slot, const struct vip_texts *texts,
-                             uint32_t set, char ret[VIP_TEXTS_RECORD])
+static uint32_t build_vip_strings_record(const struct text_store *store, int slot,
+                                         const struct vip_texts *texts, uint32_t set,
+                                         char ret[VIP_TEXTS_RECORD])
 {
     const uint16_t header = (uint16_t)slot;
     uint32_t size = VIP_TEXTS_HEAD;

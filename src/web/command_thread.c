@@ -57,7 +57,7 @@ static const struct command *find_read_only_command(const char *name)
 /* Fills in *cli as the parser of the command line would. The parser itself is bypassed, so that no string
  * from an HTTP request can be interpreted as an option. `args` provides the storage for cli->args. */
 static void prepare_cli_for_http_route(struct cli *cli, const struct route *route,
-                                  const char *args[ROUTE_ARGS_MAX + 1])
+                                       const char *args[ROUTE_ARGS_MAX + 1])
 {
     bool is_prometheus_format = streq(route->command, "metrics") && streq(route->options, ROUTE_PLAIN_TEXT);
 

@@ -112,7 +112,8 @@ static struct cache_entry *choose_entry_to_reuse(struct response_cache *cache)
 }
 
 /* Returns the entry for a route, and allocates one if necessary. Returns NULL if all entries are in use. */
-static struct cache_entry *find_or_allocate_cache_entry(struct response_cache *cache, const struct route *route)
+static struct cache_entry *find_or_allocate_cache_entry(struct response_cache *cache,
+                                                        const struct route *route)
 {
     FOR_ALL(entry, cache->entries) {
         if (entry->is_allocated && route_equal(&entry->route, route)) {

@@ -212,7 +212,7 @@ static const char *get_request_header(struct MHD_Connection *connection, const c
  * header "Cache-Control: max-age=N", the output may be N seconds old, provided that the cluster has not
  * changed since then. */
 static uint64_t compute_oldest_acceptable_cache_time(const struct http_server *server,
-                                               struct MHD_Connection *connection, uint64_t now_us)
+                                                     struct MHD_Connection *connection, uint64_t now_us)
 {
     const char *cache_control = get_request_header(connection, MHD_HTTP_HEADER_CACHE_CONTROL);
 
@@ -244,7 +244,8 @@ static enum MHD_Result respond_with_command_output(struct http_server *server, s
         .header_value = "1",
     };
 
-    request->not_before_us = compute_oldest_acceptable_cache_time(server, request->connection, command_now_us());
+    request->not_before_us =
+        compute_oldest_acceptable_cache_time(server, request->connection, command_now_us());
     if (!response_cache_attach(server->cache, request, route)) {
         return send_error_response(request->connection, &CACHE_FULL);
     }
@@ -637,8 +638,8 @@ int server_run(const struct server_resources *resources)
         return -ENOMEM;
     }
     (void)route_find("/api/status", &server.status_route); /* The table of paths always has this path. */
-    int err =
-        response_cache_open(resources->settings->socket, broadcast_status_to_event_streams, &server, &server.cache);
+    int err = response_cache_open(resources->settings->socket, broadcast_status_to_event_streams, &server,
+                                  &server.cache);
     if (err < 0) {
         return err;
     }

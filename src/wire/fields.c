@@ -80,7 +80,7 @@ static void pack_list_items(struct packer *packer, const struct field *field, co
  * `from`.
  */
 static void pack_variable_length_field(struct packer *packer, const struct field *field, const void *from,
-                               const char *at)
+                                       const char *at)
 {
     uint64_t n = field_load((const char *)from + field->n_offset, field->n_size);
     const char *items = at;

@@ -49,7 +49,8 @@ static bool is_same_connection(const struct flow_copy *a, const struct flow_copy
 }
 
 /* Returns the index of the newest entry for the same connection as `flow`, or `n` if there is none. */
-static size_t find_newest_entry_for_connection(const struct flow_copy *flows, size_t n, const struct flow_copy *flow)
+static size_t find_newest_entry_for_connection(const struct flow_copy *flows, size_t n,
+                                               const struct flow_copy *flow)
 {
     for (size_t i = n; i > 0; i--) {
         if (is_same_connection(&flows[i - 1], flow)) {

@@ -29,7 +29,7 @@ class IpvsBench(services.ServiceBench):
         clusters.ip("-n", director, "addr", "add", f"{ALONE}/16", "dev", "eth0")
         self._configure_ipvs(director, ALONE)
 
-    def _add_rivals(self, node):
+    def _add_other_load_balancers(self, node):
         self._configure_ipvs(node.netns, self.films)
 
     @staticmethod

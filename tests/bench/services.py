@@ -95,7 +95,7 @@ class ServiceBench:
             self._start_server(netns)
             self._start_server(netns, NFT_PORT)
         for node in self.cluster:
-            self._add_rivals(node)
+            self._add_other_load_balancers(node)
             self._start_server(node.netns)
         self.cluster.start().wait_formed()
         a = self.cluster["a"]
@@ -160,7 +160,7 @@ class ServiceBench:
         lines = [*(f"addr add {address}/32 dev lo" for address in ROUTED_ADDRESSES), f"route add {SOURCE} via {ROUTER}"]
         clusters.ip_batch(lines, self.hosts[server])
 
-    def _add_rivals(self, node):
+    def _add_other_load_balancers(self, node):
         if HAPROXY is None:
             raise SystemExit("haproxy is not there: tests/install haproxy installs it")
         port = PORT + 1 + [way for way in WAYS if way != "direct"].index("nftables")

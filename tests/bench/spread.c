@@ -89,6 +89,7 @@ int main(int argc, char **argv)
         moved += count_slots_moved_by_removal(backends, n, gone, &without);
     }
     printf("{\"percent\": %.2f, \"without_one\": %.2f, \"left\": %.2f, \"others_moved\": %u}\n",
-           compute_fullest_backend_excess_percent(backends, n), without, find_worst_excess_of_random_pools(n), moved);
+           compute_fullest_backend_excess_percent(backends, n), without, find_worst_excess_of_random_pools(n),
+           moved);
     return 0;
 }

@@ -360,7 +360,8 @@ static void print_surviving_connections(int each)
     printf("}\n");
 }
 
-static void run_connection_survival_test(const char *address, const char *port, int each, char **sources, int n_sources)
+static void run_connection_survival_test(const char *address, const char *port, int each, char **sources,
+                                         int n_sources)
 {
     struct sockaddr_in to = parse_socket_address(address, port);
     add_to_epoll(0);

@@ -92,7 +92,7 @@ def start_script(netns, text, *args):
         process.wait()
 
 
-def read_next_round(client):
+def read_next_client_round(client):
     """Returns (working connections, servers, client addresses seen) for the client's first round that starts after this call."""
     called, begun = time.monotonic(), 0
     while begun < called:
@@ -105,7 +105,7 @@ def wait_all_connections_work(client, whole):
     """Waits until all connections work. A broken connection never recovers, but a stalled one does after its next retransmission."""
     looks = []
     try:
-        wait_until(lambda: looks.append(read_next_round(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
+        wait_until(lambda: looks.append(read_next_client_round(client)) or looks[-1] == whole, 60, f"all of them: {whole}")
     except Timeout as late:
         raise Timeout(f"{late}; the first look had {looks[0]}, the last {looks[-1]}") from None
 

@@ -19,7 +19,7 @@ def faulty_vipd():
     return BIN / "tests" / "faulty" / "vipd-faulty"
 
 
-def test_a_faulty_member_costs_the_others_nothing(faulty_vipd, say, monkeypatch):
+def test_member_that_sends_false_messages_does_not_harm_the_others(faulty_vipd, say, monkeypatch):
     with Cluster(3, profile=CALM) as cluster:
         a, b, c = cluster
         lies = c.folder / "lies"

@@ -84,7 +84,7 @@ def run_dnsmasq(node, *options):
     return run_server(node, command, "started, version")
 
 
-def request_lease(netns, folder):
+def request_dhcp_lease(netns, folder):
     """Returns the first lease that a DHCP client gets on eth0."""
     script = folder / "print-lease"
     script.write_text('#!/bin/sh\n[ "$1" != bound ] || echo "lease $subnet $serverid $router $dns"\n')
@@ -125,7 +125,7 @@ def test_hostname_lists_the_hosts_address_first(cluster):
 def test_dnsmasq_identifies_itself_by_the_hosts_address(cluster):
     node = cluster.add_vip(f"{SHARED_VIP}/16")
     with run_dnsmasq(node, "--interface=eth0", "--dhcp-range=10.77.2.1,10.77.2.99"):
-        lease = request_lease(cluster.client, cluster.folder)
+        lease = request_dhcp_lease(cluster.client, cluster.folder)
     assert lease == {"netmask": "255.255.0.0", "server": node.ip4, "router": node.ip4, "dns": node.ip4}
 
 
@@ -166,7 +166,7 @@ def test_masquerade_uses_a_vip_that_is_the_only_address(cluster, family):
 def test_dnsmasq_learns_the_netmask_of_its_range_from_a_vip(cluster):
     node = cluster.add_vip(f"{LONE_VIP}/24", "--dev", "eth1")
     with run_dnsmasq(node, "--interface=eth1", "--dhcp-range=203.0.113.100,203.0.113.199"):
-        lease = request_lease(cluster.neighbour, cluster.folder)
+        lease = request_dhcp_lease(cluster.neighbour, cluster.folder)
     assert lease == {"netmask": "255.255.255.0", "server": LONE_VIP, "router": LONE_VIP, "dns": LONE_VIP}
 
 

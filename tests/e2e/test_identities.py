@@ -36,7 +36,7 @@ def count_refused_connections(node):
     return node.vipctl("status")["counters"]["connections_refused"]
 
 
-def test_a_member_acts_only_as_itself(say):
+def test_member_cannot_impersonate_another_node(say):
     with Cluster(4, profile=CALM, founders=3) as cluster:
         cluster.start("a", "b", "c").wait_formed()
         a, b, c, d = cluster

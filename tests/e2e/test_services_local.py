@@ -6,7 +6,7 @@ import time
 
 import pytest
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
-from test_balance import CLIENT, SERVER, read_next_round, run_script, start_script
+from test_balance import CLIENT, SERVER, read_next_client_round, run_script, start_script
 
 VIPS = {4: "10.77.1.1", 6: "fd77::1:1"}
 BACKENDS = {4: ["10.77.0.201", "10.77.0.202"], 6: ["fd77::201", "fd77::202"]}
@@ -130,7 +130,7 @@ class Scene:
         for name, client in self.clients.items():
             if name.startswith(but):
                 continue
-            wait_until(lambda client=client: read_next_round(client)[0] == CONNECTIONS, 40, f"{when}, {name}: all connections work")
+            wait_until(lambda client=client: read_next_client_round(client)[0] == CONNECTIONS, 40, f"{when}, {name}: all connections work")
 
 
 @pytest.mark.parametrize("family", [4, 6])

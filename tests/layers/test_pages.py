@@ -48,7 +48,7 @@ def evaluate_c_constant(text):
         return None
 
 
-def test_links():
+def test_every_markdown_link_has_a_target():
     assert [link for name in list_tracked_files("*.md") for link in find_broken_links(TOP / name)] == []
 
 
@@ -67,7 +67,7 @@ def test_client_header_lists_every_api_operation():
     assert len(named) > 70 and named - told == set()
 
 
-def test_limits():
+def test_documented_limits_match_the_source():
     found = {}
     for name in list_tracked_files("src/*.[ch]", "include/*.h"):
         for key, text in DEFINITION.findall((TOP / name).read_text()):

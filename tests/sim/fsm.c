@@ -40,7 +40,7 @@ static void count(const struct command *command, const struct outcome *outcome, 
         world_violated(VIOLATION_LIVENESS, "%c is fenced though everybody lives", 'a' + command->fence.node);
     }
     if (world.slow_disks && command->type == COMMAND_FENCE) {
-        slow_disks_check_fence(command->fence.node); /* Members do not change in that mode, so slots are hosts. */
+        slow_disks_check_fenced_node_was_killed(command->fence.node); /* Members do not change in that mode, so slots are hosts. */
     }
     world.stats->clears += command->type == COMMAND_CLEAR;
     world.stats->admits += command->type == COMMAND_ADMIT;

@@ -283,7 +283,7 @@ void kernel_carry_out(struct sim_node *node)
     }
 }
 
-void kernel_release(struct sim_node *node)
+void kernel_release_all_vips(struct sim_node *node)
 {
     kernel_carry_out(node);
     if (node->kernel.fence) {

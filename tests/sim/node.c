@@ -553,7 +553,7 @@ void node_stop(struct sim_node *node)
 {
     if (!node->stopping) {
         node->stopping = true;
-        kernel_release(node);
+        kernel_release_all_vips(node);
     }
 }
 

@@ -548,7 +548,7 @@ uint64_t survival_get_unconnected_nodes(const struct sim_node *node); /* Returns
 void slow_disks_start_mode(void);
 void slow_disks_handle_timer(void);
 /* Reports a violation if the host is fenced though it was not killed. */
-void slow_disks_check_fence(int host);
+void slow_disks_check_fenced_node_was_killed(int host);
 
 /* kernel.c */
 bool kernel_holds(const struct sim_node *node, int address);
@@ -568,7 +568,7 @@ void kernel_detach_if_released(struct sim_node *node);
 void kernel_reboot(struct sim_node *node);
 void kernel_sent(struct sim_node *node, int address); /* an announcement comes to the egress */
 void kernel_table_changed(struct sim_node *node);
-void kernel_release(struct sim_node *node);
+void kernel_release_all_vips(struct sim_node *node);
 void kernel_carry_out(struct sim_node *node); /* additions that are under way */
 
 /* node.c: the process; fsm.c: its half towards the consensus; act.c: its actions */

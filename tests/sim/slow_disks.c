@@ -370,7 +370,7 @@ void slow_disks_handle_timer(void)
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);
 }
 
-void slow_disks_check_fence(int host)
+void slow_disks_check_fenced_node_was_killed(int host)
 {
     if ((state.killed >> host & 1) == 0) {
         world_violated(VIOLATION_LIVENESS, "%c is fenced after %s, though only its disk is slow", 'a' + host,

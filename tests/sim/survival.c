@@ -207,7 +207,8 @@ static void poll_forming_phase(const struct sim_node *leader)
     }
     int address = (int)leader->table->n_vips;
     if (address < VIPS_N) {
-        script_add_vip(leader, address, address < FREE_VIPS_N ? 0 : choose_two_non_witness_nodes(), &state.chance);
+        script_add_vip(leader, address, address < FREE_VIPS_N ? 0 : choose_two_non_witness_nodes(),
+                       &state.chance);
         return;
     }
     if (get_held_vips() != (1u << VIPS_N) - 1) {

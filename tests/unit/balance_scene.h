@@ -269,7 +269,7 @@ static inline void discard_flow(void *ud, const struct flow_copy *flow)
  * Does the daemon's periodic load balancer work once: counts the flows, probes their clients, ends the dead
  * flows, and reads the flow events.
  */
-static inline void run_periodic_work(void)
+static inline void run_periodic_flow_maintenance(void)
 {
     static struct balance_dead_flows silent;
     size_t known;

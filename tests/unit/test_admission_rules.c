@@ -97,7 +97,7 @@ static bool receive_removal_notice(struct fixture *f, uint64_t from, uint64_t cl
 {
     const struct hello hello = {.name = "x", .from = from, .cluster_id = cluster_id};
 
-    return admission_count_exclusion(&f->table, NODE_A, &hello, &f->excluders);
+    return admission_count_exclusion_claim(&f->table, NODE_A, &hello, &f->excluders);
 }
 
 static void test_known_member_is_admitted(void **state)

@@ -127,7 +127,8 @@ static void test_idle_client_that_replies_keeps_connection(void **state)
         assert_true(bed_transfer_byte(fd, peer.fd) && bed_transfer_byte(peer.fd, fd));
         (void)close(fd);
         (void)close(peer.fd);
-        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_clients_and_count_open_connections(family, true);) {
+        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS;
+             probe_clients_and_count_open_connections(family, true);) {
             assert_true(bed_now() < deadline);
         }
         delete_all_flows();
@@ -204,7 +205,8 @@ static void test_next_owner_probes_clients_of_imported_flows(void **state)
             assert_int_equal(probe_clients_and_count_open_connections(family, true), !reset);
             assert_int_equal(silent.n, 0);
             (void)close(fd);
-            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; probe_clients_and_count_open_connections(family, true);) {
+            for (uint64_t deadline = bed_now() + BED_PATIENCE_NS;
+                 probe_clients_and_count_open_connections(family, true);) {
                 assert_true(bed_now() < deadline);
             }
             if (!reset) {

@@ -675,7 +675,7 @@ static void assert_large_datagram_arrives(int client, unsigned family)
     int fd = bed_open_socket(client, SOCK_DGRAM, "::", 0);
     assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
     for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; bed_wait_for_server(true, 10).host != INNER_HOST;
-         run_periodic_work()) {
+         run_periodic_flow_maintenance()) {
         if (bed_now() >= deadline) {
             fail_msg("client %d, IPv%d: no datagram arrives", client, family ? 6 : 4);
         }

@@ -131,11 +131,12 @@ static void assert_both_ends_are_reset(enum mode mode, int client, enum cause ca
         }
         assert_int_equal(peers[family].host, mode == MODE_ON_OWNER ? NODE : FIRST_BACKEND);
     }
-    run_periodic_work();
+    run_periodic_flow_maintenance();
     end_connections_by_cause(cause);
     for (unsigned family = 0; family < 2; family++) {
         for (uint64_t deadline = bed_now() + BED_PATIENCE_NS;
-             !is_socket_reset(fds[family]) || !is_socket_reset(peers[family].fd); run_periodic_work()) {
+             !is_socket_reset(fds[family]) || !is_socket_reset(peers[family].fd);
+             run_periodic_flow_maintenance()) {
             if (bed_now() >= deadline) {
                 fail_msg("%s, client %d, IPv%d, %s: client %s, server %s", MODES[mode], client,
                          family ? 6 : 4, CAUSES[cause], is_socket_reset(fds[family]) ? "told" : "not told",

@@ -171,7 +171,8 @@ static void test_drain_keeps_connections_and_failure_resets_them(void **state)
             assert_true(bed_transfer_byte(fds[i], peers[i].fd));
             continue;
         }
-        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; !is_socket_reset(fds[i]); run_periodic_work()) {
+        for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; !is_socket_reset(fds[i]);
+             run_periodic_flow_maintenance()) {
             assert_true(bed_now() < deadline);
         }
     }

@@ -68,7 +68,7 @@ static struct hello list_voters_and_clear_table(struct daemon_bed *bed)
 {
     struct hello reply = {.from = 1};
 
-    credentials_list_voters(bed->modules.credentials, &reply);
+    credentials_add_voter_keys_to_reply(bed->modules.credentials, &reply);
     memset(&bed->table, 0, sizeof bed->table);
     return reply;
 }
@@ -82,11 +82,11 @@ static void test_joining_node_trusts_only_the_named_voters(void **state)
 
     assert_false(credentials_is_unknown_peer(credentials, 9)); /* The node knows nobody yet. */
     assert_int_equal(reply.n_voters, 3);
-    assert_int_equal(credentials_store_voters(credentials, &reply), 0);
-    assert_true(credentials_trust_hello(credentials, &hello));
+    assert_int_equal(credentials_store_voter_keys(credentials, &reply), 0);
+    assert_true(credentials_is_sender_trusted(credentials, &hello));
 
     hello.credential[1] = 3;
-    assert_false(credentials_trust_hello(credentials, &hello));
+    assert_false(credentials_is_sender_trusted(credentials, &hello));
     assert_true(credentials_is_unknown_peer(credentials, 4)); /* A standby node cannot be the leader. */
     assert_true(credentials_is_unknown_peer(credentials, 9));
 }
@@ -98,7 +98,7 @@ static void test_voter_list_for_joining_node_is_empty_while_a_voter_lacks_a_cred
     bed->table.nodes[2].credential[0] = 0;
     struct hello reply = list_voters_and_clear_table(bed);
     assert_int_equal(reply.n_voters, 0);
-    assert_int_equal(credentials_store_voters(bed->modules.credentials, &reply), 0);
+    assert_int_equal(credentials_store_voter_keys(bed->modules.credentials, &reply), 0);
     assert_false(credentials_is_unknown_peer(bed->modules.credentials, 3));
 }
 
@@ -120,8 +120,8 @@ static void test_cluster_key_alone_excludes_no_node(void **state)
     struct daemon_bed *bed = *state;
     struct hello voters = {0};
 
-    credentials_list_voters(bed->modules.credentials, &voters);
-    assert_int_equal(credentials_store_voters(bed->modules.credentials, &voters), 0);
+    credentials_add_voter_keys_to_reply(bed->modules.credentials, &voters);
+    assert_int_equal(credentials_store_voter_keys(bed->modules.credentials, &voters), 0);
     FOR_ALL(cluster_id, CLUSTER_IDS) {
         receive_removal_notice(bed, 2, false, *cluster_id);
         receive_removal_notice(bed, 3, false, *cluster_id);
@@ -217,8 +217,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_joining_node_trusts_only_the_named_voters, create_member,
                                         remove_member),
-        cmocka_unit_test_setup_teardown(test_voter_list_for_joining_node_is_empty_while_a_voter_lacks_a_credential, create_member,
-                                        remove_member),
+        cmocka_unit_test_setup_teardown(
+            test_voter_list_for_joining_node_is_empty_while_a_voter_lacks_a_credential, create_member,
+            remove_member),
         cmocka_unit_test_setup_teardown(test_cluster_key_alone_excludes_no_node, create_member,
                                         remove_member),
         cmocka_unit_test_setup_teardown(test_removal_invalidates_all_invitations, create_member,

@@ -35,7 +35,8 @@ static int tear_down_core(void **state)
     return 0;
 }
 
-static void receive_disk_state_from_node_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms, uint16_t error)
+static void receive_disk_state_from_node_c(struct bed *bed, uint32_t writing_ms, uint32_t sync_ms,
+                                           uint16_t error)
 {
     struct heartbeat beat = bed_beat(bed, NODE_C);
 
@@ -88,10 +89,10 @@ static void test_maintenance_is_unsafe_while_another_voter_cannot_write(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count_towards_the_majority, set_up_leader,
-                                        tear_down_core),
-        cmocka_unit_test_setup_teardown(test_slow_disk_counts_as_dead_only_after_several_sync_times, set_up_leader,
-                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_voter_with_a_dead_disk_does_not_count_towards_the_majority,
+                                        set_up_leader, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_slow_disk_counts_as_dead_only_after_several_sync_times,
+                                        set_up_leader, tear_down_core),
         cmocka_unit_test_setup_teardown(test_maintenance_is_unsafe_while_another_voter_cannot_write,
                                         set_up_leader, tear_down_core),
     };

@@ -206,8 +206,9 @@ int main(void)
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
         cmocka_unit_test_setup_teardown(test_changing_a_vips_prefix_length_never_removes_the_address,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
-        cmocka_unit_test_setup_teardown(test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_subnet,
-                                        set_up_namespace_and_netlink, close_netlink_and_loop),
+        cmocka_unit_test_setup_teardown(
+            test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_subnet,
+            set_up_namespace_and_netlink, close_netlink_and_loop),
         cmocka_unit_test_setup_teardown(test_ipv6_vip_is_deprecated_unless_requested_as_preferred,
                                         set_up_namespace_and_netlink, close_netlink_and_loop),
     };

@@ -321,7 +321,8 @@ static void test_unreachable_vip_is_recorded_once_despite_changing_reasons(void 
  * Runs the cluster from from_ms to until_ms. All heartbeats arrive, and the first heartbeat from the node
  * `failed` reports a failed probe. Returns how many COMMAND_REACHED entries the leader has proposed.
  */
-static unsigned run_cluster_and_count_reachability_log_entries(struct bed *bed, uint64_t from_ms, uint64_t until_ms, int failed)
+static unsigned run_cluster_and_count_reachability_log_entries(struct bed *bed, uint64_t from_ms,
+                                                               uint64_t until_ms, int failed)
 {
     struct outcome outcome;
     unsigned n = 0;
@@ -454,8 +455,9 @@ int main(void)
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_one_reply_makes_a_vip_reachable, set_up_vip_on_node_b,
                                         tear_down_core),
-        cmocka_unit_test_setup_teardown(test_prober_is_listed_as_failing_after_two_failures_while_others_succeed,
-                                        set_up_vip_on_node_b, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_prober_is_listed_as_failing_after_two_failures_while_others_succeed, set_up_vip_on_node_b,
+            tear_down_core),
         cmocka_unit_test_setup_teardown(test_filtered_probes_count_only_if_the_owner_reports_a_fault,
                                         set_up_vip_on_node_b, tear_down_core),
         cmocka_unit_test_setup_teardown(test_missing_gateway_counts_only_if_other_nodes_have_one,

@@ -85,8 +85,9 @@ static void test_timed_out_request_blocks_others_until_it_completes(void **state
     int other = 1;
 
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
-                     REQUESTER_LATE);
+    assert_int_equal(
+        requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
+        REQUESTER_LATE);
     requester_set_late_callback(requester, on_result_after_timeout, &n_late_results);
     assert_true(requester_has_late_request(requester));
     assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other),
@@ -106,8 +107,9 @@ static void test_waiting_for_idle_completes_a_timed_out_request(void **state)
 {
     int value = 7;
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
-                     REQUESTER_LATE);
+    assert_int_equal(
+        requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
+        REQUESTER_LATE);
     requester_set_late_callback(requester, on_result_after_timeout, &n_late_results);
     uv_sem_post(&rtnl_lock);
     requester_wait_until_idle(requester);
@@ -119,8 +121,9 @@ static void test_timed_out_request_leaves_callers_argument_unchanged(void **stat
 {
     int value = 7;
     requester_set_timeout(requester, 1);
-    assert_int_equal(requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
-                     REQUESTER_LATE);
+    assert_int_equal(
+        requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
+        REQUESTER_LATE);
     uv_sem_post(&rtnl_lock);
     requester_wait_until_idle(requester);
     assert_int_equal(value, 7);

@@ -135,16 +135,19 @@ static void test_longer_leases_for_a_restart_are_granted_only_during_the_grace_p
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period,
-                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period, set_up_three_voters,
+            tear_down_core),
         cmocka_unit_test_setup_teardown(test_grace_period_ends_when_the_restarted_node_has_a_lease,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_restart_announcement_counts_as_delivered_once_the_leader_has_acked_it,
-                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_restart_announcement_counts_as_delivered_once_the_leader_has_acked_it, set_up_three_voters,
+            tear_down_core),
         cmocka_unit_test_setup_teardown(test_longer_lease_needs_log_entry_and_restart_announcement,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period,
-                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period, set_up_three_voters,
+            tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,7 +52,8 @@ static struct daemon_bed *open_fixture_with_netlink(void)
     sh("ip link set lo up && ip link add v0 type veth peer name v1 && ip link set v0 up && ip link set v1 "
        "up");
     assert_int_equal(uv_sem_init(&rtnl_lock, 0), 0);
-    assert_int_equal(requester_open(&bed->context.requester, &bed->loop, count_completed_timed_out_request, NULL), 0);
+    assert_int_equal(
+        requester_open(&bed->context.requester, &bed->loop, count_completed_timed_out_request, NULL), 0);
     assert_int_equal(netlink_init(&bed->context.netlink, &bed->loop, &(struct netlink_config){0}, &OPS, NULL),
                      0);
     assert_int_equal(vip_routes_open(bed->modules.routes), 0);

@@ -28,11 +28,11 @@ static void test_one_slow_sync_triggers_a_retest_and_does_not_raise_the_estimate
 
     sync_meter_record(&meter, 900000, 0, START_MS);
     assert_int_equal(sync_meter_get_sync_ms(&meter), 2);
-    assert_false(sync_meter_is_due(&meter, START_MS + 900));
-    assert_true(sync_meter_is_due(&meter, START_MS + 2000));
+    assert_false(sync_meter_is_test_write_due(&meter, START_MS + 900));
+    assert_true(sync_meter_is_test_write_due(&meter, START_MS + 2000));
 
     sync_meter_record(&meter, 3000, 0, START_MS);
-    assert_false(sync_meter_is_due(&meter, START_MS + 2000));
+    assert_false(sync_meter_is_test_write_due(&meter, START_MS + 2000));
 }
 
 static void test_one_fast_sync_lowers_the_estimate_at_once(void **state)
@@ -49,10 +49,10 @@ static void test_a_slow_disk_is_tested_less_often_but_within_a_minute(void **sta
     struct sync_meter fast = make_meter_with_equal_samples(1);
     struct sync_meter slow = make_meter_with_equal_samples(5000);
 
-    assert_false(sync_meter_is_due(&fast, START_MS + 9999));
-    assert_true(sync_meter_is_due(&fast, START_MS + 10000));
-    assert_false(sync_meter_is_due(&slow, START_MS + 30000));
-    assert_true(sync_meter_is_due(&slow, START_MS + 45000));
+    assert_false(sync_meter_is_test_write_due(&fast, START_MS + 9999));
+    assert_true(sync_meter_is_test_write_due(&fast, START_MS + 10000));
+    assert_false(sync_meter_is_test_write_due(&slow, START_MS + 30000));
+    assert_true(sync_meter_is_test_write_due(&slow, START_MS + 45000));
 }
 
 static void test_a_failed_write_is_retried_and_does_not_change_the_estimate(void **state)
@@ -62,7 +62,7 @@ static void test_a_failed_write_is_retried_and_does_not_change_the_estimate(void
     sync_meter_record(&meter, 10, EROFS, START_MS);
     assert_int_equal(meter.error, EROFS);
     assert_int_equal(sync_meter_get_sync_ms(&meter), 300);
-    assert_true(sync_meter_is_due(&meter, START_MS));
+    assert_true(sync_meter_is_test_write_due(&meter, START_MS));
 }
 
 int main(void)

@@ -309,8 +309,8 @@ static void test_one_period_without_delays_allows_several_faster_steps(void **st
     assert_in_range(measure_ms_until_heartbeat_interval(bed, DEFAULT_INTERVAL_MS, 100), 0, 100);
     assert_in_range(measure_ms_until_heartbeat_interval(bed, 200, 200), 0, 100);
     assert_in_range(measure_ms_until_heartbeat_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
-    assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), TUNE_CALM_MS + 3 * TUNE_STEP_MIN_MS,
-                    TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
+    assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0),
+                    TUNE_CALM_MS + 3 * TUNE_STEP_MIN_MS, TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);
     assert_in_range(measure_ms_until_heartbeat_interval(bed, WAN_INTERVAL_MS, 400), 0, 100);
     assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_CALM_MS,
                     2 * TUNE_CALM_MS + 4 * TUNE_STEP_MIN_MS);

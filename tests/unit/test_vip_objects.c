@@ -168,14 +168,16 @@ static void test_rule_of_host_is_not_copied_if_main_table_uses_same_interface(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_plain_vip_in_subnet_of_host_needs_no_route_or_rule, create_fixture,
-                                        free_fixture),
-        cmocka_unit_test_setup_teardown(test_vip_outside_the_hosts_subnets_needs_a_subnet_route_even_when_not_held,
+        cmocka_unit_test_setup_teardown(test_plain_vip_in_subnet_of_host_needs_no_route_or_rule,
                                         create_fixture, free_fixture),
+        cmocka_unit_test_setup_teardown(
+            test_vip_outside_the_hosts_subnets_needs_a_subnet_route_even_when_not_held, create_fixture,
+            free_fixture),
         cmocka_unit_test_setup_teardown(test_vips_with_host_prefix_or_link_local_address_need_no_subnet_route,
                                         create_fixture, free_fixture),
-        cmocka_unit_test_setup_teardown(test_vip_with_source_option_needs_default_route_with_the_vip_as_source, create_fixture,
-                                        free_fixture),
+        cmocka_unit_test_setup_teardown(
+            test_vip_with_source_option_needs_default_route_with_the_vip_as_source, create_fixture,
+            free_fixture),
         cmocka_unit_test_setup_teardown(test_routed_vip_needs_bgp_route_and_blackhole_rule, create_fixture,
                                         free_fixture),
         cmocka_unit_test_setup_teardown(test_rule_of_host_is_copied_with_exception_for_neighbours,

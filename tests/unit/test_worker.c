@@ -49,9 +49,10 @@ static void record_job_completion(void *ud)
 
 static void queue_letter_job(struct letter_job *job, char letter, bool waits_for_lock)
 {
-    *job = (struct letter_job){.job = {.work = record_job_execution, .data = job, .done = record_job_completion, .ud = job},
-                               .letter = letter,
-                               .waits_for_lock = waits_for_lock};
+    *job = (struct letter_job){
+        .job = {.work = record_job_execution, .data = job, .done = record_job_completion, .ud = job},
+        .letter = letter,
+        .waits_for_lock = waits_for_lock};
     worker_queue(worker, &job->job);
 }
 

@@ -112,7 +112,7 @@ struct value *api_diff_document(const struct api_call *call)
     }
     value_fill(call->arena, result, "differs %d, revision %ju", changes, call->table->revision);
     api_put_document_changes(call, document, result);
-    api_put_effects(call->arena, result, &effects);
+    api_put_predicted_effects(call->arena, result, &effects);
     return result;
 }
 

@@ -49,6 +49,6 @@ void api_put_saved_changes(const struct api_call *call, struct value *result);
  * For a request that a client has repeated: loads the result that was stored when the request was first
  * applied, and saves it in call->view->note.
  */
-void api_restore_saved_result(const struct api_call *call);
+void api_load_result_of_repeated_request(const struct api_call *call);
 
 #endif

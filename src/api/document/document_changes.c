@@ -146,7 +146,7 @@ void api_pack_note(const struct api_note *note, void **ret, uint32_t *ret_len)
     }
 }
 
-void api_restore_saved_result(const struct api_call *call)
+void api_load_result_of_repeated_request(const struct api_call *call)
 {
     struct api_note *note = call->view->note;
     const struct session *session = NULL;

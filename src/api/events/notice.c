@@ -345,8 +345,8 @@ static void collect_notice_items(struct notice *notice)
     struct notice_event event;
     struct notice_walk walk;
 
-    notice_start_walk(&walk, table, notice_get_first_unsent_entry(table, notice->receiver),
-                      notice->receiver->end);
+    notice_start_event_iterator(&walk, table, notice_get_first_unsent_entry(table, notice->receiver),
+                                notice->receiver->end);
     while (notice_get_next_event(&walk, &event)) {
         if (notice_filter_matches_event(table, notice->receiver, &event)) {
             add_event_to_notice(notice, &event);

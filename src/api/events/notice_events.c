@@ -83,7 +83,8 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
     return true;
 }
 
-void notice_start_walk(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end)
+void notice_start_event_iterator(struct notice_walk *walk, const struct table *table, uint64_t from,
+                                 uint64_t end)
 {
     *walk = (struct notice_walk){.at = {.table = table, .entry = from}, .end = end};
 }
@@ -210,8 +211,8 @@ static bool is_deferred_delivery_failure_event(const struct receiver *receiver, 
            (streq(entry->subject, receiver->name) || receiver->lost_ms > receiver->sent_ms);
 }
 
-void notice_check_pending(const struct api_view *view, const struct receiver *receiver, uint64_t end,
-                          struct notice_due *ret)
+void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
+                                    uint64_t end, struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
@@ -222,7 +223,8 @@ void notice_check_pending(const struct api_view *view, const struct receiver *re
      */
     ret->unheld = count_unheld_vips(view, receiver);
     ret->any = ret->unheld > receiver->unheld || (ret->unheld == 0 && receiver->unheld > 0);
-    notice_start_walk(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver), end);
+    notice_start_event_iterator(&walk, view->table, notice_get_first_unsent_entry(view->table, receiver),
+                                end);
     while (notice_get_next_event(&walk, &event)) {
         if (!notice_filter_matches_event(view->table, receiver, &event)) {
             continue;

@@ -58,7 +58,8 @@ struct notice_walk
 };
 
 /* Starts `walk` over the history entries from number `from` up to, but not including, `end`. */
-void notice_start_walk(struct notice_walk *walk, const struct table *table, uint64_t from, uint64_t end);
+void notice_start_event_iterator(struct notice_walk *walk, const struct table *table, uint64_t from,
+                                 uint64_t end);
 
 /* Stores the next event of `walk` in `*ret`, whose `entry` is valid until the next call. Returns false at the
  * end of the range. */
@@ -80,14 +81,14 @@ bool notice_filter_matches_vip(const struct table *table, const struct receiver 
 /* Says whether a receiver needs a message. */
 struct notice_due
 {
-    bool any;        /* true if there is something to send */
+    bool any; /* true if there is something to send */
     /* the receiver's VIPs that no node holds, or that were down in an outage not yet reported */
     uint32_t unheld;
 };
 
 /* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */
-void notice_check_pending(const struct api_view *view, const struct receiver *receiver, uint64_t end,
-                          struct notice_due *ret);
+void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
+                                    uint64_t end, struct notice_due *ret);
 
 /*
  * Returns whether the history entries from `from` up to `end` contain a test event ("notify.test") for

@@ -132,7 +132,7 @@ bool api_validate_receiver_command(const struct api_call *call, struct command *
     return api_require_format(call, FORMAT_WITH_NOTIFICATIONS, "notifications");
 }
 
-bool api_send_test_notification(const struct api_call *call, struct command *command)
+bool api_make_test_notification_command(const struct api_call *call, struct command *command)
 {
     int slot = api_resolve_name(call, OBJECT_NOTIFICATION, api_get_string_arg(call, "name"));
 

@@ -12,7 +12,7 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot);
 bool api_validate_receiver_command(const struct api_call *call, struct command *command);
 
 /* Translates "notify.test" into `command`. Returns false after rejecting the request. */
-bool api_send_test_notification(const struct api_call *call, struct command *command);
+bool api_make_test_notification_command(const struct api_call *call, struct command *command);
 
 /* Returns whether the COMMAND_NOTIFY_SET `command` would leave the cluster's configuration unchanged. */
 bool api_is_noop_receiver_command(const struct table *table, const struct command *command);

@@ -168,7 +168,7 @@ static void find_reported(const struct api_call *call, int asked)
     FOR_NODES(slot, call->table) {
         const char *name = call->table->nodes[slot].name;
 
-        FOR_ITEMS(row, value_get(api_get_node_report(call, slot), "rows")) {
+        FOR_ITEMS(row, value_get(api_get_node_self_diagnostics(call, slot), "rows")) {
             const char *check = value_get_string(row, "check", ""), *text = value_get_string(row, "text", "");
             bool ok = value_get_bool(row, "ok", false);
 
@@ -338,7 +338,7 @@ static void find_checks(const struct api_call *call)
             continue;
         }
         int first = __builtin_ctzll(failing);
-        const char *said = value_get_string(value_get(api_get_node_report(call, first), "checks"), name, "");
+        const char *said = value_get_string(value_get(api_get_node_self_diagnostics(call, first), "checks"), name, "");
         int64_t since_ms = fails_since(table, name, failing);
         bool alone = failing == 1ull << first, all = !alone && (table->checks[slot].passing & nodes) == 0;
 

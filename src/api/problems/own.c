@@ -400,7 +400,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     return value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
 }
 
-const struct value *api_get_node_report(const struct api_call *call, int node)
+const struct value *api_get_node_self_diagnostics(const struct api_call *call, int node)
 {
     const struct api_daemon *daemon = call->daemon;
 

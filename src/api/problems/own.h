@@ -9,6 +9,6 @@
  * Returns the latest diagnostic results that `node` has sent about itself, in the form of api_own_report(),
  * or NULL if it has sent none. For this node, the diagnostics are run on each call.
  */
-const struct value *api_get_node_report(const struct api_call *call, int node);
+const struct value *api_get_node_self_diagnostics(const struct api_call *call, int node);
 
 #endif

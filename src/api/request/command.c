@@ -50,7 +50,7 @@ bool api_add_vips(const struct api_call *call, struct command *command)
     command->type = COMMAND_VIP_ADD;
     command->vip_add.vips = specs;
     command->vip_add.n_vips = n;
-    api_choose_owners(call, command);
+    api_choose_owners_of_new_vips(call, command);
     return n > 0;
 }
 

@@ -23,7 +23,7 @@ static void mark_reply_as_local(const struct api_call *call)
     const struct value *rows = value_get(result, "rows");
 
     if (reply->code == CONTROL_NOT_FOUND) {
-        api_reject_without_leader(call);
+        api_turn_not_found_into_no_quorum(call);
     } else if (value_is(rows, VALUE_ARRAY)) {
         FOR_ITEMS(row, rows) {
             value_fill(call->arena, (struct value *)row, "local %d", true);
@@ -83,7 +83,7 @@ static bool reply_if_repeated_request(const struct api_call *call)
 
     if (table_find_request_result(call->table, call->request->id, &outcome)) {
         if (outcome.code == OUTCOME_DONE && call->view->note != NULL) {
-            api_restore_saved_result(call);
+            api_load_result_of_repeated_request(call);
         }
         api_outcome(call->view, call->request, &outcome, call->arena, call->reply);
         return true;

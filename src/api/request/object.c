@@ -185,7 +185,7 @@ static int find_object_index_by_name(const struct table *table, enum api_object_
 }
 
 static int find_object_index_by_name_or_address(const struct table *table, enum api_object_type type,
-                                        const char *name)
+                                                const char *name)
 {
     switch (type) {
     case OBJECT_VIP:
@@ -202,7 +202,8 @@ static int find_object_index_by_name_or_address(const struct table *table, enum 
 }
 
 /* Returns the existing name that the user most likely meant by `name`, or NULL if no name is similar. */
-static const char *find_similar_object_name(const struct table *table, enum api_object_type type, const char *name)
+static const char *find_similar_object_name(const struct table *table, enum api_object_type type,
+                                            const char *name)
 {
     const char *names[SIMILAR_NAMES_MAX];
     size_t n_names = 0;
@@ -216,7 +217,8 @@ static const char *find_similar_object_name(const struct table *table, enum api_
 }
 
 /* Rejects a request that names no existing object of `type`, with the most helpful message available. */
-static void reject_unknown_object_name(const struct api_call *call, enum api_object_type type, const char *name)
+static void reject_unknown_object_name(const struct api_call *call, enum api_object_type type,
+                                       const char *name)
 {
     const struct table *table = call->table;
     const struct object_type_info *info = &OBJECT_TYPES[type];
@@ -494,8 +496,8 @@ bool api_change_object(const struct api_call *call, struct command *command)
                    "nothing is to be changed");
         return false;
     }
-    if (new_name != NULL &&
-        !api_parse_new_name(call, new_name, info->name_with_article, get_object_spec_in_command(command, type))) {
+    if (new_name != NULL && !api_parse_new_name(call, new_name, info->name_with_article,
+                                                get_object_spec_in_command(command, type))) {
         return false;
     }
     return parse_object_attributes(call, type, command);

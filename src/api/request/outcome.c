@@ -50,7 +50,7 @@ static struct value *outcome_vips(const struct api_call *call)
     return rows;
 }
 
-void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects)
+void api_put_predicted_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects)
 {
     value_fill(arena, result, "moves %p, services %p", effects->moves != NULL ? effects->moves : value_array(arena),
                effects->services != NULL ? effects->services : value_array(arena));
@@ -117,7 +117,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
     }
     if (request->dry_run) {
         value_put_bool(arena, result, "dry_run", true);
-        api_put_effects(arena, result, view->note != NULL ? &view->note->effects : &(struct api_effects){ .moves = NULL });
+        api_put_predicted_effects(arena, result, view->note != NULL ? &view->note->effects : &(struct api_effects){ .moves = NULL });
     }
     struct value *wait = request->dry_run ? NULL : wait_for(view, request, arena);
     value_fill(arena, result, "wait %p?", wait);

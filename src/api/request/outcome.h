@@ -6,7 +6,8 @@
 #include "api/api.h"
 
 /* Adds to `result` what a change is predicted to cause: VIP moves, effects on services, and warnings. */
-void api_put_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects);
+void api_put_predicted_effects(struct value_arena *arena, struct value *result,
+                               const struct api_effects *effects);
 
 /* Puts the array `warnings` into `result`, unless the array is NULL or empty. */
 void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings);

@@ -83,7 +83,7 @@ bool api_require_format(const struct api_call *call, uint32_t min_format, const 
     return true;
 }
 
-void api_reject_without_leader(const struct api_call *call)
+void api_turn_not_found_into_no_quorum(const struct api_call *call)
 {
     const char *error = call->reply->error;
 

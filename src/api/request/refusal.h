@@ -14,7 +14,7 @@ void api_reject(const struct api_call *call, enum control_code code, const char 
  * Turns the "not found" error in the call's reply into a retryable "no quorum" error. A node without a
  * leader may have a stale copy of the configuration, so what the request names may exist after all.
  */
-void api_reject_without_leader(const struct api_call *call);
+void api_turn_not_found_into_no_quorum(const struct api_call *call);
 
 /*
  * Checks that the cluster's data format is at least version `min_format`, which `feature` needs. Returns

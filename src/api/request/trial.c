@@ -139,7 +139,7 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
     return effects;
 }
 
-void api_choose_owners(const struct api_call *call, struct command *command)
+void api_choose_owners_of_new_vips(const struct api_call *call, struct command *command)
 {
     struct table *after = &call->scratch->sandbox;
     struct plan_input input = api_make_plan_input(call->view);

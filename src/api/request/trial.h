@@ -10,6 +10,6 @@
  * them. If placing them would also move existing VIPs, the leader's next run of the planner chooses the
  * owners instead.
  */
-void api_choose_owners(const struct api_call *call, struct command *command);
+void api_choose_owners_of_new_vips(const struct api_call *call, struct command *command);
 
 #endif

@@ -40,7 +40,7 @@ struct api_service_report
     uint64_t checked; /* log index of the service's definition that the node's health checks use */
     /* true if the node was running when the service was created; see struct service_health */
     bool fresh;
-    uint8_t n;        /* number of entries in `backends` */
+    uint8_t n; /* number of entries in `backends` */
     struct api_backend_report backends[BACKENDS_MAX];
 };
 

@@ -118,8 +118,9 @@ static bool add_backend(const struct api_call *call, struct service *service, co
 
 /* Calls `change` for each backend in the request's argument `key`, an array of comma-separated lists. Returns
  * false after rejecting the request. */
-static bool apply_change_to_each_listed_backend(const struct api_call *call, struct service *service, const char *key,
-                                   bool (*change)(const struct api_call *, struct service *, const char *))
+static bool
+apply_change_to_each_listed_backend(const struct api_call *call, struct service *service, const char *key,
+                                    bool (*change)(const struct api_call *, struct service *, const char *))
 {
     const struct value *lists = api_get_arg(call, key);
 

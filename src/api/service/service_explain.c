@@ -21,8 +21,9 @@
  * Explains why a backend does or does not get new connections. `used` is the bit set of the backends that
  * get them.
  */
-static const char *explain_whether_backend_is_used(const struct service *service, const struct service_health *health,
-                                       uint32_t used, int index)
+static const char *explain_whether_backend_is_used(const struct service *service,
+                                                   const struct service_health *health, uint32_t used,
+                                                   int index)
 {
     if (service->backends[index].draining) {
         return "it is drained";
@@ -50,8 +51,10 @@ static bool is_client_allowed(const struct service *service, const struct addr *
  * Returns the reason why a connection from `client` would not be forwarded to any backend, or NULL if it
  * would be.
  */
-static const char *explain_why_client_gets_no_backend(const struct table *table, const struct service *service,
-                                           const struct addr *client, bool allowed, unsigned n_used)
+static const char *explain_why_client_gets_no_backend(const struct table *table,
+                                                      const struct service *service,
+                                                      const struct addr *client, bool allowed,
+                                                      unsigned n_used)
 {
     bool has_vip = false;
     bool has_owned_vip = false;

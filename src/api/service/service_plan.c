@@ -31,8 +31,8 @@ static uint64_t count_service_connections(const struct api_call *call, int slot)
     return n_open;
 }
 
-static void add_service_effect_row(const struct api_call *call, struct value *rows, int slot, uint64_t n_ended,
-                           unsigned moved_percent, struct value *text)
+static void add_service_effect_row(const struct api_call *call, struct value *rows, int slot,
+                                   uint64_t n_ended, unsigned moved_percent, struct value *text)
 {
     value_push(call->arena, rows,
                value_row(call->arena, "name %s, connections %ju, ended %ju, moved_percent %u, text %p",
@@ -79,8 +79,8 @@ static void assign_hash_slots(const struct service *service, uint32_t used, unsi
 /* Returns the percentage of the new connections of `family` that would go to another backend after a
  * change. */
 static unsigned compute_remapped_percent_for_family(const struct service *before, uint32_t used_before,
-                                             const struct service *after, uint32_t used_after,
-                                             unsigned family)
+                                                    const struct service *after, uint32_t used_after,
+                                                    unsigned family)
 {
     struct backend_assignment old;
     struct backend_assignment new;
@@ -107,7 +107,7 @@ static unsigned compute_remapped_percent_for_family(const struct service *before
 
 /* Returns the larger of the percentages of new IPv4 and IPv6 connections that would change their backend. */
 static unsigned compute_remapped_connections_percent(const struct service *before, uint32_t used_before,
-                                      const struct service *after, uint32_t used_after)
+                                                     const struct service *after, uint32_t used_after)
 {
     unsigned ipv4 = compute_remapped_percent_for_family(before, used_before, after, used_after, 4);
     unsigned ipv6 = compute_remapped_percent_for_family(before, used_before, after, used_after, 6);
@@ -123,9 +123,10 @@ struct move_impact
     uint32_t lost_backends; /* bit set of the backends that run on failed nodes */
 };
 
-static struct move_impact compute_move_impact_on_service(const struct table *table, const struct service *service,
-                                             const struct move *moves, uint32_t n_moves,
-                                             const uint64_t *unheld_vips, uint64_t failed_nodes)
+static struct move_impact compute_move_impact_on_service(const struct table *table,
+                                                         const struct service *service,
+                                                         const struct move *moves, uint32_t n_moves,
+                                                         const uint64_t *unheld_vips, uint64_t failed_nodes)
 {
     struct move_impact impact = {0};
 
@@ -158,14 +159,14 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
 
     if (impact->unheld_vip != NULL) {
         add_service_effect_row(call, rows, slot, n_open, 0,
-                       value_format(call->arena, "nobody would hold %s: %s would end", impact->unheld_vip,
-                                    format_connection_count(call, n_open)));
+                               value_format(call->arena, "nobody would hold %s: %s would end",
+                                            impact->unheld_vip, format_connection_count(call, n_open)));
         return;
     }
     if (impact->lost_backends == 0) {
         add_service_effect_row(call, rows, slot, 0, 0,
-                       value_format(call->arena, "%s would go on by way of %s",
-                                    format_connection_count(call, n_open), new_owner));
+                               value_format(call->arena, "%s would go on by way of %s",
+                                            format_connection_count(call, n_open), new_owner));
         return;
     }
 
@@ -181,12 +182,14 @@ static void add_move_impact_row(const struct api_call *call, struct value *rows,
     struct service_health health =
         api_get_service_health(service, api_get_primary_service_report(call, slot));
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
-    unsigned percent = compute_remapped_connections_percent(service, used, service, used & ~impact->lost_backends);
+    unsigned percent =
+        compute_remapped_connections_percent(service, used, service, used & ~impact->lost_backends);
     add_service_effect_row(call, rows, slot, n_ended, percent,
-                   value_format(call->arena, "%s to %s would end, %s would go on%s%s",
-                                format_connection_count(call, n_ended), lost,
-                                format_connection_count(call, n_open - n_ended),
-                                new_owner != NULL ? " by way of " : "", new_owner != NULL ? new_owner : ""));
+                           value_format(call->arena, "%s to %s would end, %s would go on%s%s",
+                                        format_connection_count(call, n_ended), lost,
+                                        format_connection_count(call, n_open - n_ended),
+                                        new_owner != NULL ? " by way of " : "",
+                                        new_owner != NULL ? new_owner : ""));
 }
 
 struct value *api_predict_move_effects_on_services(const struct api_call *call, const struct move *moves,
@@ -236,8 +239,8 @@ enum kept
     KEPT_NONE,
 };
 
-static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned n_before, const uint16_t *after,
-                                     unsigned n_after)
+static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned n_before,
+                                                const uint16_t *after, unsigned n_after)
 {
     unsigned n_kept = 0;
 
@@ -257,10 +260,12 @@ static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned
     return n_kept > 0 ? KEPT_PART : KEPT_NONE;
 }
 
-static enum kept classify_how_many_vips_and_ports_remain(const struct service *before, const struct service *after)
+static enum kept classify_how_many_vips_and_ports_remain(const struct service *before,
+                                                         const struct service *after)
 {
     enum kept vips = classify_how_many_items_remain(before->vips, before->n_vips, after->vips, after->n_vips);
-    enum kept ports = classify_how_many_items_remain(before->ports, before->n_ports, after->ports, after->n_ports);
+    enum kept ports =
+        classify_how_many_items_remain(before->ports, before->n_ports, after->ports, after->n_ports);
 
     if (before->protocol != after->protocol) {
         return KEPT_NONE;
@@ -290,16 +295,16 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
     const struct api_service_report *report = api_get_primary_service_report(call, slot);
     struct service_health health_before = api_get_service_health(before, report);
     struct service_health health_after = api_get_service_health(after, report);
-    unsigned percent =
-        compute_remapped_connections_percent(before, service_select_backends_for_new_flows(before, &health_before, NULL),
-                              after, service_select_backends_for_new_flows(after, &health_after, NULL));
+    unsigned percent = compute_remapped_connections_percent(
+        before, service_select_backends_for_new_flows(before, &health_before, NULL), after,
+        service_select_backends_for_new_flows(after, &health_after, NULL));
     uint64_t n_open = count_service_connections(call, slot);
 
     switch (classify_how_many_vips_and_ports_remain(before, after)) {
     case KEPT_NONE:
         add_service_effect_row(call, rows, slot, n_open, percent,
-                       value_format(call->arena, "%s would end: the service would be elsewhere",
-                                    format_connection_count(call, n_open)));
+                               value_format(call->arena, "%s would end: the service would be elsewhere",
+                                            format_connection_count(call, n_open)));
         return;
     case KEPT_PART:
         add_service_effect_row(
@@ -339,8 +344,9 @@ struct value *api_predict_change_effects_on_services(const struct api_call *call
         const struct service *changed = find_service_by_creation_index(after, current->created);
         if (changed == NULL) {
             uint64_t n_open = count_service_connections(call, slot);
-            add_service_effect_row(call, rows, slot, n_open, 100,
-                           value_format(call->arena, "%s would end", format_connection_count(call, n_open)));
+            add_service_effect_row(
+                call, rows, slot, n_open, 100,
+                value_format(call->arena, "%s would end", format_connection_count(call, n_open)));
         } else if (changed->changed != current->changed) {
             add_changed_service_row(call, rows, slot, changed);
         }

@@ -70,8 +70,8 @@ static const char *backend_health_to_string(enum api_backend_health verdict)
  * different result from that of the service's primary node (see service_rows.h).
  */
 static void put_nodes_with_other_check_result(const struct api_call *call, struct value *row, int slot,
-                                  const struct endpoint *at, int primary_node,
-                                  enum api_backend_health verdict)
+                                              const struct endpoint *at, int primary_node,
+                                              enum api_backend_health verdict)
 {
     struct value *others = NULL;
 
@@ -244,7 +244,8 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     return row;
 }
 
-static struct value *make_health_check_settings_row(const struct api_call *call, const struct service *service)
+static struct value *make_health_check_settings_row(const struct api_call *call,
+                                                    const struct service *service)
 {
     static const char *const KIND_NAMES[] = {
         [SERVICE_CHECK_PORT] = "port",
@@ -333,7 +334,8 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
 
 /* Returns the open connections of a drained backend, summed over the owners of the service's VIPs. Returns -1
  * if an owner has not counted them since the change at log index `index`. */
-static int64_t count_drained_backend_connections(const struct api_call *call, int slot, int backend, uint64_t index)
+static int64_t count_drained_backend_connections(const struct api_call *call, int slot, int backend,
+                                                 uint64_t index)
 {
     const struct service *service = &call->table->services[slot];
     int64_t open = 0;

@@ -20,8 +20,8 @@
 #define UNANSWERED_CONNECTIONS_MIN 3
 
 /* Appends a string like "web 10.0.0.11:443" to the array `down`, unless the array is full. */
-static void append_down_backend_to_list(const struct api_call *call, struct value *down, const struct service *service,
-                              const struct backend *backend)
+static void append_down_backend_to_list(const struct api_call *call, struct value *down,
+                                        const struct service *service, const struct backend *backend)
 {
     struct endpoint at = {.addr = backend->at.addr, .port = service_get_backend_port(service, backend)};
 

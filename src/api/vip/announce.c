@@ -66,7 +66,7 @@ int api_announce(const struct api_view *view, const struct control_request *requ
     if (slot != SLOT_NONE) {
         refuse(&call, slot);
     } else if (reply.code == CONTROL_NOT_FOUND && !api_has_quorum(view)) {
-        api_reject_without_leader(&call);
+        api_turn_not_found_into_no_quorum(&call);
     }
     *ret_reply = reply;
     return API_ANSWERED;

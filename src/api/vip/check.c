@@ -64,7 +64,7 @@ static struct value *outputs_of(const struct api_call *call, int slot)
     struct value *outputs = value_map(call->arena);
 
     FOR_BITS(node, check->failing) {
-        const char *said = value_get_string(value_get(api_get_node_report(call, node), "checks"), check->spec.name, NULL);
+        const char *said = value_get_string(value_get(api_get_node_self_diagnostics(call, node), "checks"), check->spec.name, NULL);
         if (said != NULL) {
             value_put_string(call->arena, outputs, call->table->nodes[node].name, said);
         }

@@ -39,7 +39,7 @@ void admission_free(struct admission *admission)
     free(admission);
 }
 
-void admission_note_joined(struct admission *admission)
+void admission_record_join_time(struct admission *admission)
 {
     admission->joined_ms = daemon_now_ms();
 }
@@ -104,14 +104,15 @@ static bool is_from_wrong_address(const struct admission *admission, const struc
 }
 
 static struct admission_decision decide_admission_of_member(const struct admission *admission,
-                                                  const struct hello *hello, const struct addr *from)
+                                                            const struct hello *hello,
+                                                            const struct addr *from)
 {
     const struct admission_self self = collect_own_admission_state(admission);
     struct admission_peer peer = {
         .name = context_node_name(admission->context, hello->from),
-        .identity = members_identity(admission->deps.members, hello->from),
+        .identity = members_get_data_directory_id(admission->deps.members, hello->from),
         .log = get_peer_last_log_position(admission->context, hello->from),
-        .matches_credential = credentials_match_hello(admission->deps.credentials, hello),
+        .matches_credential = credentials_hello_key_matches(admission->deps.credentials, hello),
         .is_unknown = credentials_is_unknown_peer(admission->deps.credentials, hello->from),
     };
     struct peer_info info;
@@ -123,14 +124,14 @@ static struct admission_decision decide_admission_of_member(const struct admissi
 }
 
 static struct admission_decision decide_admission_of_joining_node(const struct admission *admission,
-                                                        const struct hello *hello, uint64_t *ret_id)
+                                                                  const struct hello *hello, uint64_t *ret_id)
 {
     const struct admission_self self = collect_own_admission_state(admission);
     int slot = table_node_by_name(self.table, hello->name);
     uint64_t identity = 0;
 
     if (slot != SLOT_NONE) {
-        identity = members_identity(admission->deps.members, self.table->nodes[slot].id);
+        identity = members_get_data_directory_id(admission->deps.members, self.table->nodes[slot].id);
     }
     return admission_decide_join(&self, identity, hello, ret_id);
 }
@@ -214,16 +215,17 @@ static void stop_after_exclusion(struct admission *admission, enum exclusion exc
  * make that claim. Only claims from members count, so the cluster's shared key alone is not enough to stop a
  * node.
  */
-static void count_exclusion_claim_and_maybe_stop(struct admission *admission, enum exclusion exclusion, const struct hello *hello)
+static void count_exclusion_claim_and_maybe_stop(struct admission *admission, enum exclusion exclusion,
+                                                 const struct hello *hello)
 {
     const struct context *context = admission->context;
     uint64_t *excluders = &admission->excluders[exclusion];
     uint64_t excluders_before = *excluders;
 
-    if (!credentials_trust_hello(admission->deps.credentials, hello)) {
+    if (!credentials_is_sender_trusted(admission->deps.credentials, hello)) {
         return;
     }
-    bool must_stop = admission_count_exclusion(context->table, context->self, hello, excluders);
+    bool must_stop = admission_count_exclusion_claim(context->table, context->self, hello, excluders);
     if (*excluders != excluders_before) {
         log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, describe_exclusion_reason(exclusion));
     }
@@ -236,7 +238,7 @@ bool admission_handle_newer_format(struct admission *admission, const struct hel
 {
     const struct admission_self self = collect_own_admission_state(admission);
 
-    if (!admission_is_outdated(&self, hello)) {
+    if (!admission_is_own_version_too_old(&self, hello)) {
         return false;
     }
     count_exclusion_claim_and_maybe_stop(admission, EXCLUSION_OUTDATED, hello);
@@ -250,7 +252,7 @@ void admission_handle_refusal(struct admission *admission, const struct hello *r
     if (admission_handle_newer_format(admission, reply) || context_is_stopping(admission->context)) {
         return;
     }
-    if (self.cluster_id == 0 && admission_is_wiped(&self, reply)) {
+    if (self.cluster_id == 0 && admission_is_own_directory_wiped(&self, reply)) {
         /*
          * This node's data directory was wiped. The daemon must stop before it can bootstrap a second
          * cluster together with other wiped nodes.
@@ -261,7 +263,7 @@ void admission_handle_refusal(struct admission *admission, const struct hello *r
     }
 }
 
-void admission_table_changed(struct admission *admission)
+void admission_on_table_changed(struct admission *admission)
 {
     const struct context *context = admission->context;
 
@@ -286,12 +288,12 @@ void admission_table_changed(struct admission *admission)
 
 /* ---------------------------------------------------------------- The hellos of peers */
 
-void admission_complete_hello(const struct admission *admission, uint64_t to, struct hello *hello)
+void admission_fill_outgoing_hello(const struct admission *admission, uint64_t to, struct hello *hello)
 {
     const struct replica *replica = fsm_replica(admission->deps.fsm);
     const struct log_position seen = get_peer_last_log_position(admission->context, to);
 
-    hello->pinned = to != 0 ? members_identity(admission->deps.members, to) : 0;
+    hello->pinned = to != 0 ? members_get_data_directory_id(admission->deps.members, to) : 0;
     hello->last_term = replica->last_term;
     hello->last_index = replica->last_index;
     hello->founded = storage_is_member(admission->deps.storage);
@@ -325,7 +327,7 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
         text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
     }
-    if (members_identity(members, hello->from) != 0) {
+    if (members_get_data_directory_id(members, hello->from) != 0) {
         return 0;
     }
     if (members_pin_identity(members, hello->from, hello->identity) != 0) {
@@ -335,8 +337,8 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
     return 0;
 }
 
-void admission_complete_refusal(const struct admission *admission, const struct hello *hello,
-                                struct hello *reply)
+void admission_fill_refusal_reply(const struct admission *admission, const struct hello *hello,
+                                  struct hello *reply)
 {
     const struct context *context = admission->context;
 
@@ -344,18 +346,18 @@ void admission_complete_refusal(const struct admission *admission, const struct 
         /* Only the node id is needed here, because the reply already has the reason for the refusal. */
         (void)decide_admission_of_joining_node(admission, hello, &reply->to);
         if (reply->to != 0) {
-            credentials_list_voters(admission->deps.credentials, reply);
+            credentials_add_voter_keys_to_reply(admission->deps.credentials, reply);
         }
     } else if (streq(context_node_name(context, hello->from), hello->name)) {
-        reply->pinned = members_identity(admission->deps.members, hello->from);
+        reply->pinned = members_get_data_directory_id(admission->deps.members, hello->from);
     }
-    reply->gone = admission_was_removed(context->table, hello);
+    reply->gone = admission_was_sender_removed(context->table, hello);
     reply->format = storage_format(admission->deps.storage);
 }
 
 void admission_log_refusal(const char *who, const char *reason, uint32_t times)
 {
-    if (!members_refusal_passes(reason)) {
+    if (!members_is_refusal_temporary(reason)) {
         log_write(LOG_REFUSED, "who=\"%s\" reason=\"%s\" times=%u", who, reason, times);
     }
 }

@@ -37,13 +37,13 @@ struct admission *admission_new(const struct context *context, const struct admi
 void admission_free(struct admission *admission);
 
 /* Records the time at which this node joined the cluster and received its node id. */
-void admission_note_joined(struct admission *admission);
+void admission_record_join_time(struct admission *admission);
 
 /*
  * Fills in an outgoing hello message: the end of this node's Raft log, and what this node has on record
  * about the recipient `to`.
  */
-void admission_complete_hello(const struct admission *admission, uint64_t to, struct hello *hello);
+void admission_fill_outgoing_hello(const struct admission *admission, uint64_t to, struct hello *hello);
 
 /*
  * Decides whether to admit the peer that sent `hello`. Returns 0 if the peer is admitted. Otherwise returns
@@ -56,8 +56,8 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
  * Fills in the reply to a hello that was refused. A joining node gets its node id, and an excluded node gets
  * the cause of its exclusion.
  */
-void admission_complete_refusal(const struct admission *admission, const struct hello *hello,
-                                struct hello *reply);
+void admission_fill_refusal_reply(const struct admission *admission, const struct hello *hello,
+                                  struct hello *reply);
 
 /*
  * Handles the reply with which a peer has refused this node's connection. Stops the daemon if enough peers
@@ -81,6 +81,6 @@ void admission_log_refusal(const char *who, const char *reason, uint32_t times);
  * Reacts to a change of the replicated table. Stops the daemon if this node is no longer a member, and logs
  * a warning if the node's address in the table differs from the one at which it listens.
  */
-void admission_table_changed(struct admission *admission);
+void admission_on_table_changed(struct admission *admission);
 
 #endif

@@ -16,7 +16,7 @@ static void PRINTF(2, 3) set_reason(struct admission_decision *decision, const c
     va_end(args);
 }
 
-bool admission_is_outdated(const struct admission_self *self, const struct hello *hello)
+bool admission_is_own_version_too_old(const struct admission_self *self, const struct hello *hello)
 {
     bool is_own_cluster =
         hello->cluster_id != 0 && (self->cluster_id == 0 || hello->cluster_id == self->cluster_id);
@@ -25,12 +25,12 @@ bool admission_is_outdated(const struct admission_self *self, const struct hello
     return is_own_cluster && hello->format != 0 && !is_readable;
 }
 
-bool admission_is_wiped(const struct admission_self *self, const struct hello *hello)
+bool admission_is_own_directory_wiped(const struct admission_self *self, const struct hello *hello)
 {
     return hello->pinned != 0 && hello->pinned != self->identity;
 }
 
-bool admission_was_removed(const struct table *table, const struct hello *hello)
+bool admission_was_sender_removed(const struct table *table, const struct hello *hello)
 {
     if (hello->cluster_id != 0 && table_was(table, hello->cluster_id)) {
         return true;
@@ -62,7 +62,7 @@ static bool has_raft_log_regressed(const struct log_position *now, const struct 
  */
 
 static bool check_data_formats_compatible(const struct admission_self *self, const struct hello *hello,
-                          struct admission_decision *decision)
+                                          struct admission_decision *decision)
 {
     uint32_t format = self->table->cluster_id != 0 ? self->table->format : 0;
 
@@ -71,7 +71,7 @@ static bool check_data_formats_compatible(const struct admission_self *self, con
                    hello->version, hello->name, hello->protocol_min, hello->protocol_max);
         return false;
     }
-    if (admission_is_outdated(self, hello)) {
+    if (admission_is_own_version_too_old(self, hello)) {
         decision->exclusion = EXCLUSION_OUTDATED;
         set_reason(decision, "the cluster uses format %u, vipd %.20s on node %.30s reads %u to %u",
                    hello->format, VIPD_VERSION, self->name, FORMAT_FIRST, FORMAT_LAST);
@@ -80,13 +80,15 @@ static bool check_data_formats_compatible(const struct admission_self *self, con
     return true;
 }
 
-static bool check_no_data_directory_wiped_or_restored(const struct admission_self *self, const struct admission_peer *peer,
-                                   const struct hello *hello, struct admission_decision *decision)
+static bool check_no_data_directory_wiped_or_restored(const struct admission_self *self,
+                                                      const struct admission_peer *peer,
+                                                      const struct hello *hello,
+                                                      struct admission_decision *decision)
 {
     const struct log_position own_as_seen = {hello->seen_run, hello->seen_term, hello->seen_index};
     const struct log_position peer_now = {hello->run, hello->last_term, hello->last_index};
 
-    if (peer->matches_credential && admission_is_wiped(self, hello)) {
+    if (peer->matches_credential && admission_is_own_directory_wiped(self, hello)) {
         decision->exclusion = EXCLUSION_WIPED;
         set_reason(decision, "node %.40s has lost its data directory", self->name);
         return false;
@@ -107,7 +109,7 @@ static bool check_no_data_directory_wiped_or_restored(const struct admission_sel
 }
 
 static bool check_bootstrap_configs_match(const struct admission_self *self, const struct hello *hello,
-                                         struct admission_decision *decision)
+                                          struct admission_decision *decision)
 {
     if ((!self->is_member || !hello->founded) && hello->founders != self->founding_digest) {
         set_reason(decision, "the configurations differ in cluster, peers or timing");
@@ -122,7 +124,7 @@ static bool check_membership(const struct admission_self *self, const struct adm
     bool awaits_first_table = self->table->cluster_id == 0 && !self->has_founding_peers;
     bool is_in_table = table_node_by_id(self->table, hello->from) != SLOT_NONE;
 
-    if (admission_was_removed(self->table, hello)) {
+    if (admission_was_sender_removed(self->table, hello)) {
         set_reason(decision, "node %.40s was removed from the cluster", hello->name);
         return false;
     }
@@ -203,8 +205,8 @@ struct admission_decision admission_decide(const struct admission_self *self,
  * Returns the node id that the cluster has assigned to a joining node, or 0 if the node may not join. Sets
  * decision->reason in both cases.
  */
-static uint64_t find_id_for_joining_node(const struct table *table, uint64_t identity, const struct hello *hello,
-                                struct admission_decision *decision)
+static uint64_t find_id_for_joining_node(const struct table *table, uint64_t identity,
+                                         const struct hello *hello, struct admission_decision *decision)
 {
     int slot = table_node_by_name(table, hello->name);
 
@@ -242,8 +244,8 @@ struct admission_decision admission_decide_join(const struct admission_self *sel
     return decision;
 }
 
-bool admission_count_exclusion(const struct table *table, uint64_t self, const struct hello *hello,
-                               uint64_t *excluders)
+bool admission_count_exclusion_claim(const struct table *table, uint64_t self, const struct hello *hello,
+                                     uint64_t *excluders)
 {
     int own_slot = table_node_by_id(table, self);
     int sender_slot = table_node_by_id(table, hello->from);

@@ -99,19 +99,19 @@ struct admission_decision admission_decide_join(const struct admission_self *sel
  * Returns whether the hello comes from this node's cluster, and names a data format that this version of
  * vipd cannot read.
  */
-bool admission_is_outdated(const struct admission_self *self, const struct hello *hello);
+bool admission_is_own_version_too_old(const struct admission_self *self, const struct hello *hello);
 
 /*
  * Returns whether the hello's sender has a different data directory id on record for this node, which means
  * that this node's directory was wiped or replaced.
  */
-bool admission_is_wiped(const struct admission_self *self, const struct hello *hello);
+bool admission_is_own_directory_wiped(const struct admission_self *self, const struct hello *hello);
 
 /*
  * Returns whether the hello's sender was removed from the cluster, or was left out when the cluster was
  * rebuilt with `vipd --recover`.
  */
-bool admission_was_removed(const struct table *table, const struct hello *hello);
+bool admission_was_sender_removed(const struct table *table, const struct hello *hello);
 
 /*
  * Records that the hello's sender, which the caller trusts, claims that this node is excluded. `self` is
@@ -123,7 +123,7 @@ bool admission_was_removed(const struct table *table, const struct hello *hello)
  * cases. First, a node that has no replicated table yet has nothing to lose, and must not bootstrap a second
  * cluster. Second, after `vipd --recover`, the old voters could outvote those of the recovered cluster.
  */
-bool admission_count_exclusion(const struct table *table, uint64_t self, const struct hello *hello,
-                               uint64_t *excluders);
+bool admission_count_exclusion_claim(const struct table *table, uint64_t self, const struct hello *hello,
+                                     uint64_t *excluders);
 
 #endif

@@ -111,7 +111,7 @@ void bootstrap_poll(struct bootstrap *bootstrap)
     }
 }
 
-void bootstrap_peer_connected(struct bootstrap *bootstrap, const struct hello *hello)
+void bootstrap_on_peer_connected(struct bootstrap *bootstrap, const struct hello *hello)
 {
     if (storage_is_member(bootstrap->deps.storage) || hello->from > NODES_MAX) {
         return;
@@ -126,7 +126,7 @@ void bootstrap_peer_connected(struct bootstrap *bootstrap, const struct hello *h
     try_to_found(bootstrap);
 }
 
-void bootstrap_raft_message_received(struct bootstrap *bootstrap, uint64_t id)
+void bootstrap_on_raft_message(struct bootstrap *bootstrap, uint64_t id)
 {
     if (!storage_is_member(bootstrap->deps.storage) && id <= NODES_MAX && (bootstrap->fresh >> (id - 1) & 1)) {
         write_founding(bootstrap);
@@ -141,7 +141,7 @@ void bootstrap_begin(struct bootstrap *bootstrap)
     try_to_found(bootstrap);
 }
 
-void bootstrap_propose(struct bootstrap *bootstrap)
+void bootstrap_propose_initial_table(struct bootstrap *bootstrap)
 {
     if (bootstrap->context->table->cluster_id || bootstrap->found_proposed || !raft_node_is_leader(bootstrap->deps.raft) ||
         bootstrap->context->table->applied < consensus_barrier(raft_node_consensus(bootstrap->deps.raft))) {
@@ -164,12 +164,12 @@ void bootstrap_propose(struct bootstrap *bootstrap)
     TEXT_COPY(command.found.cluster, bootstrap->context->config->cluster);
     command.found.settings.range = bootstrap->context->config->range;
     bootstrap->found_proposed = true;
-    if (raft_node_propose_as_is(bootstrap->deps.raft, &command) == 0) {
+    if (raft_node_propose_in_given_format(bootstrap->deps.raft, &command) == 0) {
         bootstrap->found_proposed = false; /* tried again in the next iteration of the loop */
     }
 }
 
-void bootstrap_leadership_lost(struct bootstrap *bootstrap)
+void bootstrap_on_leadership_lost(struct bootstrap *bootstrap)
 {
     bootstrap->found_proposed = false;
 }
@@ -213,7 +213,7 @@ const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret
 
     if (bootstrap->context->config->n_join > 0 && !storage_is_member(bootstrap->deps.storage)) {
         buffer_print(&text, "this node has not joined yet: it asks the members that its file names; on one of them, vipctl node add %s %s --credential %s makes it one",
-                     bootstrap->context->name, ENDPOINT_TEXT(&bootstrap->context->config->listen), CREDENTIAL_TEXT(credentials_own(bootstrap->deps.credentials)));
+                     bootstrap->context->name, ENDPOINT_TEXT(&bootstrap->context->config->listen), CREDENTIAL_TEXT(credentials_get_own(bootstrap->deps.credentials)));
     } else if (bootstrap->context->config->n_join > 0) {
         buffer_print(&text, "this node has joined, and waits for the members to call it at %s: vipctl node list, on one of them, tells whether they have that address",
                      ENDPOINT_TEXT(&bootstrap->context->config->listen));
@@ -235,8 +235,8 @@ const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret
     size_t n_unlisted;
     const uint64_t *unlisted = members_unlisted(bootstrap->deps.members, &n_unlisted);
     FOR_FIRST(id, unlisted, n_unlisted) {
-        if (members_refusal(bootstrap->deps.members, *id)) { /* one is enough: most often it is the same with all */
-            buffer_print(&text, "; %s is not connected: %s", context_node_name(bootstrap->context, *id), members_refusal(bootstrap->deps.members, *id));
+        if (members_get_refusal_reason(bootstrap->deps.members, *id)) { /* one is enough: most often it is the same with all */
+            buffer_print(&text, "; %s is not connected: %s", context_node_name(bootstrap->context, *id), members_get_refusal_reason(bootstrap->deps.members, *id));
             break;
         }
     }

@@ -35,13 +35,13 @@ void bootstrap_begin(struct bootstrap *bootstrap);
  * already bootstrapped, or if a majority is now present and a connection to every initial voter has been
  * attempted.
  */
-void bootstrap_peer_connected(struct bootstrap *bootstrap, const struct hello *hello);
+void bootstrap_on_peer_connected(struct bootstrap *bootstrap, const struct hello *hello);
 
 /*
  * Handles a Raft message from a peer that had no log when it connected. The message shows that the peer has
  * bootstrapped since, so this node writes its first log entry too.
  */
-void bootstrap_raft_message_received(struct bootstrap *bootstrap, uint64_t id);
+void bootstrap_on_raft_message(struct bootstrap *bootstrap, uint64_t id);
 
 /*
  * Writes the first Raft log entry if a majority was already present, and the first attempts to connect to
@@ -53,10 +53,10 @@ void bootstrap_poll(struct bootstrap *bootstrap);
  * Proposes the Raft command that initialises the cluster's replicated table, if this node is the leader and
  * the table does not exist yet.
  */
-void bootstrap_propose(struct bootstrap *bootstrap);
+void bootstrap_propose_initial_table(struct bootstrap *bootstrap);
 
-/* Lets bootstrap_propose() try again when this node next becomes the leader. */
-void bootstrap_leadership_lost(struct bootstrap *bootstrap);
+/* Lets bootstrap_propose_initial_table() try again when this node next becomes the leader. */
+void bootstrap_on_leadership_lost(struct bootstrap *bootstrap);
 
 /*
  * Writes a message for the user that says what this node is waiting for while it has no replicated table

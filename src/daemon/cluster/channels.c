@@ -61,7 +61,7 @@ static void on_connected(void *ud, uint64_t id, const struct hello *hello)
     struct channels *channels = ud;
     log_write(LOG_PEER_UP, "node=%s version=%s", hello->name, hello->version);
     raft_node_peer_connected(channels->deps.raft, id);
-    bootstrap_peer_connected(channels->deps.bootstrap, hello);
+    bootstrap_on_peer_connected(channels->deps.bootstrap, hello);
     channels->ops->connected(channels->ud, id);
     POST_EVENT(channels->context, EV_REACHED, .reached = {.node = id, .run = hello->run});
 }
@@ -105,7 +105,7 @@ static void on_message(void *ud, uint64_t id, enum channel channel, const void *
     struct channels *channels = ud;
     switch (channel) {
     case CHANNEL_RAFT:
-        bootstrap_raft_message_received(channels->deps.bootstrap, id);
+        bootstrap_on_raft_message(channels->deps.bootstrap, id);
         if (raft_node_consensus(channels->deps.raft) && consensus_receive(raft_node_consensus(channels->deps.raft), id, data, len, daemon_now_ms()) < 0) {
             channels->context->counters->malformed++;
         }
@@ -140,13 +140,13 @@ static void on_refused(void *ud, const char *who, const char *reason, uint32_t t
 static void on_greet(void *ud, uint64_t to, struct hello *hello)
 {
     struct channels *channels = ud;
-    admission_complete_hello(channels->deps.admission, to, hello);
+    admission_fill_outgoing_hello(channels->deps.admission, to, hello);
 }
 
 static void on_turn_away(void *ud, const struct hello *hello, struct hello *answer)
 {
     struct channels *channels = ud;
-    admission_complete_refusal(channels->deps.admission, hello, answer);
+    admission_fill_refusal_reply(channels->deps.admission, hello, answer);
 }
 
 static void on_turned_away(void *ud, const struct hello *answer, bool dialled)

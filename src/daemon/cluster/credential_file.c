@@ -198,7 +198,7 @@ static int read_stored_credential(const struct config *config, struct credential
     return err;
 }
 
-int credential_file_print(const struct config *config)
+int credential_file_print_public_key(const struct config *config)
 {
     char error[STORE_TEXT_SIZE] = "";
     struct credential *credential = NULL;

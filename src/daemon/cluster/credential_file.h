@@ -45,6 +45,6 @@ void credential_file_remove(const char *dir);
  * Runs `vipd --credential`: prints the public key that `vipctl node add --credential` needs. This fails
  * while the daemon is running; the key can then be found in the daemon's log. Returns the exit status.
  */
-NODISCARD int credential_file_print(const struct config *config);
+NODISCARD int credential_file_print_public_key(const struct config *config);
 
 #endif

@@ -97,7 +97,7 @@ void credentials_close(struct credentials *credentials)
     credentials->own = NULL;
 }
 
-const struct credential *credentials_own(const struct credentials *credentials)
+const struct credential *credentials_get_own(const struct credentials *credentials)
 {
     return credentials->own;
 }
@@ -133,7 +133,7 @@ bool credentials_has_key_of(const struct credentials *credentials, uint64_t id)
     return find_public_key(credentials, id) != NULL;
 }
 
-bool credentials_match_hello(const struct credentials *credentials, const struct hello *hello)
+bool credentials_hello_key_matches(const struct credentials *credentials, const struct hello *hello)
 {
     const uint8_t *key = find_public_key(credentials, hello->from);
 
@@ -150,13 +150,13 @@ bool credentials_is_unknown_peer(const struct credentials *credentials, uint64_t
     return false;
 }
 
-bool credentials_trust_hello(const struct credentials *credentials, const struct hello *hello)
+bool credentials_is_sender_trusted(const struct credentials *credentials, const struct hello *hello)
 {
-    return credentials_match_hello(credentials, hello) &&
+    return credentials_hello_key_matches(credentials, hello) &&
            !credentials_is_unknown_peer(credentials, hello->from);
 }
 
-void credentials_list_voters(const struct credentials *credentials, struct hello *reply)
+void credentials_add_voter_keys_to_reply(const struct credentials *credentials, struct hello *reply)
 {
     const struct table *table = credentials->context->table;
     int n_voters = 0;
@@ -176,14 +176,14 @@ void credentials_list_voters(const struct credentials *credentials, struct hello
     reply->n_voters = (uint8_t)n_voters;
 }
 
-int credentials_store_voters(struct credentials *credentials, const struct hello *reply)
+int credentials_store_voter_keys(struct credentials *credentials, const struct hello *reply)
 {
     memset(credentials->members, 0, sizeof credentials->members);
     memcpy(credentials->members, reply->voters, reply->n_voters * sizeof *reply->voters);
     return store_member_keys(credentials);
 }
 
-void credentials_table_changed(struct credentials *credentials, struct peers *peers)
+void credentials_on_table_changed(struct credentials *credentials, struct peers *peers)
 {
     const struct context *context = credentials->context;
     bool has_changed = false;
@@ -207,7 +207,7 @@ void credentials_table_changed(struct credentials *credentials, struct peers *pe
         peers_expect(peers, node->id, node->credential);
     }
     if (has_changed) {
-        storage_check(credentials->storage, store_member_keys(credentials));
+        storage_fail_on_error(credentials->storage, store_member_keys(credentials));
     }
 }
 

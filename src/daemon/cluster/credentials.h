@@ -33,10 +33,10 @@ NODISCARD int credentials_open(struct credentials *credentials);
 void credentials_close(struct credentials *credentials);
 
 /* Returns this node's key pair. */
-const struct credential *credentials_own(const struct credentials *credentials);
+const struct credential *credentials_get_own(const struct credentials *credentials);
 
 /* Copies new public keys from the table to the store and to `peers`, and drops those of removed nodes. */
-void credentials_table_changed(struct credentials *credentials, struct peers *peers);
+void credentials_on_table_changed(struct credentials *credentials, struct peers *peers);
 
 /* Returns whether a public key is on record for the node `id`. */
 bool credentials_has_key_of(const struct credentials *credentials, uint64_t id);
@@ -45,7 +45,7 @@ bool credentials_has_key_of(const struct credentials *credentials, uint64_t id);
  * Returns true if the public key in the hello is the one on record for its sender. Also returns true if no
  * key is on record for the sender.
  */
-bool credentials_match_hello(const struct credentials *credentials, const struct hello *hello);
+bool credentials_hello_key_matches(const struct credentials *credentials, const struct hello *hello);
 
 /* Returns true if no public key is on record for the node `id`, although keys of other members are. */
 bool credentials_is_unknown_peer(const struct credentials *credentials, uint64_t id);
@@ -54,17 +54,17 @@ bool credentials_is_unknown_peer(const struct credentials *credentials, uint64_t
  * Returns whether the hello's sender can be trusted to be a member. That is so if its public key is the one
  * on record, or if no keys are on record yet.
  */
-bool credentials_trust_hello(const struct credentials *credentials, const struct hello *hello);
+bool credentials_is_sender_trusted(const struct credentials *credentials, const struct hello *hello);
 
 /*
  * Adds the voters' public keys to the reply for a joining node. If any voter has no key, it adds none,
  * because the joining node would distrust a voter that is missing from the list.
  */
-void credentials_list_voters(const struct credentials *credentials, struct hello *reply);
+void credentials_add_voter_keys_to_reply(const struct credentials *credentials, struct hello *reply);
 
 /* Stores the voters' public keys from the reply that this node got when it joined. Returns 0 or a negative
  * errno. */
-NODISCARD int credentials_store_voters(struct credentials *credentials, const struct hello *reply);
+NODISCARD int credentials_store_voter_keys(struct credentials *credentials, const struct hello *reply);
 
 /*
  * Signs an invitation with this node's private key, and records this node as the signer. Returns 0, or -EIO

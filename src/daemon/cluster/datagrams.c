@@ -51,7 +51,7 @@ void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const st
     members_heartbeat_sent(datagrams->members, to, heartbeat->rests);
 }
 
-void datagrams_send_answer(struct datagrams *datagrams, uint64_t to, const struct answer *answer)
+void datagrams_send_heartbeat_ack(struct datagrams *datagrams, uint64_t to, const struct answer *answer)
 {
     uint8_t bytes[DATAGRAM_MAX];
     send_to(datagrams, to, bytes, answer_encode(answer, datagram_format(datagrams, to), datagrams->context->table->cluster_id, bytes));
@@ -190,7 +190,7 @@ void datagrams_close(struct datagrams *datagrams)
     datagram_close(datagrams->datagram);
 }
 
-const struct datagram_counters *datagrams_counters(const struct datagrams *datagrams)
+const struct datagram_counters *datagrams_get_counters(const struct datagrams *datagrams)
 {
     return datagram_counters(datagrams->datagram);
 }

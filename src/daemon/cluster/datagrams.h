@@ -36,7 +36,7 @@ void datagrams_update_filter(struct datagrams *datagrams);
 void datagrams_send_heartbeat(struct datagrams *datagrams, uint64_t to, const struct heartbeat *heartbeat);
 
 /* Sends the ack of a heartbeat, as the ownership state machine requests with the action ACT_ANSWER. */
-void datagrams_send_answer(struct datagrams *datagrams, uint64_t to, const struct answer *answer);
+void datagrams_send_heartbeat_ack(struct datagrams *datagrams, uint64_t to, const struct answer *answer);
 
 /*
  * Sends a datagram with flow state of services to one member, unless that member's version of vipd is too
@@ -45,6 +45,6 @@ void datagrams_send_answer(struct datagrams *datagrams, uint64_t to, const struc
 void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *bytes, size_t len);
 
 /* Returns the socket's counters. */
-const struct datagram_counters *datagrams_counters(const struct datagrams *datagrams);
+const struct datagram_counters *datagrams_get_counters(const struct datagrams *datagrams);
 
 #endif

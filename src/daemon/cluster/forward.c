@@ -7,7 +7,7 @@
 
 #define UNANSWERED_CALL_NUMBER 0 /* No pending request has this number, so any reply is dropped. */
 
-uint64_t forward_find_leader(const struct context *context, const struct members *members)
+uint64_t forward_get_connected_leader(const struct context *context, const struct members *members)
 {
     uint64_t leader = core_leader(context->core);
 
@@ -34,8 +34,8 @@ static bool send_with_header(const struct members *members, uint64_t to, enum ch
     return peers_send(peers, to, channel, message, header_len + body_len) == 0;
 }
 
-bool forward_send_encoded(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
-                          const void *bytes, size_t len)
+bool forward_send_encoded_request(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
+                                  const void *bytes, size_t len)
 {
     uint8_t header[FORWARD_REQUEST_HEADER_SIZE];
 
@@ -53,8 +53,8 @@ bool forward_send_request(const struct members *members, uint64_t to, uint64_t n
     if (control_request_encode(request, &frame, &len) != 0) {
         return false;
     }
-    return forward_send_encoded(members, to, number, uid, (uint8_t *)frame + CONTROL_FRAME_SIZE,
-                                len - CONTROL_FRAME_SIZE);
+    return forward_send_encoded_request(members, to, number, uid, (uint8_t *)frame + CONTROL_FRAME_SIZE,
+                                        len - CONTROL_FRAME_SIZE);
 }
 
 bool forward_send_reply(const struct members *members, uint64_t to, uint64_t number, const void *frame,
@@ -75,6 +75,6 @@ bool forward_notify_leader(const struct context *context, const struct members *
         return false;
     }
     TEXT_COPY(request.op, op);
-    return forward_send_request(members, forward_find_leader(context, members), UNANSWERED_CALL_NUMBER, 0,
-                                &request);
+    return forward_send_request(members, forward_get_connected_leader(context, members),
+                                UNANSWERED_CALL_NUMBER, 0, &request);
 }

@@ -17,16 +17,16 @@
  * Returns the leader's node id if the leader is another node and this node is connected to it. Otherwise
  * returns 0.
  */
-uint64_t forward_find_leader(const struct context *context, const struct members *members);
+uint64_t forward_get_connected_leader(const struct context *context, const struct members *members);
 
 /*
  * Sends an already encoded request to the node `to`. The reply will carry the same call `number`. Returns
  * whether the request was sent.
  */
-bool forward_send_encoded(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
-                          const void *bytes, size_t len);
+bool forward_send_encoded_request(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
+                                  const void *bytes, size_t len);
 
-/* Encodes a request, and sends it with forward_send_encoded(). */
+/* Encodes a request, and sends it with forward_send_encoded_request(). */
 bool forward_send_request(const struct members *members, uint64_t to, uint64_t number, uint32_t uid,
                           const struct control_request *request);
 

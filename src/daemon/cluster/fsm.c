@@ -97,7 +97,7 @@ static void on_room(void *ud)
     timer_start(&fsm->room_timer, on_room, n < left ? 1 : KEEP_MS);
 }
 
-void fsm_expect(struct fsm *fsm, size_t len)
+void fsm_prefault_for_command(struct fsm *fsm, size_t len)
 {
     if (len > MANY && fsm->replica.caught_up) {
         fsm->room = 0;
@@ -130,7 +130,7 @@ static void table_moved(struct fsm *fsm)
     struct consensus *consensus = raft_node_consensus(fsm->raft);
     int rv = replica_apply_cluster_timing(&fsm->replica, fsm->table, consensus);
 
-    raft_node_check(fsm->raft, rv, "timing");
+    raft_node_fail_on_error(fsm->raft, rv, "timing");
     if (rv > 0) {
         raft_node_arm_timer(fsm->raft);
     }
@@ -153,7 +153,7 @@ static void rename_self(struct fsm *fsm)
     if (self && !streq(self->name, fsm->context->name)) {
         log_write(LOG_RENAMED, "node=%s name=%s", fsm->context->name, self->name);
         fsm->ops->renamed(fsm->ud, self->name);
-        storage_check(fsm->storage, store_set(storage_store(fsm->storage), "node", fsm->context->name, strlen(fsm->context->name)));
+        storage_fail_on_error(fsm->storage, store_set(storage_store(fsm->storage), "node", fsm->context->name, strlen(fsm->context->name)));
     }
 }
 
@@ -263,7 +263,7 @@ static bool on_sound_command(void *ud, uint64_t index, const void *data, size_t 
     if (!command_is_sound(data, len)) {
         return unsound(ud, index);
     }
-    fsm_expect(ud, len);
+    fsm_prefault_for_command(ud, len);
     return true;
 }
 

@@ -68,7 +68,7 @@ NODISCARD int fsm_start(struct fsm *fsm, const struct consensus_state *state);
  * Pre-faults the memory that a command of `len` bytes will need. The work is spread over the next iterations
  * of the event loop.
  */
-void fsm_expect(struct fsm *fsm, size_t len);
+void fsm_prefault_for_command(struct fsm *fsm, size_t len);
 
 /* Decodes a command into memory that is valid until the next command is decoded or applied.
  * Returns what command_decode() returns. */

@@ -54,7 +54,7 @@ static void on_closed(void *ud)
 
 static int store_membership(struct join *join, const struct hello *answer)
 {
-    int err = credentials_store_voters(join->deps.credentials, answer);
+    int err = credentials_store_voter_keys(join->deps.credentials, answer);
     if (err != 0) {
         return err;
     }
@@ -74,7 +74,7 @@ static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
     if (!dialled || answer->to == 0 || answer->to >= place_of(NODES_MAX) || !answer->cluster_id || join->context->self || context_is_stopping(join->context)) {
         return;
     }
-    if (!credentials_trust_hello(join->deps.credentials, answer)) {
+    if (!credentials_is_sender_trusted(join->deps.credentials, answer)) {
         log_write(LOG_REFUSED, "who=\"%s\" reason=\"it has the key, but is none of the voters that the invitation's member named\" times=1", answer->name);
         return;
     }
@@ -83,7 +83,7 @@ static void on_turned_away(void *ud, const struct hello *answer, bool dialled)
         return;
     }
     storage_set_member(join->deps.storage, answer->cluster_id);
-    admission_note_joined(join->deps.admission);
+    admission_record_join_time(join->deps.admission);
     join->ops->joined(join->ud, answer->to);
     log_write(LOG_JOINED, "cluster=%s node=%s id=%ju by=%s", join->context->config->cluster, join->context->name,
               join->context->self, answer->name);
@@ -113,6 +113,6 @@ int join_begin(struct join *join)
     if (log_error(LOG_FATAL, "joining", rv)) {
         return rv;
     }
-    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", join->context->config->cluster, join->context->name, CREDENTIAL_TEXT(credentials_own(join->deps.credentials)));
+    log_write(LOG_JOINING, "cluster=%s node=%s credential=%s", join->context->config->cluster, join->context->name, CREDENTIAL_TEXT(credentials_get_own(join->deps.credentials)));
     return 0;
 }

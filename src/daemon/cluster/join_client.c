@@ -195,8 +195,8 @@ static int receive_tls_input(int fd, struct tls_session *session, uint64_t deadl
  * Passes the decrypted bytes of the TLS session to the frame decoder. Sets `*ret_is_complete` when `ret` has
  * a whole frame. Returns 0 or a negative errno.
  */
-static int decode_frame_from_tls(struct tls_session *session, struct frame_decoder *decoder, struct frame *ret,
-                            bool *ret_is_complete)
+static int decode_frame_from_tls(struct tls_session *session, struct frame_decoder *decoder,
+                                 struct frame *ret, bool *ret_is_complete)
 {
     static uint8_t plaintext[TLS_RECORD_MAX];
     size_t len;
@@ -235,8 +235,8 @@ static int write_request_frame(struct tls_session *session, const void *request,
 
 /* Completes the TLS handshake, sends the request, and receives the reply into the decoder's memory.
  * Returns 0, -EKEYREJECTED if the member does not know the invitation, or another negative errno. */
-static int send_request_and_receive_reply(int fd, struct tls_session *session, const void *request, size_t len,
-                           struct frame_decoder *decoder, struct frame *ret)
+static int send_request_and_receive_reply(int fd, struct tls_session *session, const void *request,
+                                          size_t len, struct frame_decoder *decoder, struct frame *ret)
 {
     uint64_t deadline_ms = daemon_now_ms() + REPLY_TIMEOUT_MS;
     bool has_sent_request = false;
@@ -360,7 +360,7 @@ static int request_join(struct join_client *client, const uint8_t *fingerprint, 
         return err;
     }
     err = send_request_and_receive_reply(fd, session, (const uint8_t *)request + CONTROL_FRAME_SIZE,
-                          len - CONTROL_FRAME_SIZE, &decoder, &frame);
+                                         len - CONTROL_FRAME_SIZE, &decoder, &frame);
     if (err != 0) {
         return err;
     }

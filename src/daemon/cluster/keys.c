@@ -115,7 +115,7 @@ int keys_use(struct keys *self, uint64_t id)
     return -ENOENT;
 }
 
-void keys_drop(struct keys *self)
+void keys_drop_second_key(struct keys *self)
 {
     WIPED struct config_keys keys = {.n = 1};
 

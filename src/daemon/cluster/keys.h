@@ -32,6 +32,6 @@ NODISCARD int keys_accept(struct keys *keys, const struct config_keys *file, cha
 NODISCARD int keys_use(struct keys *keys, uint64_t id);
 
 /* Stops accepting any key but the one in use. */
-void keys_drop(struct keys *keys);
+void keys_drop_second_key(struct keys *keys);
 
 #endif

@@ -46,7 +46,7 @@ struct members
 /* ----------------------------------------------------------------
  * What is on record of the members, and what this node tells them of itself. */
 
-uint64_t members_identity(const struct members *members, uint64_t id)
+uint64_t members_get_data_directory_id(const struct members *members, uint64_t id)
 {
     const struct node *node = context_find_node(members->context, id);
     uint64_t pinned = 0;
@@ -87,15 +87,15 @@ void members_make_hello(const struct members *members, struct hello *ret)
                           .format = storage_format(members->deps.storage)};
 }
 
-bool members_refusal_passes(const char *reason)
+bool members_is_refusal_temporary(const char *reason)
 {
     return strstr(reason, JOIN_WELCOME) || strstr(reason, JOIN_NOT_YET);
 }
 
-const char *members_refusal(const struct members *members, uint64_t id)
+const char *members_get_refusal_reason(const struct members *members, uint64_t id)
 {
     const char *reason = peers_refusal(members->peers, id);
-    return reason[0] && !members_refusal_passes(reason) ? reason : NULL;
+    return reason[0] && !members_is_refusal_temporary(reason) ? reason : NULL;
 }
 
 /* ---------------------------------------------------------------- connections */
@@ -145,7 +145,7 @@ static void keep_members(struct members *members)
     }
     if (n && memcmp(kept, members->kept_members, sizeof kept) != 0) {
         memcpy(members->kept_members, kept, sizeof kept);
-        storage_check(members->deps.storage, store_set(storage_store(members->deps.storage), "members", kept, n * sizeof kept[0]));
+        storage_fail_on_error(members->deps.storage, store_set(storage_store(members->deps.storage), "members", kept, n * sizeof kept[0]));
     }
 }
 
@@ -233,7 +233,7 @@ void members_table_changed(struct members *members)
         }
     }
     members_update_idle_connections(members);
-    credentials_table_changed(members->deps.credentials, members->peers);
+    credentials_on_table_changed(members->deps.credentials, members->peers);
     forget_unlisted(members);
     keep_members(members);
     struct hello hello;
@@ -251,7 +251,7 @@ int members_listen(struct members *members, uint64_t self, const struct config_k
                                         .name = members->context->name,
                                         .keys = keys->key,
                                         .n_keys = keys->n,
-                                        .credential = credentials_own(members->deps.credentials),
+                                        .credential = credentials_get_own(members->deps.credentials),
                                         .self = self,
                                         .listen = members->context->config->listen};
     struct hello hello;

@@ -54,7 +54,7 @@ void members_skip_command(struct members *members, const struct command *command
 void members_make_hello(const struct members *members, struct hello *ret);
 
 /* Returns the random id of that node's data directory, as members_pin_identity() has recorded it, or 0. */
-uint64_t members_identity(const struct members *members, uint64_t id);
+uint64_t members_get_data_directory_id(const struct members *members, uint64_t id);
 
 /* Records the id of a peer's data directory at the first contact. Returns 0 or a negative errno. Once Raft
  * runs, this does not wait for the disk: Raft then sends nothing to that peer until the record is written. */
@@ -67,13 +67,13 @@ void members_note_unlisted(struct members *members, uint64_t id);
 const uint64_t *members_unlisted(const struct members *members, size_t *ret_n);
 
 /* Returns whether `reason`, for which a connection was refused, is a temporary state during a node's join. */
-bool members_refusal_passes(const char *reason);
+bool members_is_refusal_temporary(const char *reason);
 
 /*
  * Returns why connections between this node and the given node are refused, by either side. Returns NULL if
  * they are not refused, or only for a temporary reason.
  */
-const char *members_refusal(const struct members *members, uint64_t id);
+const char *members_get_refusal_reason(const struct members *members, uint64_t id);
 
 /*
  * Returns a bit mask of the node slots whose connections are in constant use: connections to or from the

@@ -79,7 +79,7 @@ void *raft_node_command_buffer(const struct raft_node *node)
     return node->command_buffer;
 }
 
-uint64_t raft_node_propose_as_is(struct raft_node *node, const struct command *command)
+uint64_t raft_node_propose_in_given_format(struct raft_node *node, const struct command *command)
 {
     size_t len = 0;
     uint64_t index = 0;
@@ -101,10 +101,10 @@ uint64_t raft_node_propose(struct raft_node *node, const struct command *command
     struct command in_cluster_format = *command;
 
     in_cluster_format.format = node->context->table->format; /* Every member can read that format. */
-    return raft_node_propose_as_is(node, &in_cluster_format);
+    return raft_node_propose_in_given_format(node, &in_cluster_format);
 }
 
-void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_role role)
+void raft_node_change_server_role(struct raft_node *node, uint64_t id, enum configure_role role)
 {
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     struct event event = {.type = EV_PROPOSED};
@@ -122,7 +122,7 @@ void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_rol
     context_post_result(node->context, &event);
 }
 
-void raft_node_check(struct raft_node *node, int result, const char *what)
+void raft_node_fail_on_error(struct raft_node *node, int result, const char *what)
 {
     if (result < 0) {
         context_fail(node->context, what);
@@ -132,7 +132,7 @@ void raft_node_check(struct raft_node *node, int result, const char *what)
 void raft_node_peer_connected(struct raft_node *node, uint64_t id)
 {
     if (node->consensus) {
-        raft_node_check(node, consensus_connected(node->consensus, id, daemon_now_ms()), "raft");
+        raft_node_fail_on_error(node, consensus_connected(node->consensus, id, daemon_now_ms()), "raft");
     }
 }
 
@@ -144,7 +144,7 @@ static void tick_raft(void *ud)
     uint64_t timeout_ms = consensus_timeout_ms(node->consensus);
     uint64_t tick_ms = MAX(now_ms, MIN(timeout_ms, now_ms + TICK_EARLY_MS));
 
-    raft_node_check(node, consensus_tick(node->consensus, tick_ms), "raft");
+    raft_node_fail_on_error(node, consensus_tick(node->consensus, tick_ms), "raft");
     raft_node_arm_timer(node);
 }
 

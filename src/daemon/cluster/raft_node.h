@@ -42,16 +42,16 @@ uint64_t raft_node_propose(struct raft_node *node, const struct command *command
  * Appends a command to the Raft log, encoded in the format version command->format. Returns the entry's
  * index, or 0 if Raft rejected it.
  */
-uint64_t raft_node_propose_as_is(struct raft_node *node, const struct command *command);
+uint64_t raft_node_propose_in_given_format(struct raft_node *node, const struct command *command);
 
 /* Executes ACT_CONFIGURE: changes the role of one server, and posts the result as EV_PROPOSED. */
-void raft_node_configure(struct raft_node *node, uint64_t id, enum configure_role role);
+void raft_node_change_server_role(struct raft_node *node, uint64_t id, enum configure_role role);
 
 /* Tells Raft that there is a new connection to that node. */
 void raft_node_peer_connected(struct raft_node *node, uint64_t id);
 
 /* Ends the daemon with the message `what` if `result`, the result of a call of Raft, is negative. */
-void raft_node_check(struct raft_node *node, int result, const char *what);
+void raft_node_fail_on_error(struct raft_node *node, int result, const char *what);
 
 /* Sets the timer for Raft's next timeout. The dispatcher calls this before the loop waits. */
 void raft_node_arm_timer(struct raft_node *node);

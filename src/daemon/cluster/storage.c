@@ -74,7 +74,7 @@ int storage_flush(struct storage *storage)
     return store_thread_flush(storage->writer);
 }
 
-void storage_check(struct storage *storage, int result)
+void storage_fail_on_error(struct storage *storage, int result)
 {
     if (result) {
         context_fail(storage->context, store_error(storage->store)); /* not half alive: the VIPs go first */
@@ -85,13 +85,13 @@ static void on_written(void *ud, struct consensus_job *job, int status)
 {
     struct storage *storage = ud;
     if (job == NULL) {
-        storage_check(storage, log_error(LOG_STORE, "a write failed", status));
+        storage_fail_on_error(storage, log_error(LOG_STORE, "a write failed", status));
         return;
     }
-    storage_check(storage, storage->ops->written(storage->ud, job, status));
+    storage_fail_on_error(storage, storage->ops->written(storage->ud, job, status));
 }
 
-bool storage_reads_format(uint32_t format)
+bool storage_can_read_format(uint32_t format)
 {
     return format >= FORMAT_FIRST && format <= FORMAT_LAST;
 }
@@ -125,7 +125,7 @@ int storage_start(struct storage *storage, uint64_t *ret_self)
     if (store_get_u64(storage->store, "node-id", ret_self) == 0) {
         storage->founded = store_get_u64(storage->store, "cluster-id", &storage->cluster_id) == 0 || storage->loaded->term > 0;
     }
-    if (store_get_u64(storage->store, "format", &format) == 0 && !storage_reads_format((uint32_t)format)) {
+    if (store_get_u64(storage->store, "format", &format) == 0 && !storage_can_read_format((uint32_t)format)) {
         storage_stop_for_format(storage, (uint32_t)format);
         return -EPROTONOSUPPORT;
     }
@@ -207,14 +207,14 @@ void storage_table_changed(struct storage *storage)
 {
     if (storage->context->table->cluster_id && storage->cluster_id != storage->context->table->cluster_id) { /* on disk: it is known before a leader says what of the log is committed */
         storage->cluster_id = storage->context->table->cluster_id;
-        storage_check(storage, store_set_u64(storage->store, "cluster-id", storage->cluster_id));
+        storage_fail_on_error(storage, store_set_u64(storage->store, "cluster-id", storage->cluster_id));
     }
     if (!storage->context->table->cluster_id || storage->format == storage->context->table->format || !storage->store) {
         return;
     }
     storage->format = storage->context->table->format;
-    storage_check(storage, store_set_u64(storage->store, "format", storage->format));
-    if (!storage_reads_format(storage->format)) {
+    storage_fail_on_error(storage, store_set_u64(storage->store, "format", storage->format));
+    if (!storage_can_read_format(storage->format)) {
         storage_stop_for_format(storage, storage->format);
     }
 }

@@ -39,7 +39,7 @@ struct store *storage_store(const struct storage *storage);
 const struct consensus_state *storage_loaded_state(const struct storage *storage);
 
 /* Ends the daemon with the store's error message, unless `result` is 0. */
-void storage_check(struct storage *storage, int result);
+void storage_fail_on_error(struct storage *storage, int result);
 
 /* Queues a write of Raft. */
 void storage_write(struct storage *storage, struct consensus_job *job);
@@ -67,7 +67,7 @@ uint32_t storage_format(const struct storage *storage);
 void storage_table_changed(struct storage *storage);
 
 /* Returns whether this version of vipd reads data of that format. */
-bool storage_reads_format(uint32_t format);
+bool storage_can_read_format(uint32_t format);
 
 /* Ends the daemon because the cluster's data has a format version that this vipd cannot read. */
 void storage_stop_for_format(struct storage *storage, uint32_t format);

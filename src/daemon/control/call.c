@@ -194,7 +194,7 @@ struct api_view call_view(struct call *call, bool local)
     struct api_view view;
 
     if (api_has_survey(call->request.op)) {
-        view = view_make_with_findings(call->calls->view, local);
+        view = view_make_with_diagnostics(call->calls->view, local);
     } else {
         view = view_make(call->calls->view, local);
     }
@@ -222,7 +222,7 @@ bool call_forward(struct call *call, uint64_t to, const struct control_request *
     if (instead) {
         is_sent = forward_send_request(call->calls->members, to, number, call->uid, instead);
     } else if (fits) {
-        is_sent = forward_send_encoded(call->calls->members, to, number, call->uid, call->bytes, call->len);
+        is_sent = forward_send_encoded_request(call->calls->members, to, number, call->uid, call->bytes, call->len);
     }
     if (!is_sent) {
         return false;
@@ -238,7 +238,7 @@ bool call_forward(struct call *call, uint64_t to, const struct control_request *
 
 bool call_forward_to_leader(struct call *call, const struct control_request *instead)
 {
-    return call_forward(call, forward_find_leader(call->calls->context, call->calls->members), instead);
+    return call_forward(call, forward_get_connected_leader(call->calls->context, call->calls->members), instead);
 }
 
 /* ---------------------------------------------------------------- the answer */

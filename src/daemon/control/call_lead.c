@@ -94,7 +94,7 @@ void call_leader_confirm_rounds(struct call_leader *leader, uint64_t round)
     leader->confirmed_round = round;
 }
 
-bool call_leader_is_confirmed(const struct call_leader *leader, const struct call *call)
+bool call_leader_is_read_confirmed(const struct call_leader *leader, const struct call *call)
 {
     return call->state == CALL_CONFIRMING && call->round != 0 && call->round <= leader->confirmed_round &&
            leader->context->table->applied >= call->index;
@@ -236,12 +236,13 @@ static bool fork_for_change(struct call_leader *leader, struct call *call, const
     if (!call_fork(leader->deps.answerer, call, view, &CHANGE, leader)) {
         return false;
     }
-    fsm_expect(leader->deps.fsm,
-               call->len); /* Pages that were touched before the fork would be shared again. */
+    fsm_prefault_for_command(leader->deps.fsm,
+                             call->len); /* Pages that were touched before the fork would be shared again. */
     return true;
 }
 
-static void process_change_without_fork(struct call_leader *leader, struct call *call, const struct api_view *view)
+static void process_change_without_fork(struct call_leader *leader, struct call *call,
+                                        const struct api_view *view)
 {
     CALL_ARENA(arena);
     AUTO_FREE void *notes = NULL;
@@ -320,14 +321,14 @@ static void handle_leadership_transfer(struct call_leader *leader, struct call *
     } else {
         call_again(call, CALL_AGAIN_MS); /* This node no longer leads, or the target is not ready. */
     }
-    raft_node_check(leader->deps.raft, result, "transfer");
+    raft_node_fail_on_error(leader->deps.raft, result, "transfer");
 }
 
 static void handle_read_request(struct call_leader *leader, struct call *call)
 {
     if (api_has_survey(call->request.op) && daemon_now_ms() < call->begun_ms + SURVEY_TIMEOUT_MS) {
         struct api_view view = view_make(leader->deps.view, false);
-        if (!view_advance_survey(leader->deps.view, &view, SURVEY_BUDGET_MS)) {
+        if (!view_advance_failure_analysis(leader->deps.view, &view, SURVEY_BUDGET_MS)) {
             call_again(call, CALL_AGAIN_MS / 2);
             return;
         }

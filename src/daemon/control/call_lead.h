@@ -47,6 +47,6 @@ void call_leader_confirm_rounds(struct call_leader *leader, uint64_t round);
  * Returns whether a majority has confirmed the request's read round, and the log has been applied up to that
  * round's read index.
  */
-bool call_leader_is_confirmed(const struct call_leader *leader, const struct call *call);
+bool call_leader_is_read_confirmed(const struct call_leader *leader, const struct call *call);
 
 #endif

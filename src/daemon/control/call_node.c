@@ -99,7 +99,7 @@ static void answer(void *ud, struct call *call, const struct control_reply *told
     if (call_is(call, "key.renew")) {
         peers_renew(members_peers(handler->deps.members));
     } else if (call_is(call, "key.drop")) {
-        keys_drop(handler->deps.keys);
+        keys_drop_second_key(handler->deps.keys);
     }
     if (call_is(call, "key.accept") && (file.error[0] || keys_accept(handler->deps.keys, &file.keys, file.error))) {
         call_refuse(call, CONTROL_FAILED, NULL, "node %s: %s", handler->context->name, file.error);

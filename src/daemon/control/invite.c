@@ -52,7 +52,7 @@ static void list_contact_members(const struct invites *invites, struct invitatio
 
     invitation->proves = context->table->format >= PROVEN_REPLY_FORMAT;
     append_member(invitation, &context->config->listen,
-                  credential_get_public_key(credentials_own(invites->deps.credentials)));
+                  credential_get_public_key(credentials_get_own(invites->deps.credentials)));
     FOR_OTHERS(slot, node, context) {
         if (has_bit(context->table->voters, slot) && invitation->n < INVITATION_MEMBERS_MAX &&
             (node_has_credential(node) || !invitation->proves)) {
@@ -118,7 +118,8 @@ void invites_create(struct invites *invites, struct call *call)
 
 /* ---------------------------------------------------------------- Replies to joining hosts */
 
-static void send_reply_to_joining_host(const struct invites *invites, uint64_t guest, const struct control_reply *reply)
+static void send_reply_to_joining_host(const struct invites *invites, uint64_t guest,
+                                       const struct control_reply *reply)
 {
     void *frame = NULL;
     size_t len = 0;
@@ -175,7 +176,7 @@ static void send_join_success_reply(const struct invites *invites, uint64_t gues
 
     /* The hello proves who replies, and names the voters that the new node may trust until it has a table. */
     members_make_hello(invites->deps.members, &hello);
-    credentials_list_voters(invites->deps.credentials, &hello);
+    credentials_add_voter_keys_to_reply(invites->deps.credentials, &hello);
     if (peers_prove(members_peers(invites->deps.members), guest, &hello) == 0) {
         proof = hello_value(&arena, &hello);
     }
@@ -185,7 +186,8 @@ static void send_join_success_reply(const struct invites *invites, uint64_t gues
     send_reply_to_joining_host(invites, guest, &(struct control_reply){.result = result});
 }
 
-void invites_answer_guest(struct invites *invites, const struct call *call, const void *frame, size_t len)
+void invites_answer_joining_host(struct invites *invites, const struct call *call, const void *frame,
+                                 size_t len)
 {
     CALL_ARENA(arena);
     struct control_reply reply;
@@ -272,7 +274,8 @@ static bool is_repeated_request(const struct invites *invites, const struct cont
     /* Without a credential in the request, the zeros match only a node that was added without one. */
     (void)value_as_bytes(value_get(request->args, "credential"), credential, sizeof credential);
     const struct node *node = &table->nodes[slot];
-    return endpoint_equal(&at, &node->at) && members_identity(invites->deps.members, node->id) == 0 &&
+    return endpoint_equal(&at, &node->at) &&
+           members_get_data_directory_id(invites->deps.members, node->id) == 0 &&
            node_may_have(node, credential);
 }
 
@@ -303,8 +306,8 @@ static struct call *make_node_add_call(const struct invites *invites, const stru
                     len - CONTROL_FRAME_SIZE);
 }
 
-struct call *invites_handle_guest(struct invites *invites, uint64_t guest, const struct addr *from,
-                                  uint64_t until_s, const void *data, size_t len)
+struct call *invites_handle_join_request(struct invites *invites, uint64_t guest, const struct addr *from,
+                                         uint64_t until_s, const void *data, size_t len)
 {
     CALL_ARENA(arena);
     struct control_request request;

@@ -33,10 +33,11 @@ void invites_create(struct invites *invites, struct call *call);
  * Handles the join request of a host whose invitation is valid until `until_s`. Returns the "node.add"
  * request for that host, which the caller must start, or NULL if the host has been answered already.
  */
-struct call *invites_handle_guest(struct invites *invites, uint64_t guest, const struct addr *from,
-                                  uint64_t until_s, const void *data, size_t len);
+struct call *invites_handle_join_request(struct invites *invites, uint64_t guest, const struct addr *from,
+                                         uint64_t until_s, const void *data, size_t len);
 
 /* Answers the joining host for which `call` was created. `frame` is the leader's reply to "node.add". */
-void invites_answer_guest(struct invites *invites, const struct call *call, const void *frame, size_t len);
+void invites_answer_joining_host(struct invites *invites, const struct call *call, const void *frame,
+                                 size_t len);
 
 #endif

@@ -125,7 +125,8 @@ static void write_webhook_request(const struct config_notify *config, const stru
 
 /* Writes the standard input of the notification program into `input`, and starts the program. */
 static int start_program_with_input(const struct context *context, const struct notification_job *job,
-                            struct buffer *input, const struct child_ops *ops, void *ud, struct child **ret)
+                                    struct buffer *input, const struct child_ops *ops, void *ud,
+                                    struct child **ret)
 {
     const struct notice *notice = job->notice;
     char variables[N_VARIABLES][VARIABLE_SIZE];

@@ -152,7 +152,7 @@ static struct notice_due find_due_message(const struct receiver_state *state)
     struct api_view view = view_make(state->notifications->view, false);
     struct notice_due due;
 
-    notice_check_pending(&view, get_receiver(state), view.table->n_history, &due);
+    notice_check_if_message_is_due(&view, get_receiver(state), view.table->n_history, &due);
     return due;
 }
 
@@ -308,8 +308,8 @@ static void attempt_delivery(struct receiver_state *state)
     struct notifications *notifications = state->notifications;
     struct api_view view = view_make(notifications->view, false);
 
-    (void)view_advance_survey(notifications->view, &view,
-                              SURVEY_BUDGET_MS); /* The message can do without it. */
+    (void)view_advance_failure_analysis(notifications->view, &view,
+                                        SURVEY_BUDGET_MS); /* The message can do without it. */
     AUTO_FREE struct notice *notice = notice_compose_message(&view, get_receiver(state));
     state->update = (struct delivery_item){.what = DELIVERY_NONE};
     if (!notice) {
@@ -537,7 +537,7 @@ static bool get_delivery_state(const void *ud, int slot, struct api_delivery_sta
     return true;
 }
 
-struct api_notices notifications_describe(const struct notifications *notifications)
+struct api_notices notifications_get_api_callbacks(const struct notifications *notifications)
 {
     return (struct api_notices){.ud = notifications, .state = get_delivery_state};
 }

@@ -32,6 +32,6 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
                                   const struct control_request *request);
 
 /* Returns the callback through which the API (api/) reads the state of deliveries. */
-struct api_notices notifications_describe(const struct notifications *notifications);
+struct api_notices notifications_get_api_callbacks(const struct notifications *notifications);
 
 #endif

@@ -270,7 +270,7 @@ static void on_request(void *ud, struct control_call *local, const void *bytes, 
     call_begin(r, call);
 }
 
-void requests_forwarded(struct requests *r, uint64_t from, const void *data, size_t len)
+void requests_handle_forwarded(struct requests *r, uint64_t from, const void *data, size_t len)
 {
     if (len < FORWARD_REQUEST_HEADER_SIZE) {
         r->context->counters->malformed++;
@@ -289,9 +289,9 @@ void requests_forwarded(struct requests *r, uint64_t from, const void *data, siz
     }
 }
 
-void requests_from_guest(struct requests *r, uint64_t guest, const struct addr *from, uint64_t until_s, const void *data, size_t len)
+void requests_handle_join_request(struct requests *r, uint64_t guest, const struct addr *from, uint64_t until_s, const void *data, size_t len)
 {
-    struct call *call = invites_handle_guest(r->invites, guest, from, until_s, data, len);
+    struct call *call = invites_handle_join_request(r->invites, guest, from, until_s, data, len);
 
     if (call) {
         call_begin(r, call);
@@ -320,7 +320,7 @@ static uint64_t due_ms(const struct call *call)
 
 static void poll_call(struct requests *r, struct call *call, uint64_t now)
 {
-    if (call_leader_is_confirmed(r->leader, call)) {
+    if (call_leader_is_read_confirmed(r->leader, call)) {
         call->confirmed = true;
         call->index = 0;
         call->state = CALL_WAITS;
@@ -375,7 +375,7 @@ static void release_call(void *ud, struct call *call)
     struct requests *r = ud;
 
     call_free_document(r->parser, call->document);
-    timer_within(&r->rest, on_rest, REST_MS); /* not for each answer: its pages would have to be made anew for the next */
+    timer_start_unless_due_sooner(&r->rest, on_rest, REST_MS); /* not for each answer: its pages would have to be made anew for the next */
 }
 
 /* Frees those that are done; returns when the next one is due though nothing happens. */
@@ -495,7 +495,7 @@ void requests_leader_changed(struct requests *r)
     }
 }
 
-void requests_proposed(struct requests *r, uint64_t token, uint64_t index)
+void requests_record_proposal_index(struct requests *r, uint64_t token, uint64_t index)
 {
     struct call *call = call_find(r->calls, token);
 
@@ -506,7 +506,7 @@ void requests_proposed(struct requests *r, uint64_t token, uint64_t index)
     }
 }
 
-void requests_decided(struct requests *r, uint64_t token, const struct outcome *outcome)
+void requests_answer_without_log_entry(struct requests *r, uint64_t token, const struct outcome *outcome)
 {
     struct call *call = call_find(r->calls, token);
 
@@ -517,7 +517,7 @@ void requests_decided(struct requests *r, uint64_t token, const struct outcome *
     }
 }
 
-void requests_applied(struct requests *r, uint64_t index, uint64_t request, const struct outcome *outcome)
+void requests_answer_applied_entry(struct requests *r, uint64_t index, uint64_t request, const struct outcome *outcome)
 {
     FOR_CALLS(call, r->calls) {
         if (call->state != CALL_PROPOSED || call->index != index) {
@@ -558,7 +558,7 @@ static void on_guest_answered(void *ud, const struct call *call, const void *fra
 {
     struct requests *r = ud;
 
-    invites_answer_guest(r->invites, call, frame, len);
+    invites_answer_joining_host(r->invites, call, frame, len);
 }
 
 struct requests *requests_new(const struct context *context, const struct requests_deps *deps)

@@ -55,13 +55,13 @@ void requests_close(struct requests *requests);
 void requests_poll(struct requests *requests);
 
 /* Starts a call for a request that another node has forwarded. */
-void requests_forwarded(struct requests *requests, uint64_t from, const void *data, size_t len);
+void requests_handle_forwarded(struct requests *requests, uint64_t from, const void *data, size_t len);
 
 /*
  * Starts to process the join request of a host with an invitation. The arguments are as in peers_ops.guest.
  */
-void requests_from_guest(struct requests *requests, uint64_t guest, const struct addr *from, uint64_t until_s,
-                         const void *data, size_t len);
+void requests_handle_join_request(struct requests *requests, uint64_t guest, const struct addr *from,
+                                  uint64_t until_s, const void *data, size_t len);
 
 /* Passes another node's reply on to the client whose call was forwarded to it. */
 void requests_reply_received(struct requests *requests, uint64_t from, const void *data, size_t len);
@@ -76,21 +76,22 @@ void requests_leader_changed(struct requests *requests);
  * Records the log index at which the command of the request with this token was appended. The index is 0 if
  * Raft rejected the command.
  */
-void requests_proposed(struct requests *requests, uint64_t token, uint64_t index);
+void requests_record_proposal_index(struct requests *requests, uint64_t token, uint64_t index);
 
 /*
  * Executes ACT_REPLY: answers a change request that the ownership state machine has decided without a log
  * entry.
  */
-void requests_decided(struct requests *requests, uint64_t token, const struct outcome *outcome);
+void requests_answer_without_log_entry(struct requests *requests, uint64_t token,
+                                       const struct outcome *outcome);
 
 /*
  * Answers the request whose command was appended at `index`, now that this entry is applied. `request` is
  * the request id in the applied command; if it differs, another leader has replaced the entry, and the
  * request is tried again.
  */
-void requests_applied(struct requests *requests, uint64_t index, uint64_t request,
-                      const struct outcome *outcome);
+void requests_answer_applied_entry(struct requests *requests, uint64_t index, uint64_t request,
+                                   const struct outcome *outcome);
 
 /* Continues the calls that wait for a read round up to `round`. */
 void requests_round_confirmed(struct requests *requests, uint64_t round);

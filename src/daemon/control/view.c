@@ -88,7 +88,7 @@ static const struct value *report_of(const void *ud, int node)
 static unsigned count(struct view_source *r)
 {
     const struct peers_counters *peers = peers_counters(members_peers(r->deps.members));
-    const struct datagram_counters *datagrams = datagrams_counters(r->deps.datagrams);
+    const struct datagram_counters *datagrams = datagrams_get_counters(r->deps.datagrams);
     const struct api_counter counters[] = {
         {"datagrams_received", datagrams->received},
         {"datagrams_malformed", r->context->counters->malformed + datagrams->oversize},
@@ -141,13 +141,13 @@ static const char *fence_why(const struct view_source *r)
 struct api_view view_make(struct view_source *r, bool local)
 {
     const struct addr *own = &r->context->config->listen.addr;
-    const char *dev = context_dev_of(r->context, own);
+    const char *dev = context_find_interface_with_address(r->context, own);
     uint64_t close = members_busy_connections(r->deps.members); /* of the others' connections the end is noticed late */
     const char *services_error = datapath_error(r->deps.datapath);
     const struct store_room *disk = storage_disk_space(r->deps.storage);
 
-    r->hooks = hooks_describe(r->deps.hooks);
-    r->services = backends_report_describe(r->deps.backends_report);
+    r->hooks = hooks_get_api_callbacks(r->deps.hooks);
+    r->services = backends_report_get_api_callbacks(r->deps.backends_report);
     addresses_update_metrics(r->deps.addresses);
     r->daemon = (struct api_daemon){
         .node = r->context->name,
@@ -161,7 +161,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .names_interfaces = r->context->config->n_interfaces > 0,
         .listen = &r->context->config->listen,
         .off_address = kernel_has_own_address(r->deps.kernel) ? NULL : addr_format(own, r->own_address),
-        .taken_address = kernel_lost_own_address(r->deps.kernel) ? addr_format(own, r->own_address) : NULL,
+        .taken_address = kernel_is_own_address_duplicate(r->deps.kernel) ? addr_format(own, r->own_address) : NULL,
         .refusals = r->refusals,
         .n_keys = keys_get(r->deps.keys)->n,
         .n_counters = count(r),
@@ -184,7 +184,7 @@ struct api_view view_make(struct view_source *r, bool local)
     memset(r->refusals, 0, sizeof r->refusals);
     FOR_OTHERS(slot, node, r->context) {
         bool is_heard = peers_silent_ms(members_peers(r->deps.members), node->id) < HEARD_MS;
-        r->refusals[slot] = members_refusal(r->deps.members, node->id);
+        r->refusals[slot] = members_get_refusal_reason(r->deps.members, node->id);
         r->daemon.heard |= (uint64_t)is_heard << slot;
         r->daemon.connected |= (uint64_t)(!is_heard && peers_is_connected(members_peers(r->deps.members), node->id)) << slot & close; /* and nothing else comes of it */
     }
@@ -199,7 +199,7 @@ struct api_view view_make(struct view_source *r, bool local)
 }
 
 /* With what takes longer to find out of this node itself. */
-struct api_view view_make_with_findings(struct view_source *r, bool local)
+struct api_view view_make_with_diagnostics(struct view_source *r, bool local)
 {
     struct api_view view = view_make(r, local);
     struct api_daemon *own = &r->daemon;
@@ -218,7 +218,7 @@ struct api_view view_make_with_findings(struct view_source *r, bool local)
     return view;
 }
 
-bool view_advance_survey(struct view_source *r, const struct api_view *view, uint32_t budget_ms)
+bool view_advance_failure_analysis(struct view_source *r, const struct api_view *view, uint32_t budget_ms)
 {
     time_ns until = view->now + budget_ms * MS;
 
@@ -239,7 +239,7 @@ void view_release_scratch(struct view_source *r)
 
 void view_send_report(struct view_source *r)
 {
-    uint64_t leader = r->context->table->cluster_id ? forward_find_leader(r->context, r->deps.members) : 0;
+    uint64_t leader = r->context->table->cluster_id ? forward_get_connected_leader(r->context, r->deps.members) : 0;
 
     if (!leader) {
         r->told_leader = 0;
@@ -247,7 +247,7 @@ void view_send_report(struct view_source *r)
     }
     AUTO_ARENA(arena, REPORT_BYTES);
     AUTO_FREE void *bytes = NULL;
-    struct api_view view = view_make_with_findings(r, false);
+    struct api_view view = view_make_with_diagnostics(r, false);
     struct value *args = api_own_report(&view, &arena);
     size_t len;
 

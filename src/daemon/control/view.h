@@ -62,11 +62,12 @@ struct api_view view_make(struct view_source *source, bool local);
  * Returns a view like view_make(), plus the diagnostics that take longer to collect: a VIP address that
  * another program has added here, and a routing rule of the host that could not be copied for a VIP.
  */
-struct api_view view_make_with_findings(struct view_source *source, bool local);
+struct api_view view_make_with_diagnostics(struct view_source *source, bool local);
 
 /* Continues the analysis of which single node failure the cluster survives, for up to `budget_ms`.
  * Returns whether the analysis is complete. */
-bool view_advance_survey(struct view_source *source, const struct api_view *view, uint32_t budget_ms);
+bool view_advance_failure_analysis(struct view_source *source, const struct api_view *view,
+                                   uint32_t budget_ms);
 
 /* Returns the scratch memory that is used for building answers to the kernel. */
 void view_release_scratch(struct view_source *source);

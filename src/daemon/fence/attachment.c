@@ -343,7 +343,7 @@ void attachment_begin(struct attachment *attachment)
     }
 }
 
-bool attachment_covers(const struct attachment *attachment, const char *dev)
+bool attachment_is_interface_fenced(const struct attachment *attachment, const char *dev)
 {
     const struct place *place = find_before(attachment->links, attachment->n_links, netlink_index(attachment->context->netlink, dev));
 
@@ -356,7 +356,7 @@ bool attachment_covers(const struct attachment *attachment, const char *dev)
     return place && place->in_force;
 }
 
-bool attachment_serves(const struct attachment *attachment)
+bool attachment_is_balancer_attached(const struct attachment *attachment)
 {
     return attachment->serves;
 }

@@ -63,10 +63,10 @@ bool attachment_is_busy(const struct attachment *attachment);
  * With `fence: addresses` the result is always true. If the kernel has refused the fence, it is always
  * false. Before attachment_begin() the result describes the fence of an earlier process.
  */
-bool attachment_covers(const struct attachment *attachment, const char *dev);
+bool attachment_is_interface_fenced(const struct attachment *attachment, const char *dev);
 
 /* Returns whether the last pass over the interfaces attached the load balancer's current eBPF programs. */
-bool attachment_serves(const struct attachment *attachment);
+bool attachment_is_balancer_attached(const struct attachment *attachment);
 
 /* Returns the error that the last pass found on an interface that carries VIPs, or "". */
 const char *attachment_last_error(const struct attachment *attachment);

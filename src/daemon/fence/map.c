@@ -45,7 +45,7 @@ static int lacks_earlier(const char *dev, unsigned ifindex, void *ud)
     return rv != 0 && rv != -ENODEV && rv != -EOPNOTSUPP; /* gone, or of a kind on which no fence can stand */
 }
 
-bool fence_map_earlier_is_everywhere(void)
+bool fence_map_is_earlier_fence_on_all_links(void)
 {
     return fence_each_link(lacks_earlier, NULL) == 0;
 }
@@ -379,7 +379,7 @@ int fence_map_open(struct fence_map *map, bool is_member)
     return rv;
 }
 
-void fence_map_remove_earlier(struct fence_map *map)
+void fence_map_remove_earlier_fence(struct fence_map *map)
 {
     if (map->fence_locked && fence_remove_left() < 0) { /* such a kernel may have no such hooks: then nothing was left */
         log_write(LOG_NETLINK, "what=\"an earlier run's fence\" error=\"%s\"", fence_error());

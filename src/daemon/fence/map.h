@@ -34,13 +34,13 @@ struct fence *fence_map_fence(const struct fence_map *map);
 bool fence_map_is_locked(const struct fence_map *map);
 
 /* Returns whether the fence of an earlier process is attached to every interface that can have one. */
-NODISCARD bool fence_map_earlier_is_everywhere(void);
+NODISCARD bool fence_map_is_earlier_fence_on_all_links(void);
 
 /*
  * Removes the packet fence of an earlier process if this process has no fence, because the old fence would
  * block this process's VIPs. The caller must first remove or adopt the earlier process's addresses.
  */
-void fence_map_remove_earlier(struct fence_map *map);
+void fence_map_remove_earlier_fence(struct fence_map *map);
 
 /* Adds the addresses that an earlier process left in the kernel to the map, whether or not they are VIPs. */
 void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n);

@@ -7,7 +7,7 @@
 
 struct link_state
 {
-    int16_t vip;         /* a VIP in the interface's subnet, or SLOT_NONE */
+    int16_t vip; /* a VIP in the interface's subnet, or SLOT_NONE */
     /* At the last check, the interface was up and it was unknown whether hosts reply on it. */
     bool is_undecided;
     uint32_t since_tick; /* Only replies after this tick count. */
@@ -73,7 +73,8 @@ static void report_link_state(struct link_check *check, const char *dev, bool is
 {
     if (own_report_set_link_answered(check->deps.own_report, dev, is_answered, is_alone)) {
         check->has_report_changed = true;
-        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev, format_hosts_reply_state(is_answered, is_alone));
+        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev,
+                  format_hosts_reply_state(is_answered, is_alone));
     }
 }
 
@@ -116,7 +117,7 @@ static bool check_link(struct link_check *check, int link)
     uint32_t tick = reach_round_tick(check->deps.round);
 
     unsigned ifindex = netlink_index(check->context->netlink, in_table->name);
-    if (reach_neighbours_follow_ifindex(check->deps.neighbours, link, ifindex)) {
+    if (reach_neighbours_update_ifindex(check->deps.neighbours, link, ifindex)) {
         *state = (struct link_state){.vip = state->vip};
     }
     /* The node's own report is used because the table learns only later that an interface is down. */

@@ -172,7 +172,7 @@ static void on_snapshot_taken(void *ud)
     snapshot->taken_ms = daemon_now_ms();
     neighbours->snapshot = *snapshot;
     FOR_FIRST(addr, snapshot->to_resolve.addrs, snapshot->to_resolve.n) {
-        reach_round_touch_neighbour(neighbours->round, addr);
+        reach_round_resolve_neighbour(neighbours->round, addr);
     }
 }
 
@@ -252,7 +252,7 @@ void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours,
 
 /* ---------------------------------------------------------------- Replies of other nodes */
 
-bool reach_neighbours_follow_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex)
+bool reach_neighbours_update_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex)
 {
     struct link_replies *replies = &neighbours->links[link];
 
@@ -283,7 +283,7 @@ uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, 
     return neighbours->links[link].reply_ticks[node];
 }
 
-bool reach_neighbours_has_echoed(const struct reach_neighbours *neighbours, int link, int node)
+bool reach_neighbours_has_replied_to_echo(const struct reach_neighbours *neighbours, int link, int node)
 {
     return has_bit(neighbours->links[link].echoing_nodes, node);
 }

@@ -42,9 +42,9 @@ void reach_neighbours_close(struct reach_neighbours *neighbours);
  * Stores the kernel's interface index for `link`. If the index has changed, the recorded replies were on
  * another interface, and are discarded. Returns whether it has changed.
  */
-bool reach_neighbours_follow_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex);
+bool reach_neighbours_update_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex);
 
-/* Returns the interface index that reach_neighbours_follow_ifindex() last got for `link`. */
+/* Returns the interface index that reach_neighbours_update_ifindex() last got for `link`. */
 unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int link);
 
 /* Records that the node has replied on `link` in this tick. */
@@ -57,7 +57,7 @@ void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, i
 uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, int link, int node);
 
 /* Returns whether the node has ever replied to an ICMP echo on `link`. */
-bool reach_neighbours_has_echoed(const struct reach_neighbours *neighbours, int link, int node);
+bool reach_neighbours_has_replied_to_echo(const struct reach_neighbours *neighbours, int link, int node);
 
 /* Returns whether any node other than `except` has replied on `link` within that many ticks. */
 bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours, int link, int except,

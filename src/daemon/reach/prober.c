@@ -16,7 +16,7 @@
 #define VIPS_SCANNED_PER_TICK 2048
 /* The most owners of unresponsive VIPs whose own addresses are probed at a time. */
 #define SUSPECT_OWNERS_MAX 8
-#define LINK_PROOF_TICKS 50  /* For this long, another node's reply shows that this node is not cut off. */
+#define LINK_PROOF_TICKS 50 /* For this long, another node's reply shows that this node is not cut off. */
 
 _Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_TICK + NODES_PROBED_PER_LINK +
                                    SUSPECT_OWNERS_MAX) *
@@ -186,7 +186,7 @@ static void log_unresponsive_vip(const struct prober *prober, int vip, const str
  * If a host still replies to ARP or ND for the VIP, a firewall may be dropping the probes.
  */
 static void report_unresponsive_vip(struct prober *prober, const struct probe_target *target,
-                              bool has_owner_replied)
+                                    bool has_owner_replied)
 {
     struct vip_probe_state *state = &prober->vips[target->vip];
     bool is_ipv6 = target->addr.family == 6;
@@ -229,7 +229,7 @@ static bool has_route_beyond_subnet(const struct prober *prober, const struct ad
     struct addr own;
 
     return node_address_beside(reach_round_own_node(prober->round), vip, &own) &&
-           host_has_route(&own, host_remote_address(&own));
+           host_has_route(&own, host_get_sample_remote_address(&own));
 }
 
 /* Reports a VIP that has replied. If a host outside the cluster claims its address, the reply counts only
@@ -249,7 +249,7 @@ static void report_replying_vip(struct prober *prober, const struct probe_target
     } else if (has_route_beyond_subnet(prober, &target->addr)) {
         result = REACH_ANSWERED_FAR;
     }
-    reach_round_schedule(prober->round, target->vip, PROBE_INTERVAL_TICKS, false);
+    reach_round_schedule_probe(prober->round, target->vip, PROBE_INTERVAL_TICKS, false);
     reach_round_add_result(prober->round, target->vip, result);
 }
 
@@ -298,7 +298,7 @@ static void on_echo_timed_out(void *ud, const struct probe_target *target)
         return;
     }
     state->n_timeouts = (uint8_t)MIN(state->n_timeouts + 1, PROBE_TIMEOUTS_MAX);
-    reach_round_schedule(prober->round, target->vip, 0, true);
+    reach_round_schedule_probe(prober->round, target->vip, 0, true);
     start_subnet_diagnosis(prober, &target->addr);
     queue_owner_probe(prober, target);
     if (state->n_timeouts < PROBE_TIMEOUTS_MAX) {
@@ -307,8 +307,8 @@ static void on_echo_timed_out(void *ud, const struct probe_target *target)
     if (!state->is_unreachable && reach_probes_start_tcp(prober->probes, target)) {
         return;
     }
-    report_unresponsive_vip(prober, target,
-                      reach_neighbours_has_echoed(prober->neighbours, target->link, target->node));
+    report_unresponsive_vip(
+        prober, target, reach_neighbours_has_replied_to_echo(prober->neighbours, target->link, target->node));
 }
 
 static void on_tcp_probe_finished(void *ud, const struct probe_target *target, bool is_answered)
@@ -410,7 +410,7 @@ static bool probe_vip_if_due(struct prober *prober, int slot)
     if (!reach_round_is_due(prober->round, slot)) {
         return false;
     }
-    reach_round_schedule(prober->round, slot, PROBE_INTERVAL_TICKS, false);
+    reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);
     if (!vip_is_there(vip) || vip->owner == SLOT_NONE) {
         return false;
     }
@@ -463,7 +463,7 @@ static void reset_state_of_moved_vips_and_links(struct prober *prober)
     prober->table_changed = table->changed;
     link_check_table_changed(prober->link_check);
     for (int vip = 0; vip < table->vips_end; vip++) {
-        if (reach_round_follow_move(prober->round, vip)) {
+        if (reach_round_detect_vip_move(prober->round, vip)) {
             prober->vips[vip] = (struct vip_probe_state){0};
             self_check_forget_vip(prober->self_check, vip);
         }

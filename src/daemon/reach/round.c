@@ -98,7 +98,7 @@ uint64_t reach_round_move_index(const struct reach_round *round, int vip)
     return round->vips[vip].move_index;
 }
 
-bool reach_round_follow_move(struct reach_round *round, int vip)
+bool reach_round_detect_vip_move(struct reach_round *round, int vip)
 {
     uint64_t move_index = round->context->table->vips[vip].moved;
 
@@ -106,11 +106,11 @@ bool reach_round_follow_move(struct reach_round *round, int vip)
         return false;
     }
     round->vips[vip].move_index = move_index;
-    reach_round_schedule(round, vip, MOVE_SETTLE_TICKS, true);
+    reach_round_schedule_probe(round, vip, MOVE_SETTLE_TICKS, true);
     return true;
 }
 
-void reach_round_schedule(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent)
+void reach_round_schedule_probe(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent)
 {
     round->vips[vip].due_tick = round->tick + delay_ticks;
     bitset_assign(round->urgent_vips, vip, is_urgent);
@@ -193,7 +193,7 @@ int reach_round_send_echo(const struct reach_round *round, const struct addr *to
     return echo_send(&round->sockets[to->family == 6], to, source, tag);
 }
 
-void reach_round_touch_neighbour(const struct reach_round *round, const struct addr *neighbour)
+void reach_round_resolve_neighbour(const struct reach_round *round, const struct addr *neighbour)
 {
     (void)reach_round_send_echo(round, neighbour, NULL,
                                 &(struct echo_tag){0}); /* An error is like a lost packet. */

@@ -11,8 +11,8 @@
 #define PROBE_INTERVAL_TICKS 15 /* between two probes of a VIP that replies */
 /* The time to wait for a reply, and also the interval between probes of a VIP that does not reply. */
 #define PROBE_TIMEOUT_TICKS 5
-#define PROBE_TIMEOUTS_MAX 2    /* consecutive timeouts before a VIP is reported */
-#define OWN_PROOF_TICKS 25      /* For this long, a node's reply shows that it can reach this node's VIPs. */
+#define PROBE_TIMEOUTS_MAX 2 /* consecutive timeouts before a VIP is reported */
+#define OWN_PROOF_TICKS 25   /* For this long, a node's reply shows that it can reach this node's VIPs. */
 
 /* The first interfaces are checked in every tick, and each further one once in PROBE_TIMEOUT_TICKS, so that
  * hundreds of interfaces do not stall the loop. */
@@ -50,14 +50,14 @@ int reach_round_own_slot(const struct reach_round *round);
 /* Returns this node's entry in the table. It is valid during a tick. */
 const struct node *reach_round_own_node(const struct reach_round *round);
 
-/* Returns the log index of the VIP's last move, as of the last reach_round_follow_move(). */
+/* Returns the log index of the VIP's last move, as of the last reach_round_detect_vip_move(). */
 uint64_t reach_round_move_index(const struct reach_round *round, int vip);
 
 /* Returns whether the VIP has moved since the last call, and then schedules an urgent probe for it. */
-bool reach_round_follow_move(struct reach_round *round, int vip);
+bool reach_round_detect_vip_move(struct reach_round *round, int vip);
 
 /* Schedules the VIP's next probe in `delay_ticks`. VIPs with `is_urgent` are probed before the others. */
-void reach_round_schedule(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent);
+void reach_round_schedule_probe(struct reach_round *round, int vip, uint32_t delay_ticks, bool is_urgent);
 
 /* Returns whether the VIP's time for a probe has come. */
 bool reach_round_is_due(const struct reach_round *round, int vip);
@@ -77,7 +77,7 @@ int reach_round_send_echo(const struct reach_round *round, const struct addr *to
                           const struct echo_source *source, const struct echo_tag *tag);
 
 /* Makes the kernel resolve a neighbour's MAC address, by an echo request whose reply is ignored. */
-void reach_round_touch_neighbour(const struct reach_round *round, const struct addr *neighbour);
+void reach_round_resolve_neighbour(const struct reach_round *round, const struct addr *neighbour);
 
 /* Calls `callback` for the replies and errors that have arrived, up to `max` of each on each socket. */
 void reach_round_receive_echoes(const struct reach_round *round, unsigned max, echo_cb *callback, void *ud);

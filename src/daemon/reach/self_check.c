@@ -17,7 +17,8 @@
  * arrives sooner, unless thousands of VIPs do not reply.
  */
 #define DROPPED_REPLY_VALID_TICKS 150
-#define CLEAR_REPEATS 3 /* How many times the end of a fault is reported, because heartbeats can get lost. */
+#define CLEAR_REPEATS 3 /* How many times the end of a fault is reported, because heartbeats can get lost.   \
+                         */
 #define CACHED_SUBNETS_PER_LINK 4
 #define ROUTED_VIPS_PER_TICK 8 /* Routers limit the rate of their own replies. */
 /*
@@ -157,7 +158,7 @@ void self_check_note_neighbour(struct self_check *check, const struct addr *addr
 
 static enum reach check_unresolved_gateway(struct self_check *check, const struct gateway_state *gateway)
 {
-    reach_round_touch_neighbour(check->round, &gateway->hop.via);
+    reach_round_resolve_neighbour(check->round, &gateway->hop.via);
     return gateway->n_failures == GATEWAY_FAILURES_MAX ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
 }
 
@@ -181,7 +182,7 @@ static enum reach check_static_gateway_entry(struct self_check *check, const str
 /* Returns the fault of the VIP's gateway, or REACH_UNKNOWN if none is found. */
 static enum reach find_gateway_fault(struct self_check *check, const struct addr *vip)
 {
-    struct gateway_lookup lookup = {.packet = {.from = *vip, .to = *host_remote_address(vip)}};
+    struct gateway_lookup lookup = {.packet = {.from = *vip, .to = *host_get_sample_remote_address(vip)}};
 
     int err = requester_run_request(check->context->requester, look_up_gateway, &lookup, sizeof lookup);
     if (err != 0 || lookup.packet.hop.via.family == 0) {
@@ -246,7 +247,7 @@ static enum reach find_reply_fault(struct self_check *check, const struct addr *
     if (is_alone_on_link(check, probe_link)) {
         return REACH_ALONE;
     }
-    if (!host_has_route(vip, host_remote_address(vip))) {
+    if (!host_has_route(vip, host_get_sample_remote_address(vip))) {
         return REACH_NO_GATEWAY;
     }
     return find_gateway_fault(check, vip);
@@ -331,7 +332,7 @@ void self_check_handle_router_reply(struct self_check *check, const struct addr 
                           "reply");
     if (!state->has_own_reply) {
         state->n_unanswered = 0;
-        reach_round_schedule(check->round, vip, PROBE_INTERVAL_TICKS, false);
+        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, false);
         reach_round_add_result(check->round, vip, REACH_ANSWERED);
     }
 }
@@ -363,7 +364,7 @@ static bool check_routed_vip(struct self_check *check, int vip)
     struct own_vip_state *state = &check->vips[vip];
 
     if (check->n_routed_in_tick == ROUTED_VIPS_PER_TICK) {
-        reach_round_schedule(check->round, vip, 0, true);
+        reach_round_schedule_probe(check->round, vip, 0, true);
         return false;
     }
     check->n_routed_in_tick++;
@@ -372,11 +373,11 @@ static bool check_routed_vip(struct self_check *check, int vip)
     state->has_own_reply = false;
     if (routers_ignore_echoes) {
         state->n_unanswered = 0;
-        reach_round_schedule(check->round, vip, PROBE_INTERVAL_TICKS, true);
+        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, true);
         reach_round_add_result(check->round, vip, REACH_UNKNOWN);
         return false;
     }
-    reach_round_schedule(check->round, vip, PROBE_TIMEOUT_TICKS, true);
+    reach_round_schedule_probe(check->round, vip, PROBE_TIMEOUT_TICKS, true);
     if (state->n_unanswered > PROBE_TIMEOUTS_MAX) {
         reach_round_add_result(check->round, vip, REACH_NOT_PASSED);
     } else {

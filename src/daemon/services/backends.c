@@ -33,7 +33,7 @@ struct checked_backend
     struct check_run *vip_probe; /* a separate test of the VIP, for a check that makes no connection */
     /* The VIP has timed out, so `vip_probe` now tests the backend's own address. */
     bool probes_own_address;
-    bool lacks_vip;              /* `vip_probe` has found that the backend lacks the VIP. */
+    bool lacks_vip; /* `vip_probe` has found that the backend lacks the VIP. */
 
     uint64_t counted_ms;
     uint64_t window_start_ms;
@@ -55,7 +55,7 @@ struct backends
     const struct context *context;
     struct datapath *datapath;
     struct timer wake_timer;
-    uint64_t table_changed;   /* table->changed as of the last poll */
+    uint64_t table_changed; /* table->changed as of the last poll */
     /*
      * The last applied log index when this node caught up. Only services that are created later get
      * `is_fresh`.
@@ -202,7 +202,8 @@ static int redirect_to_vip(void *ud, const struct endpoint *own)
 {
     const struct checked_backend *backend = ud;
     const struct service *service = get_service(backend);
-    const struct endpoint at = make_backend_endpoint(backend, backend->checks_at_vip ? service->check.port : 0);
+    const struct endpoint at =
+        make_backend_endpoint(backend, backend->checks_at_vip ? service->check.port : 0);
     const struct endpoint vip = {
         .addr = *context_vip_addr(backend->backends->context, service->vips[backend->vip]), .port = at.port};
 
@@ -516,8 +517,8 @@ void backends_poll(struct backends *backends)
  * flows, and otherwise 0. A small share is normal, because some clients always vanish before the reply.
  * `n_flows` is the backend's total since the start.
  */
-static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uint32_t n_unanswered, uint64_t n_flows,
-                                  uint64_t now_ms)
+static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uint32_t n_unanswered,
+                                            uint64_t n_flows, uint64_t now_ms)
 {
     if (backend->window_start_ms == 0) {
         backend->flows_at_window[1] = n_flows - MIN(n_unanswered, n_flows);
@@ -556,8 +557,8 @@ void backends_store_count(struct backends *backends, const struct balance_count 
      * seconds. So a connection that was counted as unanswered stays counted until it has a reply.
      */
     uint32_t n_still_unanswered = MIN(status->n_unanswered, count->awaiting);
-    status->n_unanswered =
-        ignore_few_unanswered_flows(backend, MAX(count->unanswered, n_still_unanswered), count->total, now_ms);
+    status->n_unanswered = ignore_few_unanswered_flows(backend, MAX(count->unanswered, n_still_unanswered),
+                                                       count->total, now_ms);
     status->traffic = (struct api_traffic){count->total, count->packets, count->bytes};
     status->is_counted = true;
     backend->counted_ms = now_ms;

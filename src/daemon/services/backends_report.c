@@ -68,7 +68,7 @@ static enum api_backend_health convert_verdict_to_api_health(enum damping_verdic
  * until this node can forward to it.
  */
 static void fill_backend_report(const struct backends_report *report, const struct backend_status *status,
-                             struct api_backend_report *ret)
+                                struct api_backend_report *ret)
 {
     const char *error = datapath_error(report->deps.datapath);
 
@@ -84,7 +84,8 @@ static void fill_backend_report(const struct backends_report *report, const stru
         ret->failing = true;
         TEXT_PRINT(ret->why, NO_SERVICES_PREFIX "%.*s", (int)(sizeof ret->why - sizeof NO_SERVICES_PREFIX),
                    error);
-    } else if (ret->verdict == API_BACKEND_PASSES && !attachment_serves(report->deps.attachment)) {
+    } else if (ret->verdict == API_BACKEND_PASSES &&
+               !attachment_is_balancer_attached(report->deps.attachment)) {
         ret->verdict = API_BACKEND_UNCHECKED;
         TEXT_COPY(ret->why, "this node has not taken up the service yet");
     } else {
@@ -92,7 +93,8 @@ static void fill_backend_report(const struct backends_report *report, const stru
     }
 }
 
-static void fill_service_report(const struct backends_report *report, int slot, struct api_service_report *ret)
+static void fill_service_report(const struct backends_report *report, int slot,
+                                struct api_service_report *ret)
 {
     const struct service_status *status = backends_service_status(report->deps.backends, slot);
 
@@ -143,7 +145,7 @@ static void send_service_report(struct backends_report *report, int slot, bool i
 static void send_reports(void *ud)
 {
     struct backends_report *report = ud;
-    uint64_t leader = forward_find_leader(report->context, report->deps.members);
+    uint64_t leader = forward_get_connected_leader(report->context, report->deps.members);
 
     if (leader == 0) {
         return;
@@ -199,7 +201,7 @@ void backends_report_receive(struct backends_report *report, uint64_t from,
 
 static const struct api_service_report *find_service_report(const void *ud, int node, int slot)
 {
-    /* The cast is safe: backends_report_describe() got a pointer that is not const. */
+    /* The cast is safe: backends_report_get_api_callbacks() got a pointer that is not const. */
     struct backends_report *report = (struct backends_report *)ud;
     const struct table *table = report->context->table;
     uint64_t created_index = table->services[slot].created;
@@ -238,7 +240,7 @@ static bool get_check_counters(const void *ud, int service, const struct endpoin
     return status != NULL;
 }
 
-struct api_services backends_report_describe(struct backends_report *report)
+struct api_services backends_report_get_api_callbacks(struct backends_report *report)
 {
     return (struct api_services){.ud = report,
                                  .of = find_service_report,

@@ -42,6 +42,6 @@ void backends_report_receive(struct backends_report *report, uint64_t from,
                              const struct control_request *request);
 
 /* Returns the callbacks through which the API (api/) reads the health and traffic of backends. */
-struct api_services backends_report_describe(struct backends_report *report);
+struct api_services backends_report_get_api_callbacks(struct backends_report *report);
 
 #endif

@@ -46,12 +46,12 @@ void datapath_set_balance(struct datapath *datapath, struct balance *balance)
     datapath->balance = balance;
 }
 
-void datapath_set_refused(struct datapath *datapath, bool is_refused)
+void datapath_set_loading_refused(struct datapath *datapath, bool is_refused)
 {
     datapath->is_refused = is_refused;
 }
 
-bool datapath_is_refused(const struct datapath *datapath)
+bool datapath_is_loading_refused(const struct datapath *datapath)
 {
     return datapath->is_refused;
 }
@@ -64,7 +64,7 @@ void datapath_set_error(struct datapath *datapath, const char *message)
     TEXT_COPY(datapath->error, message);
 }
 
-void datapath_check(struct datapath *datapath, int result)
+void datapath_record_error_if_failed(struct datapath *datapath, int result)
 {
     if (result < 0) {
         datapath_set_error(datapath, fence_error());
@@ -209,7 +209,8 @@ void datapath_update_vip_states(struct datapath *datapath)
              */
             datapath->is_stale = true;
         } else {
-            datapath_check(datapath, balance_set_vip_state(datapath->balance, &vip->addr, state));
+            datapath_record_error_if_failed(datapath,
+                                            balance_set_vip_state(datapath->balance, &vip->addr, state));
         }
         vip->state = state;
     }
@@ -286,7 +287,7 @@ static void delete_vip_neighbour_entry(struct datapath *datapath, const struct s
  * The neighbour entry is deleted in advance because that needs the kernel's rtnl lock, which another program
  * may hold just when the VIP moves away.
  */
-void datapath_prepare_next_leave(struct datapath *datapath)
+void datapath_prepare_vip_handover(struct datapath *datapath)
 {
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (vip->state == BALANCE_HERE && !datapath->has_deleted_neighbour[vip->slot] &&
@@ -297,12 +298,12 @@ void datapath_prepare_next_leave(struct datapath *datapath)
     }
 }
 
-void datapath_vip_arrives(struct datapath *datapath, int slot)
+void datapath_before_address_added(struct datapath *datapath, int slot)
 {
     datapath->has_deleted_neighbour[slot] = false;
 }
 
-bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr)
+bool datapath_begin_vip_handover(struct datapath *datapath, const struct addr *addr)
 {
     bool was_forwarded = false;
 
@@ -310,14 +311,14 @@ bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr)
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE &&
             datapath_resets_until_s(datapath, vip->slot) == 0) {
             delete_vip_neighbour_entry(datapath, vip);
-            datapath_check(datapath, balance_hand_over_vip(datapath->balance, addr));
+            datapath_record_error_if_failed(datapath, balance_hand_over_vip(datapath->balance, addr));
             was_forwarded = true;
         }
     }
     return was_forwarded;
 }
 
-void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr)
+void datapath_finish_vip_handover(struct datapath *datapath, const struct addr *addr)
 {
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE) {

@@ -42,10 +42,10 @@ struct balance *datapath_balance(const struct datapath *datapath);
  * Records whether the eBPF programs cannot be loaded: the kernel has refused them, or there is no packet
  * fence.
  */
-void datapath_set_refused(struct datapath *datapath, bool is_refused);
+void datapath_set_loading_refused(struct datapath *datapath, bool is_refused);
 
-/* Returns whether the eBPF programs cannot be loaded, as datapath_set_refused() has recorded. */
-bool datapath_is_refused(const struct datapath *datapath);
+/* Returns whether the eBPF programs cannot be loaded, as datapath_set_loading_refused() has recorded. */
+bool datapath_is_loading_refused(const struct datapath *datapath);
 
 /* Sets why services do not work here, and logs that if it is new. "" says that they work. */
 void datapath_set_error(struct datapath *datapath, const char *message);
@@ -54,7 +54,7 @@ void datapath_set_error(struct datapath *datapath, const char *message);
  * If `result`, the return value of a function of io/balance, is negative, passes that function's error
  * message to datapath_set_error().
  */
-void datapath_check(struct datapath *datapath, int result);
+void datapath_record_error_if_failed(struct datapath *datapath, int result);
 
 /* Returns why services do not work here, or "". */
 const char *datapath_error(const struct datapath *datapath);
@@ -91,20 +91,20 @@ void datapath_update_vip_states(struct datapath *datapath);
 void datapath_adopt_local_connections(struct datapath *datapath);
 
 /* Records that the address of the VIP is about to be added. */
-void datapath_vip_arrives(struct datapath *datapath, int slot);
+void datapath_before_address_added(struct datapath *datapath, int slot);
 
 /* Stops forwarding for a VIP whose address is about to be removed. Returns whether it was being forwarded;
- * the caller then sends its last flows, and calls datapath_vip_has_left(). */
-bool datapath_vip_leaves(struct datapath *datapath, const struct addr *addr);
+ * the caller then sends its last flows, and calls datapath_finish_vip_handover(). */
+bool datapath_begin_vip_handover(struct datapath *datapath, const struct addr *addr);
 
 /* Records that this node no longer forwards the VIP, after its last flows have been sent. */
-void datapath_vip_has_left(struct datapath *datapath, const struct addr *addr);
+void datapath_finish_vip_handover(struct datapath *datapath, const struct addr *addr);
 
 /*
  * Deletes the kernel's neighbour entry of one VIP that this node holds, if any is left to delete. That would
- * otherwise delay datapath_vip_leaves() when the VIP moves away.
+ * otherwise delay datapath_begin_vip_handover() when the VIP moves away.
  */
-void datapath_prepare_next_leave(struct datapath *datapath);
+void datapath_prepare_vip_handover(struct datapath *datapath);
 
 /* Starts to reset the connections of a disabled VIP. */
 void datapath_begin_resets(struct datapath *datapath, int slot);

@@ -144,7 +144,7 @@ void flow_counter_start(struct flow_counter *counter)
     worker_queue(counter->context->workers[WORKER_TABLES], &counter->scan.job);
 }
 
-void flow_counter_hurry(struct flow_counter *counter)
+void flow_counter_shorten_scan_pause(struct flow_counter *counter)
 {
     counter->reset_pause_ms = RESET_PAUSE_FIRST_MS;
     counter->earliest_start_ms = 0;

@@ -24,7 +24,7 @@ void flow_counter_cancel(struct flow_counter *counter);
 void flow_counter_start(struct flow_counter *counter);
 
 /* Permits the next scans sooner than usual, because there are connections to reset. */
-void flow_counter_hurry(struct flow_counter *counter);
+void flow_counter_shorten_scan_pause(struct flow_counter *counter);
 
 /*
  * Returns the start time of the last scan that found no connection left to reset, in the time of

@@ -11,10 +11,10 @@
 #define ACTIVE_INTERVAL_MS 20
 #define IDLE_INTERVAL_MS 100
 
-#define QUERY_INTERVAL_MS 1000      /* for a node that has confirmed all flows */
+#define QUERY_INTERVAL_MS 1000 /* for a node that has confirmed all flows */
 /* After a datagram was lost, a session is restarted only once it is this old. */
 #define SESSION_MIN_AGE_MS 1000
-#define DATAGRAMS_PER_TICK 48       /* of a full copy */
+#define DATAGRAMS_PER_TICK 48 /* of a full copy */
 /*
  * The limit on unacknowledged datagrams of a full copy. They delay the heartbeats that the receiver reads
  * from the same socket.
@@ -203,8 +203,9 @@ static void send_query_or_answer(struct flow_sync *sync, int node, const struct 
 static void send_query(struct flow_sync *sync, int node)
 {
     sync->sending[node].queried_ms = daemon_now_ms();
-    send_query_or_answer(sync, node,
-              &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent_datagrams(sync, node)});
+    send_query_or_answer(
+        sync, node,
+        &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent_datagrams(sync, node)});
 }
 
 static void begin_session(struct flow_sync *sync, int node)
@@ -362,7 +363,7 @@ void flow_sync_before_release(struct flow_sync *sync, const struct action *actio
             false; /* The node may have restarted since the last query. */
     } else {
         datapath_begin_resets(sync->deps.datapath, release.vip);
-        flow_counter_hurry(sync->deps.counter);
+        flow_counter_shorten_scan_pause(sync->deps.counter);
     }
     sync->releases[sync->n_releases++] = release;
     flow_sync_wake(sync); /* One query then covers all VIPs that leave in this iteration. */
@@ -373,7 +374,7 @@ void flow_sync_before_release(struct flow_sync *sync, const struct action *actio
 static void answer_query(struct flow_sync *sync, int node, const struct flows_mark *query)
 {
     struct receive_session *session = &sync->receiving[node];
-    bool is_refused = datapath_is_refused(sync->deps.datapath);
+    bool is_refused = datapath_is_loading_refused(sync->deps.datapath);
 
     if (!is_refused && (!datapath_balance(sync->deps.datapath) || !sync->context->caught_up)) {
         return; /* This node cannot store flows yet. The query will be repeated. */
@@ -504,9 +505,9 @@ static void query_next_owners(struct flow_sync *sync)
 static void run_sync_tick(void *ud)
 {
     struct flow_sync *sync = ud;
-    uint64_t n_sent_before = datagrams_counters(sync->deps.datagrams)->sent;
+    uint64_t n_sent_before = datagrams_get_counters(sync->deps.datagrams)->sent;
     bool has_more_updates = flows_send_updates(sync->deps.flows, FLOWS_ROUTINE_BUDGET_US);
-    bool has_sent_updates = datagrams_counters(sync->deps.datagrams)->sent != n_sent_before;
+    bool has_sent_updates = datagrams_get_counters(sync->deps.datagrams)->sent != n_sent_before;
     bool is_waiting = maintain_all_sessions(sync);
 
     continue_due_releases(sync);

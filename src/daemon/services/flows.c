@@ -102,17 +102,18 @@ static void add_flow_update_to_batch(void *ud, const struct flow_copy *flow)
 
 bool flows_send_updates(struct flows *flows, uint32_t budget_us)
 {
-    int result =
-        balance_poll_flow_events(datapath_balance(flows->datapath), add_flow_update_to_batch, flows, budget_us);
+    int result = balance_poll_flow_events(datapath_balance(flows->datapath), add_flow_update_to_batch, flows,
+                                          budget_us);
 
-    datapath_check(flows->datapath, result);
+    datapath_record_error_if_failed(flows->datapath, result);
     flush_batch(flows);
     return result > 0;
 }
 
 void flows_end(struct flows *flows, struct flow_copy *list, size_t n)
 {
-    datapath_check(flows->datapath, balance_end_flows(datapath_balance(flows->datapath), list, &n));
+    datapath_record_error_if_failed(flows->datapath,
+                                    balance_end_flows(datapath_balance(flows->datapath), list, &n));
     if (n == 0) {
         return;
     }
@@ -145,7 +146,7 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
         }
     }
     if (n_to_store > 0) {
-        datapath_check(flows->datapath, balance_import_flows(balance, list, n_to_store));
+        datapath_record_error_if_failed(flows->datapath, balance_import_flows(balance, list, n_to_store));
     }
     if (n_ended > 0) {
         flows_end(flows, ended, n_ended);

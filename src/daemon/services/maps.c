@@ -156,7 +156,7 @@ static bool is_forwarding_node(const struct table *table, const struct addr *add
 }
 
 static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
-                              struct balance_backend ret[BACKENDS_MAX])
+                                     struct balance_backend ret[BACKENDS_MAX])
 {
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];

@@ -35,10 +35,10 @@ struct services
     struct services_deps deps;
     struct timer timer;
     struct load_job load;
-    bool is_loading;        /* The load job has been queued, and its result is not in use yet. */
-    bool has_cleaned_up;    /* Programs that an earlier process may have left are replaced or removed. */
-    bool had_services;      /* the value of HAD_SERVICES_STORE_KEY in the store */
-    bool is_resetting;      /* After the last write of the maps, there were connections to reset. */
+    bool is_loading;     /* The load job has been queued, and its result is not in use yet. */
+    bool has_cleaned_up; /* Programs that an earlier process may have left are replaced or removed. */
+    bool had_services;   /* the value of HAD_SERVICES_STORE_KEY in the store */
+    bool is_resetting;   /* After the last write of the maps, there were connections to reset. */
     /*
      * When to unload the eBPF programs, or 0. It is set while the last service's connections are being
      * reset.
@@ -94,7 +94,7 @@ static void write_maps(struct services *services)
     services->table_changed = services->context->table->changed;
     bool is_resetting = balance_has_pending_resets(datapath_balance(services->deps.datapath));
     if (is_resetting && !services->is_resetting) {
-        flow_counter_hurry(services->deps.counter);
+        flow_counter_shorten_scan_pause(services->deps.counter);
         flow_sync_wake(services->deps.flow_sync);
     }
     services->is_resetting = is_resetting;
@@ -117,12 +117,12 @@ static void run_periodic_update(void *ud)
     timer_start(&services->timer, run_periodic_update, interval_ms);
 }
 
-void services_vip_leaves(struct services *services, const struct addr *addr)
+void services_hand_over_vip(struct services *services, const struct addr *addr)
 {
-    if (datapath_vip_leaves(services->deps.datapath, addr)) {
+    if (datapath_begin_vip_handover(services->deps.datapath, addr)) {
         /* The next owner must have even the latest flows before it has the VIP. */
         (void)flows_send_updates(services->deps.flows, FLOWS_LEAVE_BUDGET_US);
-        datapath_vip_has_left(services->deps.datapath, addr);
+        datapath_finish_vip_handover(services->deps.datapath, addr);
     }
 }
 
@@ -148,13 +148,14 @@ static void start_loading(struct services *services)
     const struct fence *fence = fence_map_fence(services->deps.fence_map);
 
     if (!fence) {
-        datapath_set_refused(services->deps.datapath, true);
+        datapath_set_loading_refused(services->deps.datapath, true);
         /*
          * If the kernel has refused the packet fence, that fault is already reported and the node holds no
          * VIP, so no second fault is set.
          */
         if (!node_faults_include_packet_fence(&own_report_get(services->deps.own_report)->faults)) {
-            set_services_fault(services, "services need the kernel fence ('fence: addresses' does without it)");
+            set_services_fault(services,
+                               "services need the kernel fence ('fence: addresses' does without it)");
         }
         return;
     }
@@ -217,7 +218,7 @@ static bool try_unloading(struct services *services)
         unload_programs(services, true);
     }
     set_services_fault(services, "");
-    datapath_set_refused(services->deps.datapath, false);
+    datapath_set_loading_refused(services->deps.datapath, false);
     return true;
 }
 
@@ -230,7 +231,7 @@ static void load_or_unload_programs(struct services *services)
     }
     if (has_any) {
         services->unload_at_ms = 0;
-        if (!is_loaded(services) && !datapath_is_refused(services->deps.datapath)) {
+        if (!is_loaded(services) && !datapath_is_loading_refused(services->deps.datapath)) {
             start_loading(services);
         }
     } else if (!try_unloading(services)) {
@@ -249,7 +250,7 @@ static void retry_loading(void *ud)
 {
     struct services *services = ud;
 
-    datapath_set_refused(services->deps.datapath, false);
+    datapath_set_loading_refused(services->deps.datapath, false);
     load_or_unload_programs(services);
 }
 
@@ -274,7 +275,7 @@ static void finish_loading(struct services *services)
 
     services->is_loading = false;
     balance_close_inherited_maps(&inherited_tables);
-    datapath_set_refused(services->deps.datapath, services->load.has_failed);
+    datapath_set_loading_refused(services->deps.datapath, services->load.has_failed);
     if (services->load.has_failed) {
         set_services_fault(services, services->load.error);
         timer_start(&services->timer, retry_loading, LOAD_RETRY_MS);
@@ -353,7 +354,7 @@ void services_poll(struct services *services)
     } else {
         datapath_update_vip_states(datapath);
     }
-    datapath_prepare_next_leave(datapath);
+    datapath_prepare_vip_handover(datapath);
 }
 
 /* ---------------------------------------------------------------- Start and stop */

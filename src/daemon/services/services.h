@@ -65,6 +65,6 @@ void services_poll(struct services *services);
 
 /* Stops forwarding for a VIP whose address is about to be removed, and sends its last flows to the standby
  * nodes. */
-void services_vip_leaves(struct services *services, const struct addr *addr);
+void services_hand_over_vip(struct services *services, const struct addr *addr);
 
 #endif

@@ -80,7 +80,7 @@ static void choose_address_form(const struct link *link, struct netlink_item *it
  * address, `ret_mac` receives it.
  */
 static struct netlink_item make_address_request(const struct addresses *addresses, int slot,
-                                            const struct link *link, uint8_t ret_mac[MAC_SIZE])
+                                                const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &addresses->context->table->vips[slot];
     struct netlink_item item = {.address = vip->address,
@@ -322,7 +322,7 @@ static void schedule_renewal_within(struct addresses *addresses, uint64_t delay_
 {
     /* The timer is inactive while the worker renews a batch. */
     if (timer_is_active(&addresses->renew_timer)) {
-        timer_within(&addresses->renew_timer, renew_next_batch, delay_ms);
+        timer_start_unless_due_sooner(&addresses->renew_timer, renew_next_batch, delay_ms);
     }
 }
 
@@ -358,7 +358,7 @@ static void replace_address(struct addresses *addresses, int slot, struct netlin
 }
 
 static enum netlink_form check_address_form(const struct context *context, int slot, const struct link *link,
-                                    const struct netlink_item *item)
+                                            const struct netlink_item *item)
 {
     enum netlink_form form = netlink_check_form(context->netlink, item);
 
@@ -459,7 +459,8 @@ static int remove_address_batch(struct addresses *addresses, const struct action
  * Reports the outcome of adding or removing an address to the ownership state machine, the packet fence, the
  * log and the cluster.
  */
-static void report_address_result(struct addresses *addresses, const struct netlink_item *item, bool is_addition)
+static void report_address_result(struct addresses *addresses, const struct netlink_item *item,
+                                  bool is_addition)
 {
     const struct context *context = addresses->context;
     const struct addr *addr = &item->address.addr;
@@ -495,7 +496,8 @@ static void report_address_result(struct addresses *addresses, const struct netl
     context_post_result(context, &event);
 }
 
-unsigned addresses_execute(struct addresses *addresses, const struct action *actions, unsigned n_actions)
+unsigned addresses_execute_actions(struct addresses *addresses, const struct action *actions,
+                                   unsigned n_actions)
 {
     bool is_addition = actions[0].type == ACT_ADDR_ADD;
     unsigned n = 0;

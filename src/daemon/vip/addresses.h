@@ -51,7 +51,8 @@ void addresses_close(struct addresses *addresses);
 
 /* Executes the ACT_ADDR_ADD or ACT_ADDR_DEL at the head of the list, in one batch with the actions of the
  * same type that follow it. Returns the number of actions that it has consumed. */
-unsigned addresses_execute(struct addresses *addresses, const struct action *actions, unsigned n_actions);
+unsigned addresses_execute_actions(struct addresses *addresses, const struct action *actions,
+                                   unsigned n_actions);
 
 /*
  * Corrects the address of a held VIP if it is on the wrong interface or has the wrong form, such as its

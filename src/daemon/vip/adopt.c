@@ -46,7 +46,7 @@ void adopt_free(struct adopt *adopt)
     free(adopt);
 }
 
-uint32_t adopt_count(const struct adopt *adopt)
+uint32_t adopt_count_earlier_addresses(const struct adopt *adopt)
 {
     return adopt->n_earlier;
 }
@@ -66,7 +66,7 @@ static int compare(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct addr));
 }
 
-bool adopt_has(const struct adopt *adopt, const struct addr *addr)
+bool adopt_has_earlier_address(const struct adopt *adopt, const struct addr *addr)
 {
     return adopt->earlier && bsearch(addr, adopt->earlier, adopt->n_earlier, sizeof *addr, compare);
 }
@@ -101,7 +101,7 @@ static int remove_all(struct adopt *adopt)
 /* An interface that appears now has no fence: the earlier run is gone, and this one does not know its VIPs yet. */
 void adopt_links_changed(struct adopt *adopt)
 {
-    if (adopt->earlier && !fence_map_earlier_is_everywhere()) {
+    if (adopt->earlier && !fence_map_is_earlier_fence_on_all_links()) {
         (void)remove_all(adopt);
     }
 }
@@ -135,7 +135,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
         }
         n++;
     }
-    if (n == 0 || n > VIPS_MAX || !fence_map_earlier_is_everywhere()) {
+    if (n == 0 || n > VIPS_MAX || !fence_map_is_earlier_fence_on_all_links()) {
         return remove_all(adopt);
     }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table

@@ -29,13 +29,13 @@ void adopt_links_changed(struct adopt *adopt);
 /*
  * Returns how many addresses of an earlier process have not yet been passed to the ownership state machine.
  */
-uint32_t adopt_count(const struct adopt *adopt);
+uint32_t adopt_count_earlier_addresses(const struct adopt *adopt);
 
 /*
  * Returns whether an earlier process left this address, and it has not yet been passed to the ownership
  * state machine.
  */
-bool adopt_has(const struct adopt *adopt, const struct addr *addr);
+bool adopt_has_earlier_address(const struct adopt *adopt, const struct addr *addr);
 
 /* Returns whether the table lets this node keep everything that the earlier process may still serve. */
 bool adopt_table_agrees_with_kernel(const struct adopt *adopt);

@@ -337,7 +337,7 @@ static struct look *look_of(struct hooks *h, const char *program)
 static bool fit(const void *ud, const char *program, char *ret_why, size_t size)
 {
     static const struct child_ops OPS = {.ended = on_looked, .gone = on_look_gone};
-    struct hooks *h = (struct hooks *)ud; /* hooks_describe() got it without const. */
+    struct hooks *h = (struct hooks *)ud; /* hooks_get_api_callbacks() got it without const. */
     struct look *look = look_of(h, program);
     char path[PATH_MAX];
 
@@ -369,7 +369,7 @@ void hooks_check_programs(struct hooks *h)
     }
 }
 
-struct api_hooks hooks_describe(struct hooks *h)
+struct api_hooks hooks_get_api_callbacks(struct hooks *h)
 {
     return (struct api_hooks){.ud = h, .last = last, .fit = fit, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
                               .dropped_lately = h->dropped_ms && daemon_now_ms() - h->dropped_ms < LATELY_MS};

@@ -32,7 +32,7 @@ void hooks_queue(struct hooks *hooks, const struct action *action);
 void hooks_check_programs(struct hooks *hooks);
 
 /* Returns the counters of hooks, and the callbacks through which the API (api/) reads their last results. */
-struct api_hooks hooks_describe(struct hooks *hooks);
+struct api_hooks hooks_get_api_callbacks(struct hooks *hooks);
 
 /* Writes the path of a program in hooks-dir. Returns false if `program` is not a plain file name; such a path
  * must not be run, whatever the table says. */

@@ -247,7 +247,7 @@ static void on_source_routes_timer(void *ud)
 void host_schedule_source_update(struct host *host)
 {
     if (!context_is_stopping(host->context)) {
-        timer_within(&host->source_timer, on_source_routes_timer, SOURCE_UPDATE_DELAY_MS);
+        timer_start_unless_due_sooner(&host->source_timer, on_source_routes_timer, SOURCE_UPDATE_DELAY_MS);
     }
 }
 
@@ -270,7 +270,7 @@ bool host_has_route(const struct addr *from, const struct addr *to)
     return fd >= 0 || fd == -EADDRNOTAVAIL || fd == -EMFILE;
 }
 
-const struct addr *host_remote_address(const struct addr *addr)
+const struct addr *host_get_sample_remote_address(const struct addr *addr)
 {
     static const struct addr REMOTE_IPV4 = {.family = 4, .bytes = {192, 0, 2, 1}};
     static const struct addr REMOTE_IPV6 = {.family = 6, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}};

@@ -54,7 +54,7 @@ bool host_has_route(const struct addr *from, const struct addr *to);
  * Returns a documentation address (RFC 5737, RFC 3849) of the same family as `addr`. It stands for a remote
  * client in route lookups, because only a default route covers it.
  */
-const struct addr *host_remote_address(const struct addr *addr);
+const struct addr *host_get_sample_remote_address(const struct addr *addr);
 
 /*
  * Returns whether the VIP's replies to its subnet leave by an interface in another network, for example by a

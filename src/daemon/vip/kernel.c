@@ -76,7 +76,7 @@ bool kernel_has_own_address(const struct kernel *kernel)
     return netlink_has(kernel->context->netlink, own) || sockaddr_is_local(own); /* netlink leaves out what is on a loopback interface */
 }
 
-bool kernel_lost_own_address(const struct kernel *kernel)
+bool kernel_is_own_address_duplicate(const struct kernel *kernel)
 {
     const struct mirror_address *at = mirror_find(netlink_mirror(kernel->context->netlink), &kernel->context->config->listen.addr);
     return at && at->duplicate;
@@ -84,8 +84,8 @@ bool kernel_lost_own_address(const struct kernel *kernel)
 
 static void check_own_address(const struct kernel *kernel)
 {
-    if (kernel_lost_own_address(kernel) || !kernel_has_own_address(kernel)) {
-        log_write(kernel_lost_own_address(kernel) ? LOG_ADDRESS_TAKEN : LOG_ADDRESS_GONE, "address=%s", ADDR_TEXT(&kernel->context->config->listen.addr));
+    if (kernel_is_own_address_duplicate(kernel) || !kernel_has_own_address(kernel)) {
+        log_write(kernel_is_own_address_duplicate(kernel) ? LOG_ADDRESS_TAKEN : LOG_ADDRESS_GONE, "address=%s", ADDR_TEXT(&kernel->context->config->listen.addr));
     }
 }
 
@@ -95,7 +95,7 @@ void kernel_note_intruder(struct kernel *kernel, const struct vip *vip)
 {
     struct intruder *intruder = &kernel->intruder;
 
-    TEXT_COPY(intruder->dev, context_dev_of(kernel->context, &vip->address.addr));
+    TEXT_COPY(intruder->dev, context_find_interface_with_address(kernel->context, &vip->address.addr));
     intruder->family = vip->address.addr.family;
     intruder->at_ms = daemon_wall_ms();
     TEXT_PRINT(intruder->what, "%s, the address of VIP %s, on %s", ADDR_TEXT(&vip->address.addr), vip->name, intruder->dev);
@@ -117,7 +117,7 @@ static void tell_address(struct kernel *kernel, const struct addr *addr)
         fence_map_address_gone(kernel->deps.map, addr);
     }
     /* of one that an earlier run left the core learns when the table has caught up */
-    if (!present || (!adopt_has(kernel->deps.adopt, addr) && table_vip_by_addr(kernel->context->table, addr) != SLOT_NONE)) {
+    if (!present || (!adopt_has_earlier_address(kernel->deps.adopt, addr) && table_vip_by_addr(kernel->context->table, addr) != SLOT_NONE)) {
         POST_EVENT(kernel->context, EV_KERNEL, .kernel = {.addr = *addr, .present = present});
     }
 }
@@ -156,7 +156,7 @@ static void on_path_gone(void *ud)
     struct kernel *kernel = ud;
 
     kernel->path_gone = true;
-    timer_within(&kernel->back_timer, on_back, BACK_MS);
+    timer_start_unless_due_sooner(&kernel->back_timer, on_back, BACK_MS);
 }
 
 static void on_address(void *ud, const struct addr *addr, bool present, bool marked)
@@ -164,7 +164,7 @@ static void on_address(void *ud, const struct addr *addr, bool present, bool mar
     struct kernel *kernel = ud;
 
     if (!present) {
-        timer_within(&kernel->back_timer, on_back, BACK_MS);
+        timer_start_unless_due_sooner(&kernel->back_timer, on_back, BACK_MS);
     }
     if (addr_equal(addr, &kernel->context->config->listen.addr)) {
         check_own_address(kernel);
@@ -177,7 +177,7 @@ static void on_address(void *ud, const struct addr *addr, bool present, bool mar
     }
     /* The kernel puts a new address of the host after the VIPs, which must then move behind it. */
     bool is_own_address = present && !marked && table_vip_by_addr(kernel->context->table, addr) == SLOT_NONE;
-    if (is_own_address && addr->family == 4 && own_report_find_link(kernel->deps.own_report, context_dev_of(kernel->context, addr))) {
+    if (is_own_address && addr->family == 4 && own_report_find_link(kernel->deps.own_report, context_find_interface_with_address(kernel->context, addr))) {
         vip_routes_schedule_address_repair(kernel->deps.routes);
     }
     if (addr->family == 6 && !marked) {
@@ -224,7 +224,7 @@ static void on_check(void *ud)
 {
     struct kernel *kernel = ud;
 
-    if (kernel->keeps_earlier_fence && !fence_map_earlier_is_everywhere()) {
+    if (kernel->keeps_earlier_fence && !fence_map_is_earlier_fence_on_all_links()) {
         kernel_replace_earlier_fence(kernel);
     }
     fence_map_prune_strays(kernel->deps.map);
@@ -237,13 +237,13 @@ static void on_filter_gone(void *ud)
 {
     struct kernel *kernel = ud;
 
-    timer_within(&kernel->fence_timer, on_check, GONE_MS);
+    timer_start_unless_due_sooner(&kernel->fence_timer, on_check, GONE_MS);
     if (kernel->keeps_earlier_fence) {
-        timer_within(&kernel->replace_timer, on_replace_timer, 0);
+        timer_start_unless_due_sooner(&kernel->replace_timer, on_replace_timer, 0);
     }
 }
 
-void kernel_requester_freed(struct kernel *kernel, uint64_t ms)
+void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms)
 {
     if (ms >= kernel->context->table->timing.interval_ms) {
         log_write(LOG_NETLINK, "what=\"the kernel took long to change an address, route or interface: another program was at it\" ms=%ju", ms);
@@ -328,7 +328,7 @@ void kernel_caught_up(struct kernel *kernel)
 {
     /* This run's first lease takes a round trip. Until then its fence would drop the packets of the adopted addresses, which the earlier
      * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
-    if (adopt_count(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_earlier_is_everywhere()) {
+    if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_is_earlier_fence_on_all_links()) {
         kernel->keeps_earlier_fence = true;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
     } else {
@@ -409,7 +409,7 @@ int kernel_open(struct kernel *kernel, bool is_member)
     if (err != 0) {
         return err;
     }
-    fence_map_remove_earlier(kernel->deps.map);
+    fence_map_remove_earlier_fence(kernel->deps.map);
     return log_error(LOG_FATAL, "packet sockets", open_packet_sockets(kernel));
 }
 
@@ -433,7 +433,7 @@ static bool remove_unmarked(struct kernel *kernel)
     return gone;
 }
 
-void kernel_release(struct kernel *kernel)
+void kernel_release_all_vips(struct kernel *kernel)
 {
     requester_set_timeout(kernel->context->requester, -1);
     requester_wait_until_idle(kernel->context->requester); /* an addition may be under way */
@@ -459,7 +459,7 @@ void kernel_release(struct kernel *kernel)
     }
 }
 
-bool kernel_has_left_addresses(const struct kernel *kernel)
+bool kernel_has_remaining_vip_addresses(const struct kernel *kernel)
 {
     return kernel->left_behind;
 }

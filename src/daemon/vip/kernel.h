@@ -63,12 +63,13 @@ NODISCARD int kernel_open_netlink(struct kernel *kernel, struct netlink **ret);
 NODISCARD int kernel_open(struct kernel *kernel, bool is_member);
 
 /* Closes the packet fence and removes all VIPs before it returns. Before a restart it leaves everything. */
-void kernel_release(struct kernel *kernel);
+void kernel_release_all_vips(struct kernel *kernel);
 
 /*
- * Returns whether VIP addresses remain after kernel_release(), because of an error or for the next process.
+ * Returns whether VIP addresses remain after kernel_release_all_vips(), because of an error or for the next
+ * process.
  */
-bool kernel_has_left_addresses(const struct kernel *kernel);
+bool kernel_has_remaining_vip_addresses(const struct kernel *kernel);
 
 /*
  * Closes the modules of vip/. It removes the VIPs' routes and rules, unless VIP addresses remain on the
@@ -106,13 +107,13 @@ bool kernel_keeps_earlier_fence(const struct kernel *kernel);
 void kernel_replace_earlier_fence(struct kernel *kernel);
 
 /* Repeats the requests that were refused while the requester was busy with one that took `ms`. */
-void kernel_requester_freed(struct kernel *kernel, uint64_t ms);
+void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms);
 
 /* Returns whether this host has the address at which the node listens. */
 bool kernel_has_own_address(const struct kernel *kernel);
 
 /* Returns whether duplicate address detection has found the node's listening address on another host. */
-bool kernel_lost_own_address(const struct kernel *kernel);
+bool kernel_is_own_address_duplicate(const struct kernel *kernel);
 
 /* Records that another program has added the address of this VIP, which another node owns. */
 void kernel_note_intruder(struct kernel *kernel, const struct vip *vip);

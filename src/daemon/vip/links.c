@@ -69,7 +69,7 @@ static bool has_subnet_moved(const struct links *links, const struct report *rep
     FOR_FIRST(link, report->links, report->n_links) {
         const struct link *previous = find_previous_link(links, link->name);
         bool had_subnet = previous && link_carries(previous, &subnet->addr);
-        if (link->up && attachment_covers(links->deps.attachment, link->name) &&
+        if (link->up && attachment_is_interface_fenced(links->deps.attachment, link->name) &&
             link_carries(link, &subnet->addr) && !had_subnet) {
             return true;
         }
@@ -90,8 +90,8 @@ static uint64_t find_loss_time_ms(const struct links *links, const char *dev, co
 }
 
 /* Returns whether the interface has lost a subnet of the previous report that its VIPs still need. */
-static bool has_lost_needed_subnet(const struct links *links, const struct report *report, const struct link *link,
-                          const struct prefix *subnet)
+static bool has_lost_needed_subnet(const struct links *links, const struct report *report,
+                                   const struct link *link, const struct prefix *subnet)
 {
     if (!prefix_is_subnet(subnet) || link_carries(link, &subnet->addr)) {
         return false;
@@ -123,7 +123,8 @@ static uint64_t keep_lost_subnets(struct links *links, struct report *report)
                 break;
             }
             uint64_t since_ms = find_loss_time_ms(links, link->name, subnet, now_ms);
-            if (now_ms - since_ms >= LOST_SUBNET_GRACE_MS || !has_lost_needed_subnet(links, report, link, subnet)) {
+            if (now_ms - since_ms >= LOST_SUBNET_GRACE_MS ||
+                !has_lost_needed_subnet(links, report, link, subnet)) {
                 continue;
             }
             lost[n_lost] = (struct lost_subnet){.subnet = *subnet, .since_ms = since_ms};
@@ -314,7 +315,7 @@ static void apply_fence_and_probe_state(struct links *links, struct link *link)
 {
     const struct link *previous = find_previous_link(links, link->name);
 
-    link->up = link->up && attachment_covers(links->deps.attachment, link->name);
+    link->up = link->up && attachment_is_interface_fenced(links->deps.attachment, link->name);
     /* What the prober has found is valid only as long as the interface stays up. */
     bool has_stayed_up = previous && previous->up && link->up;
     link->answered = !links->has_prober || (has_stayed_up && previous->answered);

@@ -42,7 +42,8 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
 
 void vip_object_make_bgp_route(const struct vip_objects_input *input, struct vip_object *ret)
 {
-    init_route_or_rule(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE, "");
+    init_route_or_rule(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE,
+                       "");
     ret->route = bgp_build_vip_route(input->table, input->vip);
     ret->route.table = input->bgp_table;
 }
@@ -57,7 +58,8 @@ static bool needs_subnet_route(const struct vip_objects_input *input)
     return !link_carries(input->link, &address->addr);
 }
 
-static void list_configured_routes(const struct vip *vip, const char *setting, vip_object_fn *callback, void *ud)
+static void list_configured_routes(const struct vip *vip, const char *setting, vip_object_fn *callback,
+                                   void *ud)
 {
     const char *rest = setting;
     struct vip_object object;
@@ -85,7 +87,8 @@ static void list_default_route(const struct vip *vip, vip_object_fn *callback, v
     callback(ud, &object);
 }
 
-static void list_bgp_route_and_blackhole_rule(const struct vip_objects_input *input, vip_object_fn *callback, void *ud)
+static void list_bgp_route_and_blackhole_rule(const struct vip_objects_input *input, vip_object_fn *callback,
+                                              void *ud)
 {
     const struct addr *addr = &input->vip->address.addr;
     struct vip_object object;

@@ -109,7 +109,7 @@ static int execute_object_request(void *arg)
  * running. In the last two cases, vip/kernel.c starts a repair as soon as the requester thread is free.
  */
 static int add_route_or_rule(struct vip_routes *routes, const struct kernel_object *object,
-                      struct kernel_reason *ret_reason)
+                             struct kernel_reason *ret_reason)
 {
     struct object_request request = {.object = *object, .is_addition = true};
     int err =
@@ -160,7 +160,7 @@ static bool has_repair_time_left(struct vip_routes *routes)
         return true;
     }
     routes->is_repairing = false;
-    timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
+    timer_start_unless_due_sooner(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     return false;
 }
 
@@ -180,7 +180,7 @@ static const char *format_owning_vip_or_subnet(const struct kernel_object *objec
 
 /* Logs why a route or rule could not be added, and reports that to the cluster. */
 static void report_route_or_rule_failure(const struct object_owner *owner, const struct kernel_object *object,
-                           const char *setting, const char *error)
+                                         const char *setting, const char *error)
 {
     const struct prefix *destination = &object->gateway.route.to;
     char name[PREFIX_TEXT_MAX];
@@ -230,7 +230,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
     uint64_t earliest_ms = entry->restored_ms + backoff_delay_ms(RESTORE_BACKOFF, entry->n_deletions);
 
     if (now_ms < earliest_ms) {
-        timer_within(&routes->repair_timer, run_repair, earliest_ms - now_ms);
+        timer_start_unless_due_sooner(&routes->repair_timer, run_repair, earliest_ms - now_ms);
         return;
     }
     struct kernel_reason reason;
@@ -249,7 +249,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
          * A retry follows soon, because the cause may be temporary: an IPv6 source address is tentative for
          * a moment, or the gateway's subnet is added with the next VIP.
          */
-        timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
+        timer_start_unless_due_sooner(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     }
     if (err == 0 && entry->is_installed) {
         /* The result 0 means that the route or rule was missing; otherwise it would be ROUTE_THERE. */
@@ -261,8 +261,8 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
 }
 
 /* Marks a route or rule as needed in this pass, and installs it if it is missing or unverified. */
-static void ensure_resolved_route_or_rule(const struct object_owner *owner, const struct kernel_object *object,
-                                  const char *setting)
+static void ensure_resolved_route_or_rule(const struct object_owner *owner,
+                                          const struct kernel_object *object, const char *setting)
 {
     struct vip_routes *routes = owner->routes;
     struct route_entry *entry = find_or_create_entry(routes, object);
@@ -407,7 +407,7 @@ static const struct link *find_vip_link(const struct vip_routes *routes, const s
 }
 
 static struct vip_objects_input make_vip_objects_input(const struct vip_routes *routes, const struct vip *vip,
-                                             const struct link *link, bool is_held)
+                                                       const struct link *link, bool is_held)
 {
     const struct host_rules *host_rules = host_get_rules(routes->deps.host);
     struct vip_objects_input input = {.table = routes->context->table,
@@ -508,7 +508,7 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     if (now_ms >= entry->delete_at_ms) {
         return false;
     }
-    timer_within(&routes->repair_timer, run_repair, entry->delete_at_ms - now_ms);
+    timer_start_unless_due_sooner(&routes->repair_timer, run_repair, entry->delete_at_ms - now_ms);
     return true;
 }
 
@@ -543,7 +543,8 @@ static void delete_routes_with_source(struct vip_routes *routes, const struct ad
 
         if (!vip_object_is_rule(cleared.kind) && addr_equal(&cleared.gateway.route.source, vip)) {
             cleared.gateway.route.source = (struct addr){0};
-            (void)delete_route_or_rule(routes, &cleared); /* After a failure the route stays, without its source. */
+            (void)delete_route_or_rule(routes,
+                                       &cleared); /* After a failure the route stays, without its source. */
             entry->is_installed = false;
         }
     }
@@ -628,7 +629,7 @@ void vip_routes_reconcile(struct vip_routes *routes)
      * Nothing is done while addresses of an earlier process await adoption: which routes they need is known
      * only once the table has caught up.
      */
-    if (context_is_stopping(context) || adopt_count(routes->deps.adopt) > 0) {
+    if (context_is_stopping(context) || adopt_count_earlier_addresses(routes->deps.adopt) > 0) {
         return;
     }
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
@@ -665,12 +666,12 @@ static void run_repair(void *ud)
 void vip_routes_schedule_repair(struct vip_routes *routes)
 {
     routes->must_verify_all = true;
-    timer_within(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
+    timer_start_unless_due_sooner(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
 }
 
 void vip_routes_schedule_address_repair(struct vip_routes *routes)
 {
-    timer_within(&routes->repair_timer, run_repair, 0);
+    timer_start_unless_due_sooner(&routes->repair_timer, run_repair, 0);
 }
 
 void vip_routes_repair(struct vip_routes *routes)
@@ -794,7 +795,7 @@ int vip_routes_open(struct vip_routes *routes)
 void vip_routes_remove_all(struct vip_routes *routes)
 {
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
-        (void)!delete_route_or_rule(routes,
-                             &entry->object); /* The next start or `vipd --clean` deletes what stays. */
+        (void)!delete_route_or_rule(
+            routes, &entry->object); /* The next start or `vipd --clean` deletes what stays. */
     }
 }

@@ -42,7 +42,8 @@ static int check_lo_program_attached(const struct balance *balance)
     if (err) {
         return err;
     }
-    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id || is_other_tcx_program_first_on_lo(balance)) {
+    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id ||
+        is_other_tcx_program_first_on_lo(balance)) {
         return fence_set_error(FENCE_ABSENT, "%s: the program of services is not there", LO_NAME);
     }
     return 0;
@@ -172,7 +173,7 @@ static int remove_all_filters(const char *dev, unsigned ifindex, enum fence_side
  * until the fence is attached again.
  */
 static int attach_as_tc_filter(const struct balance *balance, const char *dev, unsigned ifindex,
-                            enum fence_side side)
+                               enum fence_side side)
 {
     struct fence_hook hook = {0};
     struct fence_hook fence = {0};
@@ -309,7 +310,7 @@ static int check_bridge_or_bond_port_unused(const char *dev, unsigned ifindex, e
 }
 
 static int check_tcx_follows_fence(const struct balance *balance, const char *dev, unsigned ifindex,
-                              enum fence_side side)
+                                   enum fence_side side)
 {
     struct tcx_list list;
     struct fence_hook hook;
@@ -331,7 +332,7 @@ static int check_tcx_follows_fence(const struct balance *balance, const char *de
 }
 
 static int check_filter_follows_fence(const struct balance *balance, const char *dev, unsigned ifindex,
-                                 enum fence_side side)
+                                      enum fence_side side)
 {
     struct fence_hook hook, fence;
 

@@ -210,7 +210,7 @@ static void delete_flow(const struct balance *balance, const struct tuple *key, 
 }
 
 static void count_and_probe_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
-                            const struct port_info *port)
+                                      const struct port_info *port)
 {
     struct flow_tally *tally = ud;
     const struct counted_backend *backend = find_backend_by_id(tally, flow->backend);
@@ -289,7 +289,7 @@ static void append_client_usage(struct usage_list *usages, uint64_t backend, uin
 }
 
 static void charge_flow_to_client(void *ud, const struct tuple *key, const struct flow_value *flow,
-                              const struct port_info *port)
+                                  const struct port_info *port)
 {
     struct usage_list *usages = ud;
     const struct counted_backend *backend = find_backend_by_id(usages->tally, flow->backend);
@@ -345,7 +345,8 @@ static void sum_usage_by_client(struct usage_list *usages)
  * A client that uses less than an equal part leaves the rest to the others. `clients` is sorted by the
  * number of flows, the smallest first.
  */
-static int add_clients_above_fair_share(struct shadow_map *greedy, const struct client_usage *clients, size_t n)
+static int add_clients_above_fair_share(struct shadow_map *greedy, const struct client_usage *clients,
+                                        size_t n)
 {
     size_t available =
         clients->backend ? SCARCITY_THRESHOLD(NAT_PORTS_N) : SCARCITY_THRESHOLD(BALANCE_FLOWS_MAX);

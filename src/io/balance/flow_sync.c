@@ -13,7 +13,7 @@
 #include "io/balance/flow_open.h"
 
 static void translate_transit_client(const struct balance *balance, const struct tuple *key,
-                                  const struct flow_value *value, struct flow_copy *flow)
+                                     const struct flow_value *value, struct flow_copy *flow)
 {
     const struct fence_key vip = tuple_get_vip(key);
     const struct place *place = shadow_map_lookup(&balance->places, &vip);

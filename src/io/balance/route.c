@@ -78,7 +78,8 @@ uint32_t interface_read_mtu(unsigned ifindex)
 uint64_t interface_read_mac(unsigned ifindex)
 {
     struct ifreq link;
-    if (!query_interface_by_ioctl(ifindex, SIOCGIFHWADDR, &link) || link.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
+    if (!query_interface_by_ioctl(ifindex, SIOCGIFHWADDR, &link) ||
+        link.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
         return 0;
     }
     return big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE);

@@ -226,8 +226,8 @@ static void build_backend_pool(const struct balance_service *service, unsigned f
     ret->hash |= 1;
 }
 
-static int write_backend_slot_table(const struct balance *balance, unsigned table, const uint8_t slots[SLOTS_N],
-                            const struct backend_pool *pool)
+static int write_backend_slot_table(const struct balance *balance, unsigned table,
+                                    const uint8_t slots[SLOTS_N], const struct backend_pool *pool)
 {
     uint32_t keys[BALANCE_SLOT_WORDS];
     uint32_t n = BALANCE_SLOT_WORDS;
@@ -247,7 +247,8 @@ static int write_backend_slot_table(const struct balance *balance, unsigned tabl
                                      "cannot write the slots of a service");
 }
 
-static int update_backend_slot_table(struct balance *balance, const struct balance_service *service, unsigned family)
+static int update_backend_slot_table(struct balance *balance, const struct balance_service *service,
+                                     unsigned family)
 {
     struct backend_pool pool;
     uint8_t slots[SLOTS_N];
@@ -271,8 +272,8 @@ static int add_backend_pool_entries(struct balance *balance, const struct balanc
         if (!backend->takes) {
             continue;
         }
-        uint32_t index =
-            get_backend_slot_table_index(service, backend->at.addr.family) * BALANCE_POOL_MAX + backend->place;
+        uint32_t index = get_backend_slot_table_index(service, backend->at.addr.family) * BALANCE_POOL_MAX +
+                         backend->place;
         __u64 id = slots_compute_backend_id(&backend->at, service->seed);
         int err = shadow_map_add(&balance->pools, &index, &id);
         if (err) {
@@ -299,7 +300,8 @@ static bool is_valid_service(const struct balance_service *service)
     }
     for (unsigned i = 0; i < service->n_backends; i++) {
         const struct balance_backend *backend = &service->backends[i];
-        if (!is_ipv4_or_ipv6(&backend->at.addr) || backend->weight == 0 || backend->place >= BALANCE_POOL_MAX) {
+        if (!is_ipv4_or_ipv6(&backend->at.addr) || backend->weight == 0 ||
+            backend->place >= BALANCE_POOL_MAX) {
             return false;
         }
     }
@@ -431,7 +433,8 @@ bool balance_has_pending_resets(const struct balance *balance)
  * Writes three maps in the order of their references: the backends, then the pools (each service's arrays of
  * backend ids), then the slot tables, whose slots are indexes into the pools.
  */
-static int write_backends_and_slot_tables(struct balance *balance, const struct balance_service *services, size_t n)
+static int write_backends_and_slot_tables(struct balance *balance, const struct balance_service *services,
+                                          size_t n)
 {
     int err = shadow_map_write(&balance->backends);
     if (err) {

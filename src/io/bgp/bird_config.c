@@ -17,7 +17,8 @@
  */
 #define AS_PATH_PREPENDS 5
 
-static void print_kernel_protocol_block(struct buffer *file, const struct bird_config *config, unsigned family)
+static void print_kernel_protocol_block(struct buffer *file, const struct bird_config *config,
+                                        unsigned family)
 {
     buffer_print(file, "protocol kernel vips%u { ", family);
     if (config->table != 0) {

@@ -235,7 +235,7 @@ static bool clear_ifindex_of_gateway_only_hops(struct gateway *gateway)
  * interface. If the kernel rejects that, a second request lets the kernel choose the interface.
  */
 static int change_route_with_interface_fallback(const struct gateway *gateway, bool adds,
-                                         struct kernel_reason *ret_reason)
+                                                struct kernel_reason *ret_reason)
 {
     struct gateway anywhere = *gateway;
     int err = add_or_delete_route(gateway, adds, ret_reason);

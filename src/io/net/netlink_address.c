@@ -225,10 +225,9 @@ static int submit_address_batch(struct netlink *nl)
  * determines the size of the next one. Returns the number of processed items. The first slice is processed
  * even if the budget is 0.
  */
-static int process_addresses_within_time_budget(struct netlink *nl, struct netlink_item *items, int n,
-                                       uint32_t valid_s, uint32_t budget_ms,
-                                       void (*process_slice)(struct netlink *nl, struct netlink_item *items,
-                                                             int n, uint32_t valid_s))
+static int process_addresses_within_time_budget(
+    struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms,
+    void (*process_slice)(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s))
 {
     uint64_t now_ns = uv_hrtime();
     const uint64_t deadline_ns = now_ns + (uint64_t)budget_ms * NS_PER_MS;
@@ -341,7 +340,7 @@ int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t 
  * address, which makes it a separate entry.
  */
 static void append_ipv4_delete_and_readd_to_batch(struct netlink *nl, const struct mirror_address *current,
-                                            const struct mirror_address *desired, uint32_t valid_s)
+                                                  const struct mirror_address *desired, uint32_t valid_s)
 {
     /* The placeholder's peer is the IPv4 dummy address of RFC 7600. */
     static const struct addr PLACEHOLDER_PEER = {.family = 4, .bytes = {192, 0, 0, 8}};
@@ -569,7 +568,8 @@ int netlink_address_del(struct netlink *nl, const struct addr *addr)
 /* Submits a batch of deletions, and calls `cb`, if it is not NULL, for each deleted address. Returns 0 or the
  * first -errno. */
 static int submit_deletions_and_report_each(struct netlink *nl,
-                              void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud)
+                                            void (*cb)(void *ud, const struct addr *addr, const char *dev),
+                                            void *ud)
 {
     int n_sent = nl->submission.n;
     int err = submit_address_batch(nl);

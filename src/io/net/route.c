@@ -62,7 +62,8 @@ int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *c
     if (nla_put_u32(request, RTA_TABLE, table) < 0) {
         return -ENOMEM;
     }
-    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTE_DUMP_MESSAGES_MAX, pass_next_hops_to_callback, &reader);
+    return nlsock_dump_family(request, mark != 0 ? 0 : ROUTE_DUMP_MESSAGES_MAX, pass_next_hops_to_callback,
+                              &reader);
 }
 
 /* Returns whether the route is a default route of the host itself, and not one that vipd added for a VIP. */

@@ -237,7 +237,8 @@ bool conn_is_duplicate(const struct conn *conn, const struct hello *hello)
  * If both hosts have the same address, their kernels reset each other's connections. So a peer without a
  * connection also counts as running if it was recently seen by other means.
  */
-static const struct peer *find_running_original_of_cloned_node(const struct conn *conn, const struct hello *hello)
+static const struct peer *find_running_original_of_cloned_node(const struct conn *conn,
+                                                               const struct hello *hello)
 {
     const struct peers *peers = conn->peers;
     const struct peer *peer = peers_find(peers, hello->from);

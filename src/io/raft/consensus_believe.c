@@ -87,7 +87,7 @@ static bool is_term_or_index_implausibly_high(const struct consensus *c, const s
  * result was sent before that acknowledgement, and is outdated.
  */
 static bool is_outdated_append_rejection(const struct consensus *c, uint64_t from,
-                                  const struct raft_append_entries_result *result)
+                                         const struct raft_append_entries_result *result)
 {
     raft_index match = 0;
 

@@ -130,7 +130,8 @@ _Static_assert((int)RAFT_COMMAND == (int)CONSENSUS_COMMAND && (int)RAFT_BARRIER 
                "entry types are the library's");
 _Static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership and the guards were read at this version");
 
-static int add_entries_to_disk_job(struct consensus *c, struct consensus_work *work, uint64_t first, unsigned n)
+static int add_entries_to_disk_job(struct consensus *c, struct consensus_work *work, uint64_t first,
+                                   unsigned n)
 {
     work->entries = calloc(n, sizeof *work->entries);
     work->blobs = calloc(n, sizeof *work->blobs);

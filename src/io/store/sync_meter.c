@@ -49,7 +49,7 @@ uint32_t sync_meter_get_sync_ms(const struct sync_meter *meter)
     return shortest_ms;
 }
 
-bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms)
+bool sync_meter_is_test_write_due(const struct sync_meter *meter, uint64_t now_ms)
 {
     uint32_t sync_ms = sync_meter_get_sync_ms(meter);
 

@@ -30,6 +30,6 @@ void sync_meter_record(struct sync_meter *meter, uint64_t took_us, int error, ui
 uint32_t sync_meter_get_sync_ms(const struct sync_meter *meter);
 
 /* Returns whether it is time for a test write. */
-bool sync_meter_is_due(const struct sync_meter *meter, uint64_t now_ms);
+bool sync_meter_is_test_write_due(const struct sync_meter *meter, uint64_t now_ms);
 
 #endif

@@ -77,7 +77,7 @@ static void work_without_jobs(struct store_thread *thread)
     thread->idle_work_since_ms = now_us() / 1000;
     if (thread->status == 0 && store_has_deferred(thread->store)) {
         thread->status = write_group(thread, NULL, 0);
-    } else if (thread->scans && sync_meter_is_due(&thread->meter, now_us() / 1000)) {
+    } else if (thread->scans && sync_meter_is_test_write_due(&thread->meter, now_us() / 1000)) {
         test_disk(thread);
     }
     if (thread->scans) {
