@@ -8,7 +8,7 @@ from cluster import Cluster, run, wait_until
 WAIT_S = 20
 # With these heartbeat and lease times, a lease lasts longer than a test needs from the restart to its last
 # assertion.
-LONG_LEASE = "{interval: 100ms, suspect: 9s, promise: 10s, margin: 50ms, election: 3s}"
+LONG_LEASE = "{interval: 100ms, suspect: 9s, promise: 10s, margin: 50ms, election: 10s}"
 DROP_DATAGRAMS = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nmeta l4proto udp drop\n}\n}\n"
 
 
