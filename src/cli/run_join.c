@@ -17,8 +17,9 @@
 #include "cli/host.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
-#define FIREWALL_HINT_DELAY_MS 3000 /* vipctl prints a hint about firewalls if the node is not up by then.   \
-                                     */
+#define FIREWALL_HINT_DELAY_MS                                                                               \
+    3000 /* vipctl prints a hint about firewalls if the node is not up by then.                              \
+          */
 /* time to wait until the cluster has promoted enough nodes to have three voters */
 #define PROMOTION_TIMEOUT_MS 15000
 #define STATUS_REQUEST_TIMEOUT_MS 1000
@@ -330,9 +331,11 @@ static void print_join_result(struct cli *cli, const struct host *host, const st
         has_option(cli, "witness") ? "witness" : progress->role, progress->n_nodes, plural(progress->n_nodes),
         progress->n_voters, progress->n_voters == 1 ? "s" : "");
     if (progress->n_nodes == 2) {
-        say(cli, "With two nodes, VIPs still depend on one of them: neither is a majority without the other. "
-                 "Join a third host; one that\n"
-                 "only votes will do (a witness): add --witness to the line of vipctl invite\n");
+        say(cli,
+            "With two nodes, you can drain and reboot them in turn, but a crash of the voter takes all VIPs "
+            "down.\n"
+            "For failover, join a third host. One that only votes will do (a witness): add --witness to the\n"
+            "line of vipctl invite.\n");
     }
 }
 

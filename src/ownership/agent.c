@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
 #define RETRY (200 * MS)
 #define SHUTDOWN_MAX (12000 * MS) /* for giving VIPs away; the unit's TimeoutStopSec leaves room for hooks and the rest after it */
@@ -387,6 +388,12 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
     if ((owns || led || core->agent.n_present > 0) && quorum && now < core->agent.shutdown_by) {
         core->agent.idle_since = now;
         core_deadline(actions, core->agent.shutdown_by);
+        return;
+    }
+    time_ns vote_deadline = core->agent.shutdown_since + SHUTDOWN_MAX;
+    if (quorum && now < vote_deadline && departure_is_pending(core, core->slot, now)) {
+        core->agent.idle_since = now;
+        core_deadline(actions, vote_deadline);
         return;
     }
     /* `released` is told twice, so that one lost datagram costs the new owner nothing */

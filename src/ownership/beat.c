@@ -1,6 +1,7 @@
 /* Heartbeats: when the next one goes out, to whom, and what it says. */
 
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
 static void send_time_noted(struct core *core, time_ns now)
 {
@@ -157,6 +158,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
     core->hearing[core->slot].last = beat;
     uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_get_previous_owners(core);
+    to |= departure_get_acking_standbys(core);
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
 #define PLANNED_AT_ONCE 32768 /* VIPs times nodes: the planner takes a few hundred nanoseconds for each, and leases wait */
@@ -53,6 +54,9 @@ static bool name_missing_voter(const struct core *core, int node, time_ns now, c
 static bool unsafe_voter(const struct core *core, int node, time_ns now, char ret_why[192])
 {
     if (!in_set(core->table->voters, node) || standing_find_survivors(core, 1ull << node, now).has_quorum) {
+        return false;
+    }
+    if (departure_can_hand_over_vote(core, node, now)) {
         return false;
     }
     int n = __builtin_popcountll(core->table->voters);

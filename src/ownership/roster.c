@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
 /* How dispensable a voter is. */
 enum weakness
@@ -187,7 +188,7 @@ static int heir(const struct core *core, time_ns now)
 
 static bool promote(struct core *core, int node, time_ns now, struct actions *actions)
 {
-    if (tolerance(core, core->table->voters | 1ull << node, now) < 0) {
+    if (tolerance(core, core->table->voters | 1ull << node, now) < 0 || departure_awaits_acks_of(core, node, now)) {
         return false;
     }
     configure(core, node, CONFIGURE_VOTER, now, actions);
@@ -251,6 +252,21 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     }
     if (weak >= WEAK_UNWANTED) {
         return demote(core, down, now, actions);
+    }
+    return false;
+}
+
+static bool change_voters_for_departure(struct core *core, time_ns now, struct actions *actions)
+{
+    struct departure_step step = departure_get_next_step(core, now);
+
+    switch (step.change) {
+    case DEPARTURE_PROMOTE:
+        return promote(core, step.node, now, actions);
+    case DEPARTURE_DEMOTE:
+        return demote(core, step.node, now, actions);
+    case DEPARTURE_NO_CHANGE:
+        break;
     }
     return false;
 }
@@ -336,8 +352,11 @@ bool roster_step(struct core *core, time_ns now, struct actions *actions)
         core_deadline(actions, at);
         return false;
     }
-    if ((all_have_applied(core) || !RULE(L5_APPLIED)) && change_voters(core, now, actions)) {
-        return true;
+    if (all_have_applied(core) || !RULE(L5_APPLIED)) {
+        /* A standby that can take a departing voter's place is promoted first, so that as few votes as possible are given up. */
+        if (change_voters(core, now, actions) || change_voters_for_departure(core, now, actions)) {
+            return true;
+        }
     }
     return change_members(core, now, actions);
 }

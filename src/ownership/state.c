@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
 #include "table/track.h"
 #include "table/vmac.h"
@@ -360,6 +361,9 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now)
 {
     char why[192];
     if (node != SLOT_NONE) {
+        if (departure_is_pending(core, node, now)) {
+            return false;
+        }
         /* what a cleared node owns on paper, because no other one can hold it, it does not hold */
         return (core->table->nodes[node].status == NODE_CLEARED || !node_owns(core, node)) && !coming_from(core, node, now) &&
                !(core->table->nodes[node].draining && core->slot == node && core_is_leader(core));

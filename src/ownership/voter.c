@@ -3,17 +3,29 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/departure.h"
 
-/* V2: caught up since its start; V1: by its own table a voter; and its clock can keep a promise. */
+/* V2: it has caught up since its start, and its clock can keep a promise. */
+static bool can_promise(const struct core *core)
+{
+    return (core->caught_up || !RULE(V2_CATCH)) && !slew_unfit(core);
+}
+
+/* V1: it is a voter by its own table. */
 static bool armed(const struct core *core)
 {
-    return (core->caught_up || !RULE(V2_CATCH)) && in_set(core->table->voters, core->slot) && !slew_unfit(core);
+    return can_promise(core) && in_set(core->table->voters, core->slot);
+}
+
+static bool acks_heartbeats(const struct core *core)
+{
+    return in_set(core->table->voters | departure_get_acking_standbys(core), core->slot);
 }
 
 time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
 {
     const struct node *n = &core->table->nodes[node];
-    if (!armed(core) || !n->used || (RULE(V1_ADMIT) && n->status != NODE_ADMITTED) || (RULE(V1_GEN) && n->gen != gen)) {
+    if (!can_promise(core) || !acks_heartbeats(core) || !n->used || (RULE(V1_ADMIT) && n->status != NODE_ADMITTED) || (RULE(V1_GEN) && n->gen != gen)) {
         return 0;
     }
     time_ns promise = pace_get_promise_length(core, node, now), until = now + promise;
@@ -135,7 +147,7 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
 {
     time_ns interval = core_interval(core);
     const struct answer *answer = &core->answer;
-    return answer->acked && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
+    return core->voted && answer->acked && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
            !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
@@ -154,7 +166,7 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     if (heartbeat->ack.seq != 0 && in_set(core->table->voters, node)) {
         lease_ack(core, node, &heartbeat->ack, now);
     }
-    if (!in_set(core->table->voters, core->slot)) {
+    if (!acks_heartbeats(core)) {
         return;
     }
     if (heartbeat->returns) {

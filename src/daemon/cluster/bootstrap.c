@@ -184,6 +184,7 @@ static void describe_missing_quorum(const struct bootstrap *bootstrap, struct bu
     const struct peers *peers = members_peers(bootstrap->deps.members);
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     unsigned n_servers = 0, n_voters = 0, n_reached = 0;
+    const char *missing = NULL;
 
     if (consensus != NULL && peers != NULL) {
         n_servers = MIN(consensus_servers(consensus, servers, LENGTH(servers)), (unsigned)LENGTH(servers));
@@ -195,6 +196,8 @@ static void describe_missing_quorum(const struct bootstrap *bootstrap, struct bu
         n_voters++;
         if (server->id == bootstrap->context->self || peers_is_connected(peers, server->id)) {
             n_reached++;
+        } else {
+            missing = server->address;
         }
     }
     unsigned n_needed = n_voters / 2 + 1;
@@ -202,8 +205,9 @@ static void describe_missing_quorum(const struct bootstrap *bootstrap, struct bu
         buffer_append(text, "this node has no quorum yet: it waits for a leader, and knows nothing of the VIPs until there is one");
         return;
     }
-    buffer_print(text, "this node has no quorum: it reaches %u of %u voters, and needs %u; all VIPs may be down. Start the voters that are down, "
-                 "or repair the network; if they are lost for good: docs/recovery.md", n_reached, n_voters, n_needed);
+    buffer_print(text, "this node has no quorum: it reaches %u of %u voters, and needs %u (not reached: %s%s); all VIPs may be down. "
+                 "Start the voters that are down, or repair the network; if they are lost for good: docs/recovery.md",
+                 n_reached, n_voters, n_needed, missing, n_voters - n_reached > 1 ? " and others" : "");
 }
 
 const char *bootstrap_describe_wait(const struct bootstrap *bootstrap, char *ret, size_t size)

@@ -17,8 +17,9 @@
  * arrives sooner, unless thousands of VIPs do not reply.
  */
 #define DROPPED_REPLY_VALID_TICKS 150
-#define CLEAR_REPEATS 3 /* How many times the end of a fault is reported, because heartbeats can get lost.   \
-                         */
+#define CLEAR_REPEATS                                                                                        \
+    3 /* How many times the end of a fault is reported, because heartbeats can get lost.                     \
+       */
 #define CACHED_SUBNETS_PER_LINK 4
 #define ROUTED_VIPS_PER_TICK 8 /* Routers limit the rate of their own replies. */
 /*

@@ -1,0 +1,133 @@
+"""Tests that the voters follow planned stops: a pair is maintained in turn, and the last of three nodes keeps the VIPs."""
+
+import pytest
+
+from cluster import DONE, UNSAFE, Cluster, wait_until
+
+WAIT_S = 30
+PROFILE = "wan"  # A failover with this timing takes over a second, so the tests can tell a planned move from it.
+PLANNED_MOVE_MAX_MS = 800
+
+
+def get_voters(node):
+    return {row["name"] for row in node.rows("node", "list") if row["role"] == "voter"}
+
+
+def start_pair(cluster, founders):
+    """Starts two nodes. With one founder, the second node joins, as after `vipctl init` and `vipctl join`."""
+    a, b = cluster
+    if founders == 1:
+        cluster.start("a").wait_formed()
+        a.vipctl("node", "add", "b", b.endpoint)
+        b.extra["join"] = f'["{a.endpoint}"]'
+        b.write_config()
+        b.start()
+    else:
+        cluster.start()
+    cluster.wait_formed()
+    return a, b
+
+
+def assert_only_planned_moves(holders, witness, vip):
+    assert [node.name for node in holders if "lease-lost" in node.log_text()] == []
+    witness.assert_single()
+    assert witness.of(vip).outage_ms() < PLANNED_MOVE_MAX_MS
+
+
+@pytest.mark.parametrize("founders", [1, 2])
+@pytest.mark.parametrize("drains", [True, False], ids=["drain and power off", "stop"])
+def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains):
+    with Cluster(2, profile=PROFILE, founders=founders) as cluster:
+        a, b = start_pair(cluster, founders)
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        with cluster.witness(vip) as witness:
+            cluster.wait_served(witness, vip)
+            for going, staying in ((a, b), (b, a)):
+                if drains:
+                    going.vipctl("drain", going.name, "--wait")
+                    going.kill()
+                else:
+                    assert going.terminate() == 0
+                assert get_voters(staying) == {staying.name}
+                cluster.wait_fenced(going, staying)
+                assert cluster.wait_served(witness, vip) is staying
+                going.start()
+                staying.vipctl("undrain", going.name)
+                cluster.wait_formed()
+            assert_only_planned_moves(cluster, witness, vip)
+
+
+def test_rolling_maintenance_of_a_pair():
+    with Cluster(2, profile=PROFILE, founders=1) as cluster:
+        a, b = start_pair(cluster, 1)
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        with cluster.witness(vip) as witness:
+            cluster.wait_served(witness, vip)
+            done = a.vipctl_raw("maintenance", "run", "--settle", "100ms", "--", "true")
+            assert done.returncode == DONE, done.stdout + done.stderr
+            cluster.wait_served(witness, vip)
+            assert_only_planned_moves(cluster, witness, vip)
+
+        voter, standby = (a, b) if get_voters(a) == {"a"} else (b, a)
+        standby.kill()
+        cluster.wait_fenced(standby, voter)
+        refused = voter.vipctl_raw("maintenance", "run", "--nodes", voter.name, "--", "true")
+        assert refused.returncode == UNSAFE and f"{voter.name} is the only voter" in refused.stderr
+
+
+@pytest.mark.parametrize("first_crashes", [False, True], ids=["two stops", "a crash and a stop"])
+@pytest.mark.parametrize("leader_stays", [False, True], ids=["the leader stops", "the leader stays"])
+def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
+    with Cluster(3, profile=PROFILE) as cluster:
+        cluster.start().wait_formed()
+        leader = cluster.leader()
+        first, follower = (node for node in cluster if node is not leader)
+        second, last = (follower, leader) if leader_stays else (leader, follower)
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        cluster.move(vip, second)
+        with cluster.witness(vip) as witness:
+            cluster.wait_served(witness, vip)
+            if first_crashes:
+                first.kill()
+            else:
+                assert first.terminate() == 0
+            cluster.wait_fenced(first, last)
+            assert len(get_voters(last)) == 3
+
+            assert second.terminate() == 0
+            assert get_voters(last) == {last.name}
+            cluster.wait_fenced(second, last)
+            assert cluster.wait_served(witness, vip) is last
+
+            cluster.start(first.name, second.name).wait_formed()
+            wait_until(lambda: len(get_voters(last)) == 3, WAIT_S, "all three vote again")
+            cluster.wait_served(witness, vip)
+            assert_only_planned_moves([last], witness, vip)
+
+
+def test_node_that_starts_before_the_last_voter_names_it():
+    with Cluster(2, profile=PROFILE) as cluster:
+        a, b = start_pair(cluster, 2)
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        assert a.terminate() == 0
+        assert b.terminate() == 0
+
+        a.start()
+        wait_until(lambda: "it reaches 0 of 1 voters" in " ".join(a.vipctl_raw("status").stdout.split()), WAIT_S, "a says what it lacks")
+        said = " ".join(a.vipctl_raw("status").stdout.split())
+        assert "If b is down" in said or "not reached: b" in said, said
+
+        b.start()
+        cluster.wait_formed().wait_held(vip)
+
+
+def test_voter_that_was_promoted_by_hand_keeps_its_vote():
+    with Cluster(2, profile=PROFILE, founders=1) as cluster:
+        a, b = start_pair(cluster, 1)
+        a.vipctl("node", "promote", "a")
+        assert a.terminate() == 0
+        assert get_voters(b) == {"a"}
