@@ -50,7 +50,7 @@ static struct admission_self collect_own_admission_state(const struct admission 
 {
     const struct context *context = admission->context;
     const struct replica *replica = fsm_replica(admission->deps.fsm);
-    bool has_leader = context_find_node(context, raft_node_leader(admission->deps.raft)) != NULL;
+    bool has_leader = table_node_by_id(context->table, raft_node_leader(admission->deps.raft)) != SLOT_NONE;
 
     return (struct admission_self){
         .table = context->table,
