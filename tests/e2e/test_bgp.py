@@ -194,7 +194,8 @@ def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
         fabric[owner].cont()
     say(f"{gap:.0f} ms")
     fabric.wait_formed()
-    wait_until(lambda: routes_select_long_as_path(fabric, VIP) == [True], 30, "the path is long again: the next failure needs a shorter one")
+    wait_until(lambda: routes_select_long_as_path(fabric, VIP) == [True], 30,
+               "the path is long again: the next failure needs a shorter one")
 
 
 def test_daemon_restart_does_not_move_a_bgp_vip(fabric):

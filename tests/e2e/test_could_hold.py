@@ -80,7 +80,8 @@ def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     node.start()
     cluster.wait_formed()
     assert vip_stays_off_node_a(cluster, 5)
-    wait_until(lambda: get_placement_explanation_for_node_a(cluster) == "nobody in its subnet answers that node", WAIT_S, "it is known that nobody answers it")
+    wait_until(lambda: get_placement_explanation_for_node_a(cluster) == "nobody in its subnet answers that node", WAIT_S,
+               "it is known that nobody answers it")
     refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
     assert refused.returncode == UNSAFE, refused
     assert cluster.owner(WEB, cluster["b"]) is not node
@@ -220,7 +221,8 @@ def test_vip_leaves_a_switch_port_that_filters_it(cluster):
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "barred", "--prefer", "a=100", "--wait")
         assert cluster.owner("barred") is node
-        wait_until(make_status_warning_predicate(cluster, "passes the own address of a on eth0, and not the VIP"), WAIT_S, "status names the cause")
+        wait_until(make_status_warning_predicate(cluster, "passes the own address of a on eth0, and not the VIP"), WAIT_S,
+                   "status names the cause")
         wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), WAIT_S, "it is reached on another node")
         assert not make_status_warning_predicate(cluster, "a is not reached")()
     finally:

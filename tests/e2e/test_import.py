@@ -204,7 +204,8 @@ def compare_failover_with_keepalived(configs, vips, faults, say):
                     pair.set_service_or_link_up(*faults[step - 1])
                     wait_until(lambda: health_check_reports_service_state(cluster, *faults[step - 1]), 15, "the checks know")
                 try:
-                    wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted), 15, "the same places", every=0.1)
+                    wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted), 15,
+                               "the same places", every=0.1)
                 except AssertionError:
                     raise AssertionError(
                         f"{faults[:step]}: keepalived {wanted}, here {pair.find_address_holders()}\n{document.read_text()}"

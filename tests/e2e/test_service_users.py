@@ -130,10 +130,12 @@ def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
         assert explain_service_for_client(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
     owner = running_cluster.owner("web")
     # In `explain service`, a loopback client address stands for processes on the VIP's owner.
-    assert explain_service_for_client("127.0.0.1:40001")["backend"] == explain_service_for_client(f"{owner.ip4}:40001")["backend"] is not None
+    backend_for_loopback = explain_service_for_client("127.0.0.1:40001")["backend"]
+    assert backend_for_loopback == explain_service_for_client(f"{owner.ip4}:40001")["backend"] is not None
     assert explain_service_for_client("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
     node.vipctl("vip", "disable", "web", "--wait")
-    assert (explain_service_for_client("10.77.0.199:40001")["why"], explain_service_for_client("10.77.0.199:40001")["backend"]) == ("no node holds its VIP", None)
+    unserved = explain_service_for_client("10.77.0.199:40001")
+    assert (unserved["why"], unserved["backend"]) == ("no node holds its VIP", None)
     assert "nobody holds web" in node.vipctl_raw("service", "list", "-o", "table").stdout
     node.vipctl("vip", "enable", "web", "--wait")
 

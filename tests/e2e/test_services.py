@@ -271,7 +271,8 @@ def test_flapping_and_resetting_backends_are_handled(say):
             pool.start(201)
             if turn < 2:
                 wait_until(lambda: get_backend_states(a)["201"] == "up", 10, "it is up")
-        wait_until(lambda: "it passes again, but" in get_reason_for_first_backend_state(), 4, "the third failure within a minute counts for longer")
+        wait_until(lambda: "it passes again, but" in get_reason_for_first_backend_state(), 4,
+                   "the third failure within a minute counts for longer")
         run("ip", "netns", "exec", cluster.watcher, *build_curl_command())
         wait_until(lambda: get_backend_states(a)["201"] == "up", 15, "that is over")
 
