@@ -66,7 +66,7 @@ static uint64_t find_staying_nodes(const struct core *core, int departing, time_
 static bool has_node_that_may_hold_vips(const struct core *core, uint64_t nodes)
 {
     FOR_BITS(slot, nodes) {
-        if (!core->table->nodes[slot].witness) {
+        if (!core->table->nodes[slot].witness && !core->table->nodes[slot].draining) {
             return true;
         }
     }
@@ -133,14 +133,31 @@ static struct departure_step plan_step(const struct core *core, int departing, t
                                                                  : NO_STEP;
 }
 
+/* A voter that has just exited still counts as heard for a while, and a change that needs its ack could never
+ * commit. A voter that has applied the latest change of the table knows of the departure, and waits for it.
+ */
+static bool have_other_voters_applied_table(const struct core *core, int changed_node, time_ns now)
+{
+    FOR_BITS(voter, core->table->voters) {
+        if (voter != core->slot && voter != changed_node && is_heard(core, voter, now) &&
+            core->hearing[voter].applied < core->table->changed) {
+            return false;
+        }
+    }
+    return true;
+}
+
 struct departure_step departure_get_next_step(const struct core *core, time_ns now)
 {
     FOR_BITS(voter, core->table->voters) {
-        if (!is_departing(core, voter, now)) {
+        const struct node *member = &core->table->nodes[voter];
+        bool is_in_table =
+            member->leaving || member->draining; /* The leader knows of its own stop earlier. */
+        if (!is_in_table || !is_departing(core, voter, now)) {
             continue;
         }
         struct departure_step step = plan_step(core, voter, now);
-        if (step.change != DEPARTURE_NO_CHANGE) {
+        if (step.change != DEPARTURE_NO_CHANGE && have_other_voters_applied_table(core, step.node, now)) {
             return step;
         }
     }

@@ -61,7 +61,10 @@ static int fittest(const struct core *core, int without, time_ns now, int *ret_n
             continue;
         }
         ++*ret_n;
-        if (best == SLOT_NONE ||
+        if (best != SLOT_NONE && departure_awaits_acks_of(core, i, now)) {
+            continue;
+        }
+        if (best == SLOT_NONE || departure_awaits_acks_of(core, best, now) ||
             (core->table->nodes[i].wish == WISH_VOTER && core->table->nodes[best].wish != WISH_VOTER)) {
             best = i;
         }

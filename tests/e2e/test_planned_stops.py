@@ -83,7 +83,7 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
     with Cluster(3, profile=PROFILE) as cluster:
         cluster.start().wait_formed()
         leader = cluster.leader()
-        first, follower = (node for node in cluster if node is not leader)
+        follower, first = (node for node in cluster if node is not leader)
         second, last = (follower, leader) if leader_stays else (leader, follower)
         vip = cluster.vip4(0)
         cluster.add_vip(vip)
@@ -92,9 +92,9 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays):
             cluster.wait_served(witness, vip)
             if first_crashes:
                 first.kill()
+                cluster.wait_fenced(first, last)
             else:
-                assert first.terminate() == 0
-            cluster.wait_fenced(first, last)
+                assert first.terminate() == 0  # The second stop follows while this node still counts as heard.
             assert len(get_voters(last)) == 3
 
             assert second.terminate() == 0
