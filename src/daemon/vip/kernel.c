@@ -30,6 +30,7 @@ struct kernel
     bool taken_away;  /* an address that this node may hold was removed */
     bool left_behind; /* the node ends and leaves addresses in the kernel: they could not be removed, or the next run takes them over */
     bool keeps_earlier_fence; /* The table has caught up, but the earlier run's fence stays until this run has a lease. */
+    uint64_t voters_index_at_catch_up;
     struct timer replace_timer;
     struct intruder intruder;
 };
@@ -258,6 +259,9 @@ void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms)
 
 void kernel_table_changed(struct kernel *kernel)
 {
+    if (kernel->context->table->voters_index != kernel->voters_index_at_catch_up) {
+        kernel_replace_earlier_fence(kernel); /* The earlier lease rests on the earlier voters (N1). */
+    }
     if (kernel->fenced_changed == kernel->context->table->changed) {
         return;
     }
@@ -330,6 +334,7 @@ void kernel_caught_up(struct kernel *kernel)
      * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
     if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_is_earlier_fence_on_all_links()) {
         kernel->keeps_earlier_fence = true;
+        kernel->voters_index_at_catch_up = kernel->context->table->voters_index;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
     } else {
         attachment_begin(kernel->deps.attachment);
