@@ -84,6 +84,11 @@ static void list_if_present(struct earlier_node *node, const struct earlier_file
 int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_node *ret)
 {
     *ret = (struct earlier_node){.host = host, .data_fd = -1, .lock_fd = -1};
+    if (has_option(cli, "config") != has_option(cli, "data")) {
+        return complain(
+            cli, VIPD_USAGE, "give both, or neither",
+            "with only one of --config and --data, the files of two different nodes could be deleted");
+    }
     if (is_daemon_listening(host)) {
         return refuse_running_daemon(cli, host);
     }

@@ -179,7 +179,7 @@ bool host_find_installed_file(const struct host *host, const char *name, char re
  * (`vipd --join --data`) leaves "credential" and "voters" behind, and a new file system has "lost+found". */
 static bool is_node_data_file(const char *name)
 {
-    static const char *const HARMLESS_NAMES[] = {".", "..", "credential", "voters", "lost+found"};
+    static const char *const HARMLESS_NAMES[] = {".", "..", "credential", "voters", "joining", "lost+found"};
 
     FOR_ALL(harmless, HARMLESS_NAMES) {
         if (streq(name, *harmless)) {

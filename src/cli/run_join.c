@@ -424,6 +424,9 @@ static int join_cluster(struct cli *cli, const char *token)
     }
     if (cli->options.dry_run) {
         host_print_dry_run(cli, &host, NULL);
+        if (has_option(cli, "replace") && !is_json(cli)) {
+            say(cli, "--replace would delete the files that vipctl reset --dry-run lists.\n");
+        }
         return 0;
     }
     if (has_option(cli, "replace")) {

@@ -6,7 +6,7 @@ import pty
 import signal
 import subprocess
 
-from cluster import CONFLICT, DONE, FAILED, UNSAFE, VIPCTL, VIPD, run, wait_until
+from cluster import CONFLICT, DONE, FAILED, UNSAFE, USAGE, VIPCTL, VIPD, run, wait_until
 from test_init import Hosts
 
 WAIT_S = 30
@@ -99,6 +99,9 @@ def test_reset_deletes_the_files_of_vipd_and_no_others(tmp_path):
         a.control.unlink()  # Now only the lock of the data directory shows the daemon.
         assert "vipd is running" in reset(a, code=UNSAFE)["error"]
         kill_daemon(hosts, a)
+
+        half = run(VIPCTL, "reset", "--dry-run", "--config", a.config, "-s", a.control, check=False)
+        assert half.returncode == USAGE and "give both" in half.stderr
 
         files = read_node_files(a)
         listed = reset(a, "--dry-run")
