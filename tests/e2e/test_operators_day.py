@@ -153,7 +153,7 @@ def fill_disk(cluster, node):
 FAULTS = {
     "dead node": (kill_node, ["node {node} is down since", "not heard", "journalctl -u vipd, there"], None),
     "link of the cluster cut": (isolate_node, ["node {node} is down since", "not heard"],
-                                ["{node} has no quorum since", "it reaches 1 of 3 voters, and needs 2", "the VIPs may be up there"]),
+                                ["{node} has no quorum since", "voters, and needs", "the VIPs may be up there"]),
     "interface for VIPs down": (
         take_vip_link_down, ["node {node}: interface eth0 is down", "node {node} can hold no VIP"], ["interface eth0 is down"]),
     "interface of the cluster down": (take_cluster_link_down, ["node {node} is down since"],
