@@ -56,12 +56,14 @@ export -f started
 
 # start PLACE NAME COMMAND...: runs it in the namespace of a place, in a process group of its own, until it is stopped.
 start() {
-    local place=$1 name=$2 file=$folder/pids/$1/$2
+    local place=$1 name=$2 file=$folder/pids/$1/$2 since
     shift 2
-    # it notes itself who it is, too: a signal may end this shell before it can
+    rm -f "$file"
+    # The process records its id as well, because a signal may end this shell first. Both append, so neither erases the other's line.
     # shellcheck disable=SC2016
-    setsid bash -c 'echo "$$ $(started $$)" >"$0" && exec "$@"' "$file" ip netns exec "$tag-$place" "$@" </dev/null >>"$folder/$place/$name.log" 2>&1 &
-    echo "$! $(started $!)" >"$file"
+    setsid bash -c 'echo "$$ $(started $$)" >>"$0" && exec "$@"' "$file" ip netns exec "$tag-$place" "$@" </dev/null >>"$folder/$place/$name.log" 2>&1 &
+    since=$(started $!)
+    [ -z "$since" ] || echo "$! $since" >>"$file"
 }
 
 # end_process FILE SIGNAL: sends it to what the file tells of, if that still is the same process, and waits for its end.
