@@ -132,7 +132,6 @@ static const char *format_probe_result(enum reach verdict)
     case REACH_UNKNOWN:
         return "unknown";
     case REACH_ANSWERED:
-        return "replies";
     case REACH_ANSWERED_FAR:
         return "replies";
     case REACH_SILENT:
