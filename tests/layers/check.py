@@ -97,7 +97,7 @@ IMPURE = re.compile(
 LIBC_PURE = {
     "memcpy", "memset", "memcmp", "memmove", "memchr", "memrchr", "memmem",
     "strlen", "strnlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strspn", "strcspn", "strcpy", "strncpy", "stpcpy",
-    "explicit_bzero",
+    "explicit_bzero", "strpbrk", "strchrnul",
     "strcasecmp", "strncasecmp", "snprintf", "vsnprintf", "strerrordesc_np", "qsort", "bsearch", "abort",
     "__ctype_b_loc", "__ctype_tolower_loc", "tolower", "toupper", "strtoul", "strtoull", "strtol", "strtoll",
     "inet_pton", "inet_ntop", "htonl", "htons", "ntohl", "ntohs", "__assert_fail",
@@ -278,7 +278,7 @@ def symbol_problems(build):
 
 
 # Constant tables that are computed when they are first needed, instead of a megabyte in each program's file.
-COMPUTED = {"placement": {"lots", "minus_log2", "dealt"}}
+COMPUTED = {"placement": {"tickets", "minus_log2", "tables_are_ready"}}
 
 
 def global_problems(build):
