@@ -246,4 +246,10 @@ bool upgrade_propose_format(struct core *core, time_ns now, struct actions *acti
 void election_step(struct core *core, time_ns now, struct actions *actions);
 void election_reached(struct core *core, const struct event *event); /* a new connection to a node */
 
+/* Returns whether `node` is this node, or has sent a heartbeat recently. */
+static inline bool core_hears_node(const struct core *core, int node, time_ns now)
+{
+    return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
+}
+
 #endif

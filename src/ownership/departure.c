@@ -28,14 +28,9 @@ static bool is_stopping(const struct core *core, int node)
     return member->leaving && member->leaving_run == core->hearing[node].last.run;
 }
 
-static bool is_heard(const struct core *core, int node, time_ns now)
-{
-    return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
-}
-
 static bool is_departing(const struct core *core, int node, time_ns now)
 {
-    if (!is_heard(core, node, now)) {
+    if (!core_hears_node(core, node, now)) {
         return false;
     }
     if (is_stopping(core, node)) {
@@ -53,7 +48,7 @@ static uint64_t find_staying_nodes(const struct core *core, int departing, time_
         if (slot == departing || member->status != NODE_ADMITTED || member->removing) {
             continue;
         }
-        if (!is_heard(core, slot, now) || is_departing(core, slot, now)) {
+        if (!core_hears_node(core, slot, now) || is_departing(core, slot, now)) {
             continue;
         }
         if (standing_get_impairments(core, slot, now).as_voter == IMPAIRMENT_NONE) {
@@ -90,7 +85,7 @@ static struct departure_step demote_voter(const struct core *core, int departing
     int chosen = departing;
 
     FOR_BITS(voter, core->table->voters) {
-        if (!is_heard(core, voter, now) && core->table->nodes[voter].wish != WISH_VOTER) {
+        if (!core_hears_node(core, voter, now) && core->table->nodes[voter].wish != WISH_VOTER) {
             chosen = voter;
         }
     }
@@ -103,7 +98,8 @@ static bool can_shrink_to_majority(const struct core *core, int departing, uint6
     uint64_t remaining = 0;
 
     FOR_BITS(voter, core->table->voters) {
-        bool goes = voter == departing || !is_heard(core, voter, now) || is_departing(core, voter, now);
+        bool goes =
+            voter == departing || !core_hears_node(core, voter, now) || is_departing(core, voter, now);
         if (!goes || core->table->nodes[voter].wish == WISH_VOTER) {
             remaining |= 1ull << voter;
         }
@@ -139,7 +135,7 @@ static struct departure_step plan_step(const struct core *core, int departing, t
 static bool have_other_voters_applied_table(const struct core *core, int changed_node, time_ns now)
 {
     FOR_BITS(voter, core->table->voters) {
-        if (voter != core->slot && voter != changed_node && is_heard(core, voter, now) &&
+        if (voter != core->slot && voter != changed_node && core_hears_node(core, voter, now) &&
             core->hearing[voter].applied < core->table->changed) {
             return false;
         }

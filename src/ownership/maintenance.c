@@ -19,11 +19,6 @@
 
 /* ---------------------------------------------------------------- is it safe, is it healthy */
 
-static bool is_heard(const struct core *core, int node, time_ns now)
-{
-    return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
-}
-
 #define NO_MAJORITY_LEFT "without %.40s no majority of the voters would be left: "
 
 /* Names another voter that does not count, or two that cannot reach each other. Returns false if there is none. */
@@ -217,8 +212,8 @@ static bool unhealthy(const struct core *core, int node, time_ns now, char ret_w
     const char *why = NULL;
 
     if (m->restart && !has_restarted(core, node)) {
-        why = is_heard(core, node, now) ? "it has not been restarted yet" : "it is not heard";
-    } else if (!is_heard(core, node, now)) {
+        why = core_hears_node(core, node, now) ? "it has not been restarted yet" : "it is not heard";
+    } else if (!core_hears_node(core, node, now)) {
         why = "it is not heard";
     } else if (n->status != NODE_ADMITTED) {
         why = n->status == NODE_FENCED ? "it is fenced" : "it is not admitted yet";

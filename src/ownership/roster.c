@@ -25,18 +25,13 @@ static bool is_voter(const struct core *core, int node)
     return in_set(core->table->voters, node);
 }
 
-static bool is_heard(const struct core *core, int node, time_ns now)
-{
-    return node == core->slot || (core->hearing[node].heard && !core_silent(core, node, now));
-}
-
 /* How many of the voters could fail now; below 0: there is no majority. */
 static int tolerance(const struct core *core, uint64_t voters, time_ns now)
 {
     int heard = 0;
 
     for (int v = 0; v < core->nodes_end; v++) {
-        heard += in_set(voters, v) && is_heard(core, v, now);
+        heard += in_set(voters, v) && core_hears_node(core, v, now);
     }
     return voters == 0 ? -1 : heard - majority_of(voters);
 }
@@ -46,7 +41,7 @@ static bool is_fit(const struct core *core, int node, time_ns now)
 {
     const struct node *n = &core->table->nodes[node];
 
-    return n->used && !is_voter(core, node) && n->listed && n->status == NODE_ADMITTED && is_heard(core, node, now) &&
+    return n->used && !is_voter(core, node) && n->listed && n->status == NODE_ADMITTED && core_hears_node(core, node, now) &&
            !n->removing && !n->draining && !n->leaving && n->wish != WISH_SPARE;
 }
 
@@ -97,7 +92,7 @@ static enum weakness weakness(const struct core *core, int node, time_ns now)
 static bool goes_before(const struct core *core, int a, int b, time_ns now)
 {
     enum weakness weak_a = weakness(core, a, now), weak_b = weakness(core, b, now);
-    bool heard_a = is_heard(core, a, now), heard_b = is_heard(core, b, now);
+    bool heard_a = core_hears_node(core, a, now), heard_b = core_hears_node(core, b, now);
 
     if (weak_a != weak_b) {
         return weak_a > weak_b;
@@ -126,7 +121,7 @@ static void note_lost(struct core *core, time_ns now, struct actions *actions)
 {
     for (int i = 0; i < core->nodes_end; i++) {
         bool lost = is_voter(core, i) &&
-                    (core->table->nodes[i].status != NODE_ADMITTED || !is_heard(core, i, now));
+                    (core->table->nodes[i].status != NODE_ADMITTED || !core_hears_node(core, i, now));
         if (!lost) {
             core->lead.lost_since[i] = 0;
         } else if (!core->lead.lost_since[i]) {
@@ -181,7 +176,7 @@ static bool all_have_applied(const struct core *core)
 static int heir(const struct core *core, time_ns now)
 {
     for (int v = 0; v < NODES_MAX; v++) {
-        if (is_voter(core, v) && v != core->slot && is_heard(core, v, now) &&
+        if (is_voter(core, v) && v != core->slot && core_hears_node(core, v, now) &&
             weakness(core, v, now) < WEAK_ABSENT && !core->table->nodes[v].draining && !core->table->nodes[v].leaving) {
             return v;
         }
@@ -408,7 +403,7 @@ static enum outcome_code refuse_promotion(const struct core *core, int node, boo
         return OUTCOME_CONFLICT;
     }
     if (!is_voter(core, node) && !force &&
-        (!n->used || n->status != NODE_ADMITTED || !is_heard(core, node, now) || n->draining || n->leaving)) {
+        (!n->used || n->status != NODE_ADMITTED || !core_hears_node(core, node, now) || n->draining || n->leaving)) {
         snprintf(ret_why, 192, "node %.63s is not up, so it cannot vote now", n->name);
         return OUTCOME_UNSAFE;
     }
@@ -432,13 +427,13 @@ enum outcome_code roster_refuses(const struct core *core, const struct command *
     if (command->type == COMMAND_NODE_REMOVE) {
         return refuse_leave(core, node, force, now, ret_why);
     }
-    if ((command->node_set.set & NODE_SET_AT) != 0 && !force && is_heard(core, node, now) &&
+    if ((command->node_set.set & NODE_SET_AT) != 0 && !force && core_hears_node(core, node, now) &&
         core->table->nodes[node].status == NODE_ADMITTED && !core->table->nodes[node].leaving) {
         snprintf(ret_why, 192, "node %.63s is up at its old address: stop it, then give it the new one, then start it there",
                  core->table->nodes[node].name);
         return OUTCOME_UNSAFE;
     }
-    if ((command->node_set.set & NODE_SET_NAME) != 0 && !force && !is_heard(core, node, now)) {
+    if ((command->node_set.set & NODE_SET_NAME) != 0 && !force && !core_hears_node(core, node, now)) {
         snprintf(ret_why, 192, "node %.63s is not heard, and has to learn its new name: start it first", core->table->nodes[node].name);
         return OUTCOME_UNSAFE;
     }
