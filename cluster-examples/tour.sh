@@ -170,10 +170,12 @@ until_true() {
 at() { local node=$1; shift; "$folder/bin/vipctl" -s "$folder/$node/control.sock" "$@"; }
 # The command as the user of that node would type it.
 prompt() { local node=$1; shift; printf '%s%s$%s %s%s%s\n' "$dim" "$node" "$off" "$bold" "$*" "$off"; }
+# Indents a command's output. The command writes to a pipe and cannot fit its lines to the terminal, so long ones are wrapped here.
+indent() { fold -s -w 96 | sed 's/ *$//; s/^/   /'; }
 # show NODE ARGUMENTS...: vipctl at a node, with the command and its answer shown. The tour's own folder is where it runs.
-show() { local node=$1; shift; prompt "$node" "vipctl $*"; (cd "$here" && at "$node" "$@" 2>&1) | sed 's/^/   /'; }
+show() { local node=$1; shift; prompt "$node" "vipctl $*"; (cd "$here" && at "$node" "$@" 2>&1) | indent; }
 # show_in PLACE COMMAND...: the same for any command.
-show_in() { local place=$1; shift; prompt "$place" "$*"; inside "$place" "$@" 2>&1 | sed 's/^/   /'; }
+show_in() { local place=$1; shift; prompt "$place" "$*"; inside "$place" "$@" 2>&1 | indent; }
 inside() { local place=$1; shift; ip netns exec "$tag-$place" "$@"; }
 
 # row NODE LISTING NAME FIELD: one field of one row of a listing.
