@@ -445,6 +445,7 @@ int run_init(struct cli *cli);
 int run_invite(struct cli *cli);
 int run_join(struct cli *cli);
 int run_reset(struct cli *cli);
+int run_takeover(struct cli *cli);
 int run_keygen(struct cli *cli);
 int run_import(struct cli *cli);
 int run_key_list(struct cli *cli);

@@ -243,6 +243,11 @@ static const struct option_spec join_options[] = {
     HOST_OPTIONS,
 };
 
+static const struct option_spec takeover_options[] = {
+    { "yes", 'y', NULL, "do not ask" },
+    { 0 },
+};
+
 static const struct option_spec reset_options[] = {
     { "yes", 'y', NULL, "do not ask" },
     { "config", 0, "FILE", "the node's file (default /etc/vipd/vipd.yaml); the key is beside it" },
@@ -415,6 +420,13 @@ static const struct command table[] = {
     {
         "undrain", "NODE", NODES, "Let a drained node hold VIPs again", NULL, "  vipctl undrain a --wait\n", NULL, 1, 1,
         true, run_undrain,
+    },
+    {
+        "takeover", "NODE", NODES, "Go on without the other node of a pair, which is off",
+        "Run it on the node that is left. That node becomes the only voter, and takes the VIPs of NODE. Make sure first that\n"
+        "NODE is switched off. The command is refused (exit 3) while NODE answers in any way, also by ARP. At a terminal it\n"
+        "asks first. When NODE starts again, it rejoins by itself.",
+        "  vipctl takeover b --dry-run\n  vipctl takeover b\n", takeover_options, 1, 1, true, run_takeover,
     },
     {
         "leader", "", NODES, "Which node leads", NULL, "  vipctl leader\n", NULL, 0, 0, false, run_leader,
@@ -640,6 +652,8 @@ static const struct command table[] = {
         "announce.interval   between them, 10ms..60s\n"
         "announce.refresh    repeated as long as a VIP is held; 0 = never, else from 1s\n"
         "announce.rate       frames a second that a node sends at most; 0 = no limit\n"
+        "arbiter             decides which of two nodes takes over: none (default),\n"
+        "                    gateway, or a program in hooks-dir\n"
         "bgp.as              the AS number of the nodes, for VIPs with --bgp; 0 = none\n"
         "bgp.hold            hold time of their sessions, 3s..1h; 0s = 9s; bgp.bfd=on|off\n"
         "failback            never, auto, or how long a preferred node must be well: 10m\n"

@@ -57,7 +57,8 @@ static void show_settings(struct cli *cli, const struct vipd_value *settings)
             continue;
         }
         if (vipd_type(part) == VIPD_TEXT) {
-            say(cli, "%-20s%s\n", vipd_key(part), vipd_text(part, ""));
+            const char *text = vipd_text(part, "");
+            say(cli, "%-20s%s\n", vipd_key(part), text[0] != '\0' ? text : "none");
         }
         if (vipd_get(part, "mode") != NULL && vipd_get(part, "fastest") != NULL) {
             show_auto_timing(cli, part);
@@ -92,6 +93,7 @@ static const struct setting
     { "announce.interval", "announce", "interval_ms", SETTING_DURATION },
     { "announce.refresh", "announce", "refresh_ms", SETTING_DURATION },
     { "announce.rate", "announce", "rate", SETTING_COUNT },
+    { "arbiter", NULL, "arbiter", SETTING_WORD },
     { "failback", NULL, "failback_ms", SETTING_FAILBACK },
     { "rebalance", NULL, "rebalance", SETTING_WORD },
     { "hold-down.after", "hold_down", "after", SETTING_COUNT },

@@ -92,6 +92,8 @@ static void apply_body(const struct apply *apply)
         return apply_auto_timing_change(apply);
     case COMMAND_RESTART:
         return apply_restart_announcement(apply);
+    case COMMAND_PAIR:
+        return apply_pair(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_NOTIFY_SET:

@@ -49,6 +49,7 @@ void table_configure(struct table *table, uint64_t index, const struct server *s
     if (voters != table->voters) {
         table->voters = voters;
         table->voters_index = table->changed = index;
+        apply_takeover_to_table(table);
     }
     FOR_EACH_NODE(slot, node, table) {
         if (node->listed != has_bit(listed, slot)) {
@@ -78,6 +79,7 @@ void apply_voters(const struct apply *apply)
     uint64_t news = table->voters ^ table->voters_told;
     int leader = table_node_by_id(table, apply->command->voters.leader);
 
+    apply_takeover_to_history(apply);
     if (leader != SLOT_NONE && leads_anew(table, leader)) {
         apply_add_history_event(apply, HISTORY_LEADER, REASON_NEW, SLOT_NONE, leader, table->nodes[leader].name);
         if (news == 0) {

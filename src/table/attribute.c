@@ -111,6 +111,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"announce.rate", 0, ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "frames a second that a node sends at most to announce VIPs, for switches that limit ARP"},
+    {"arbiter", 0, ATTRIBUTE_PROGRAM, MEMBER(settings, arbiter), .since = 6,
+     .help = "decides which of two nodes takes over: gateway, or a program in hooks-dir"},
     {"bgp", .type = ATTRIBUTE_SECTION, .max = 3, .since = 3, .expected = "a map of as, hold and bfd", .help = "how nodes announce routed VIPs"},
     {"bgp.as", 0, ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0: none", .help = "the AS number of the nodes"},

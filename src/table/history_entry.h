@@ -73,8 +73,10 @@ enum history_kind
     HISTORY_FENCE_LOADED,
     HISTORY_SERVICES_REFUSED,
     HISTORY_SERVICES_ACCEPTED,
+    HISTORY_TAKEOVER,    /* Node `to` of a pair has become the only voter without the other node. */
+    HISTORY_SPLIT_BRAIN, /* The other node did the same. The changes of node `to` are kept. */
 };
-#define HISTORY_KINDS_N 62
+#define HISTORY_KINDS_N 64
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Whether an entry has a text beside its subject, in history_was. */

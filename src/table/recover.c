@@ -56,6 +56,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
     table->cluster_id = cluster_id;
     table->voters = table->voters_told = 1ull << slot;
     table->voters_index = index;
+    memset(&table->pair, 0, sizeof table->pair);
     struct node *node = &table->nodes[slot];
     node->listed = true;
     node->removing = node->draining = node->leaving = false;

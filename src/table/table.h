@@ -11,6 +11,7 @@
 #include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/maintenance.h"
+#include "table/pair.h"
 #include "table/receiver.h"
 #include "table/sessions.h"
 #include "table/service.h"
@@ -158,6 +159,7 @@ struct settings
     uint32_t bgp_hold_ms; /* after which a router gives up a node that is silent; 0 = BGP_HOLD_MS */
     bool bgp_bfd;         /* by BFD it notices earlier */
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
+    char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000
@@ -227,9 +229,11 @@ struct table
     struct tuned tuned;
     struct settings settings;
     uint64_t voters;       /* set of slots */
-    uint64_t voters_index; /* index of the last change of them */
+    uint64_t voters_index; /* index of the last change of them, or of the terms of a pair */
     uint64_t voters_told;  /* those that history knows of */
     struct voting voting;
+    struct pair_terms pair;
+    struct takeover takeover;
     uint64_t next_id; /* of the next node that is added: no id is ever used twice */
     int8_t next_slot; /* slots are given out in turn: a deleted node's name stays in its slot, for history */
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */

@@ -251,6 +251,10 @@ const char *history_kind_text(enum history_kind kind)
         return "services-refused";
     case HISTORY_SERVICES_ACCEPTED:
         return "services-accepted";
+    case HISTORY_TAKEOVER:
+        return "takeover";
+    case HISTORY_SPLIT_BRAIN:
+        return "split-brain";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:

@@ -200,5 +200,5 @@ bool settings_equal(const struct settings *a, const struct settings *b)
             return false;
         }
     }
-    return true;
+    return streq(a->arbiter, b->arbiter);
 }

@@ -50,6 +50,7 @@ uint32_t format_since(enum command_type type)
     case COMMAND_OUTAGE:
         return 3;
     case COMMAND_RESTART:
+    case COMMAND_PAIR:
         return 6;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:

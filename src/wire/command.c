@@ -105,6 +105,25 @@ bool command_is_sound(const void *bytes, size_t len)
     return decode(&scratch, bytes, len, &command) == 0;
 }
 
+bool command_decode_pair(const void *bytes, size_t len, struct pair_command *ret)
+{
+    struct scratch no_scratch = {0};
+    struct unpacker unpacker;
+    struct command command;
+
+    unpacker_init(&unpacker, bytes, len);
+    (void)unpack_array(&unpacker, 2, UINT32_MAX);
+    (void)unpack_uint(&unpacker, UINT64_MAX); /* the format */
+    if (unpack_uint(&unpacker, UINT64_MAX) != COMMAND_PAIR) {
+        return false;
+    }
+    if (decode(&no_scratch, bytes, len, &command) != 0) {
+        return false;
+    }
+    *ret = command.pair;
+    return true;
+}
+
 int command_encode(const struct command *command, void *buf, size_t size, size_t *ret_len)
 {
     uint32_t format = command->format == 0 ? FORMAT_FIRST : command->format;

@@ -29,6 +29,8 @@ NODISCARD int command_encode(const struct command *command, void *buf, size_t si
 NODISCARD int command_decode(const void *bytes, size_t len, void *scratch, size_t scratch_size, struct command *ret);
 /* Whether it can be decoded, without the memory for that. */
 bool command_is_sound(const void *bytes, size_t len);
+/* Returns whether the bytes are a COMMAND_PAIR, and then decodes it into *ret. It needs no scratch memory. */
+bool command_decode_pair(const void *bytes, size_t len, struct pair_command *ret);
 /* The format of what command_decode() did not read for that; 0: it has none. */
 uint32_t command_format(const void *bytes, size_t len);
 

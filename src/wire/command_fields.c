@@ -137,6 +137,10 @@ static FIELDS(TIMING_DONE, UINT(command, timing_done.index));
 
 static FIELDS(RESTART, UINT(command, restart.promise_ms));
 
+static FIELDS(PAIR,
+    UINT_UPTO(command, pair.action, PAIR_RECORD_SPLIT_BRAIN),
+    STRUCT(command, pair.terms, PAIR_TERMS_FIELDS));
+
 static FIELDS(TUNE,
     UINT(command, tune.index),
     STRUCT(command, tune.timing, TIMING_FIELDS),
@@ -370,6 +374,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_TUNE] = TUNE,
         [COMMAND_OUTAGE] = OUTAGE,
         [COMMAND_RESTART] = RESTART,
+        [COMMAND_PAIR] = PAIR,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

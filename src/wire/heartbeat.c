@@ -87,6 +87,8 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, has_unreported_errors, .since = 6),
     PART(heartbeat, pause, DELAY, .since = 6),
     UINT(heartbeat, unreachable, .since = 6),
+    UINT(heartbeat, claimed_number, .since = 6),
+    UINT(heartbeat, takeover_number, .since = 6),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

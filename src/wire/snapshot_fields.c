@@ -17,6 +17,13 @@ static FIELDS(TIMING_CHANGE,
     STRUCT(timing_change, lenient, TIMING_FIELDS),
     BOOL(timing_change, is_for_restart, .since = 6));
 
+static FIELDS(TAKEOVER,
+    UINT(takeover, number),
+    UINT(takeover, index),
+    UINT(takeover, node),
+    BOOL(takeover, is_in_history),
+    BOOL(takeover, had_split_brain));
+
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),
     UINT(table, cluster_id),
@@ -34,7 +41,9 @@ FIELDS(SNAPSHOT_HEAD,
     UINT(table, revision),
     UINT(table, rebalance, .since = 2),
     STRUCT(table, timing_change, TIMING_CHANGE, .since = 2),
-    STRUCT(table, tuned, TUNED_FIELDS, .since = 2));
+    STRUCT(table, tuned, TUNED_FIELDS, .since = 2),
+    STRUCT(table, pair, PAIR_TERMS_FIELDS, .since = 6),
+    STRUCT(table, takeover, TAKEOVER, .since = 6));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),

@@ -46,7 +46,8 @@ FIELDS(SETTINGS_FIELDS,
     UINT(settings, announce_rate, .since = 3),
     UINT(settings, bgp_as, .since = 3),
     UINT(settings, bgp_hold_ms, .since = 3),
-    BOOL(settings, bgp_bfd, .since = 3));
+    BOOL(settings, bgp_bfd, .since = 3),
+    TEXT(settings, arbiter, .since = 6));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),
@@ -76,7 +77,23 @@ static void unpack_required_address(struct unpacker *unpacker, void *ret)
     }
 }
 
+static void pack_optional_address(struct packer *packer, const void *from)
+{
+    pack_addr(packer, from);
+}
+
+static void unpack_optional_address(struct unpacker *unpacker, void *ret)
+{
+    *(struct addr *)ret = unpack_addr(unpacker);
+}
+
 /* clang-format off */
+FIELDS(PAIR_TERMS_FIELDS,
+    UINT(pair_terms, number),
+    TEXT(pair_terms, arbiter),
+    OTHER(pair_terms, gateway, optional_address),
+    UINT(pair_terms, promise_ms));
+
 FIELDS(HOP_FIELDS, ITEM_OTHER(required_address, .size = sizeof(struct addr)));
 
 static FIELDS(LINK_FIELDS,

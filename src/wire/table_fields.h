@@ -11,6 +11,7 @@ extern const struct field TIMING_FIELDS[];
 extern const struct field TUNED_FIELDS[];
 extern const struct field SETTINGS_FIELDS[];
 extern const struct field VOTING_FIELDS[];
+extern const struct field PAIR_TERMS_FIELDS[];
 extern const struct field GROUP_FIELDS[];
 extern const struct field CHECK_FIELDS[]; /* the field table of struct check_spec */
 extern const struct field SERVICE_FIELDS[];

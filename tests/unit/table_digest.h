@@ -296,6 +296,12 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, (uint64_t)table->tuned.delay.node), table->tuned.calm_ms);
     }
     hash = table->format >= 3 ? digest_number(digest_number(digest_number(hash, table->settings.bgp_as), table->settings.bgp_hold_ms), table->settings.bgp_bfd) : hash;
+    if (table->pair.number != 0 || table->takeover.number != 0 || table->settings.arbiter[0] != '\0') {
+        hash = digest_text(digest_text(digest_number(hash, table->pair.number), table->pair.arbiter), table->settings.arbiter);
+        hash = digest_number(digest_number(hash, table->pair.promise_ms), table->takeover.index);
+        hash = digest_number(digest_number(hash, table->takeover.number), table->takeover.node);
+        hash = digest_number(digest_number(hash, table->takeover.is_in_history), table->takeover.had_split_brain);
+    }
     return digest_number(digest_number(hash, table->changed), table->revision);
 }
 

@@ -104,6 +104,8 @@ static void fields_of_format_6_are_not_sent_to_older_nodes(void **state)
     beat.disk_error = EROFS;
     beat.hands_over = true;
     beat.restarts = true;
+    beat.claimed_number = 81;
+    beat.takeover_number = 82;
     beat.pause.ms = 1500;
     beat.pause.cause = DELAY_LOOP;
 

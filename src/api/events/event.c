@@ -188,6 +188,18 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_WARNING,
         .alert = "VipdServicesRefused",
     },
+    [HISTORY_TAKEOVER] = {
+        .message = "node $ took over: it is the only voter until the other node returns",
+        .flags = EVENT_NOTIFIED,
+        .severity = SEVERITY_WARNING,
+    },
+    [HISTORY_SPLIT_BRAIN] = {
+        .message = "both nodes took over, and may have held the same VIPs; the changes of $ are kept, and the other "
+                   "node saves its own in its data directory",
+        .flags = EVENT_NOTIFIED,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdSplitBrain",
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(EVENT_KINDS) == HISTORY_KINDS_N, "each kind of event has a row");

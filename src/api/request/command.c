@@ -203,6 +203,9 @@ bool api_change_settings(const struct api_call *call, struct command *command)
         api_reject(call, CONTROL_USAGE, NULL, "no setting is to be changed");
         return false;
     }
+    if (api_get_arg(call, "arbiter") != NULL) {
+        memset(wanted.settings.arbiter, 0, sizeof wanted.settings.arbiter); /* The parser leaves a field as it is for "none". */
+    }
     if (!api_parse_attributes(call, "settings", call->request->args, cluster_read_settings, &wanted)) {
         return false;
     }

@@ -148,6 +148,7 @@ static bool is_noop_command(const struct table *table, const struct command *com
     case COMMAND_TUNE:
     case COMMAND_OUTAGE:
     case COMMAND_RESTART:
+    case COMMAND_PAIR:
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
 #endif

@@ -107,6 +107,7 @@ static const struct api_operation OPERATIONS[] = {
     { "maintenance.abort", API_CHANGE, .translate = api_change_maintenance },
     { "leader.transfer", .kind = API_DAEMON },
     { "invite", .kind = API_NODE },
+    { "takeover", .kind = API_NODE },
     { "key.show", .kind = API_NODE },
     { "key.accept", .kind = API_NODE },
     { "key.use", .kind = API_NODE },

@@ -112,6 +112,8 @@ static void dispatch(struct requests *r, struct call *call)
     case API_NODE:
         if (call_is(call, "invite")) {
             invites_create(r->invites, call);
+        } else if (call_is(call, "takeover")) {
+            call_refuse(call, CONTROL_UNSAFE, NULL, "this cluster is not a pair");
         } else {
             call_node_handle_key(r->node, call);
         }

@@ -1,0 +1,78 @@
+/* Applies the entries that concern a pair. See pair.h. */
+
+#include "table/pair.h"
+
+#include <string.h>
+
+#include "table/apply.h"
+
+enum arbiter_kind pair_get_arbiter_kind(const struct pair_terms *terms)
+{
+    if (streq(terms->arbiter, PAIR_GATEWAY_ARBITER)) {
+        return terms->gateway.family != 0 ? ARBITER_GATEWAY : ARBITER_NONE;
+    }
+    return terms->arbiter[0] != '\0' ? ARBITER_PROGRAM : ARBITER_NONE;
+}
+
+void pair_update_terms(struct pair_terms *terms, uint64_t index, const struct pair_command *command)
+{
+    switch (command->action) {
+    case PAIR_SET_TERMS:
+        *terms = command->terms;
+        terms->number = index;
+        break;
+    case PAIR_WITHDRAW_TERMS:
+        memset(terms, 0, sizeof *terms);
+        break;
+    case PAIR_RECORD_SPLIT_BRAIN:
+        break;
+    }
+}
+
+static void add_takeover_event(const struct apply *apply, enum history_kind kind)
+{
+    int slot = table_node_by_id(apply->table, apply->table->takeover.node);
+
+    if (slot != SLOT_NONE) {
+        apply_add_history_event(apply, kind, REASON_CRASH, SLOT_NONE, slot, apply->table->nodes[slot].name);
+    }
+}
+
+void apply_pair(const struct apply *apply)
+{
+    struct table *table = apply->table;
+
+    switch (apply->command->pair.action) {
+    case PAIR_SET_TERMS:
+    case PAIR_WITHDRAW_TERMS:
+        pair_update_terms(&table->pair, apply->index, &apply->command->pair);
+        /* The terms decide whose acks a lease needs, so rule L5 treats them like a change of the voters. */
+        table->voters_index = apply->index;
+        break;
+    case PAIR_RECORD_SPLIT_BRAIN:
+        add_takeover_event(apply, HISTORY_SPLIT_BRAIN);
+        table->takeover.had_split_brain = true;
+        break;
+    }
+    apply_mark_table_changed(apply);
+}
+
+void apply_takeover_to_table(struct table *table)
+{
+    if (table->pair.number != 0 && __builtin_popcountll(table->voters) == 1) {
+        table->takeover = (struct takeover){
+            .number = table->pair.number,
+            .index = table->voters_index,
+            .node = table->nodes[__builtin_ctzll(table->voters)].id,
+        };
+    }
+    memset(&table->pair, 0, sizeof table->pair);
+}
+
+void apply_takeover_to_history(const struct apply *apply)
+{
+    if (apply->table->takeover.number != 0 && !apply->table->takeover.is_in_history) {
+        add_takeover_event(apply, HISTORY_TAKEOVER);
+        apply->table->takeover.is_in_history = true;
+    }
+}
