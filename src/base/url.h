@@ -1,7 +1,7 @@
 #ifndef VIPD_BASE_URL_H
 #define VIPD_BASE_URL_H
 
-/* Validates URLs in configuration. It does not use libcurl, which only vipd-notify links. */
+/* Validates URLs in configuration. It does not use libcurl, which vipd does not link. */
 
 /* Validates the host and port of "SCHEME://[USER@]HOST[:PORT][/...]". The host is a name, an IPv4 address, or
  * an IPv6 address in brackets. Returns NULL if both are valid, or else a static string that completes a

@@ -56,8 +56,12 @@ static const struct option_spec move_options[] = {
     { "vip", 0, "VIP,..", "the VIPs whose traffic it distributes, by name or address" },                    \
         { "port", 0, "PORT,..", "443, 53/udp, 25,587 or 8000-8003: of the VIPs; other ports stay with their owner" },   \
         { "to", 0, "BACKEND,..", "ADDRESS[:PORT][=WEIGHT] of each backend; default: the same port, weight 100" }, \
+        { "backup", 0, "BACKEND,..", "backends that are used only while all others fail; \"none\" removes them" }, \
         { "mode", 0, "MODE", "nat (default): backends need nothing; direct: they have the VIP and answer clients" }, \
         { "http", 0, "PATH", "health check: GET PATH has a status of 2xx or 3xx" },                          \
+        { "https", 0, "PATH", "health check: the same over TLS" },                                           \
+        { "ca", 0, "FILE", "https: trust only the certificates of this file in the node's checks-dir; \"none\" ends that" }, \
+        { "insecure", 0, "yes|no", "https: do not verify the backend's certificate" },                       \
         { "tcp", 0, NULL, "health check: a connection is accepted (default, but for UDP)" },                 \
         { "exec", 0, "NAME", "health check: a program in the node's checks-dir, with VIPD_BACKEND, ends with 0" }, \
         { "check-port", 0, "PORT", "the port that the health check asks (default: the backend's)" },         \
@@ -67,6 +71,7 @@ static const struct option_spec move_options[] = {
         { "rise", 0, "N", "passes in a row that bring it back (default 2)" },                                \
         { "sticky", 0, "client|none", "client: all connections of a client's address go to one backend" },   \
         { "on-fail", 0, "reset|keep", "what becomes of a failed backend's TCP connections (default reset)" }, \
+        { "all-failed", 0, "use|refuse", "when no backend passes: use (default) all of them, or refuse clients" }, \
     {                                                                                                        \
         "allow", 0, "PREFIX,..", "only clients of these networks; \"all\" ends that"                         \
     }
@@ -446,8 +451,8 @@ static const struct command table[] = {
     },
     {
         "service set", "SERVICE", SERVICES, "Change a service",
-        "What is not named stays. --vip, --port, --to and --allow replace the whole list; a backend that stays keeps its\n"
-        "connections.",
+        "What is not named stays. --vip, --port, --to, --backup and --allow replace the whole list; a backend that stays\n"
+        "keeps its connections.",
         "  vipctl service set web --add 10.0.0.13:8443 --remove 10.0.0.11:8443\n  vipctl service set web --add 10.0.0.12:8443=50\n", service_set_options, 1, 1, true,
         run_service_set,
     },

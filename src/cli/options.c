@@ -303,6 +303,15 @@ static struct vipd_value *yes_of(struct vipd_args *args, const char *given)
     return vipd_new_text(args, given);
 }
 
+void args_put_yes_or_no(struct cli *cli, struct vipd_args *args, struct vipd_value *map, const char *option)
+{
+    const char *given = arguments_option(cli, option);
+
+    if (given != NULL) {
+        vipd_put(args, map, option, yes_of(args, given));
+    }
+}
+
 static struct vipd_value *failback_of(struct vipd_args *args, const char *given)
 {
     uint64_t ms = 0;

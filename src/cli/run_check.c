@@ -96,6 +96,11 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
     say(cli, "%s: %s %s\n", name, get_text(row, "kind"), get_text(row, "target"));
     say(cli, "every %s, for at most %s; fails after %ju in a row, passes after %ju\n", DURATION(get_uint(row, "every_ms")),
         DURATION(get_uint(row, "timeout_ms")), get_uint(row, "fall"), get_uint(row, "rise"));
+    if (get_bool(row, "insecure")) {
+        say(cli, "the server's certificate is not verified\n");
+    } else if (get_text(row, "ca")[0] != '\0') {
+        say(cli, "the server's certificate is verified with %s\n", get_text(row, "ca"));
+    }
     if (weight > 0) {
         say(cli, "failing lowers the node's preference by %ju\n", weight);
     } else {

@@ -15,9 +15,24 @@
 
 /* Each row maps a command-line option to the key for the same setting in the cluster's YAML document. */
 static const char *const OPTION_KEYS[][2] = {
-    {"vip", "vips"},        {"port", "ports"},  {"to", "to"},        {"mode", "mode"}, {"sticky", "sticky"},
-    {"on-fail", "on-fail"}, {"allow", "allow"}, {"http", "http"},    {"tcp", "tcp"},   {"exec", "exec"},
-    {"check-port", "port"}, {"every", "every"}, {"time", "timeout"}, {"fall", "fall"}, {"rise", "rise"},
+    {"vip", "vips"},
+    {"port", "ports"},
+    {"to", "to"},
+    {"mode", "mode"},
+    {"sticky", "sticky"},
+    {"on-fail", "on-fail"},
+    {"allow", "allow"},
+    {"http", "http"},
+    {"tcp", "tcp"},
+    {"exec", "exec"},
+    {"check-port", "port"},
+    {"every", "every"},
+    {"time", "timeout"},
+    {"fall", "fall"},
+    {"rise", "rise"},
+    {"backup", "backup"},
+    {"all-failed", "all-failed"},
+    {"https", "https"},
 };
 
 /* The options --add and --remove edit the existing list of backends, whereas --to replaces it. */
@@ -29,6 +44,10 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
     struct vipd_value *attributes = vipd_new_map(args);
 
     args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
+    if (has_option(cli, "ca")) {
+        vipd_put(args, attributes, "ca", vipd_new_text(args, arguments_option(cli, "ca")));
+    }
+    args_put_yes_or_no(cli, args, attributes, "insecure");
     args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, LENGTH(BACKEND_EDIT_KEYS));
     return cli_define(cli, op, "service", args, "set", attributes, success_message);
 }
@@ -251,6 +270,9 @@ static const char *format_backend_cell(const struct vipd_value *row, const char 
     if (streq(key, "address")) {
         return text_backend(row, buf);
     }
+    if (streq(key, "weight") && get_bool(row, "backup")) {
+        return text_format(buf, TEXT_SIZE, "backup %ju", get_uint(row, key));
+    }
     if (streq(key, "why") && elsewhere != NULL) {
         return text_format(buf, TEXT_SIZE, "%.120s%selsewhere: %.100s", why, why[0] != '\0' ? "; " : "",
                            JOIN(elsewhere));
@@ -269,6 +291,11 @@ static void print_backend_health_check(struct cli *cli, const struct vipd_value 
     if (target[0] != '\0') {
         say(cli, " %s", target);
     }
+    if (get_bool(check, "insecure")) {
+        say(cli, " (not verified)");
+    } else if (vipd_get(check, "ca") != NULL) {
+        say(cli, " (verified with %s)", get_text(check, "ca"));
+    }
     if (port != 0) {
         say(cli, "%s %ju", is_port_check ? "" : " at port", port);
     }
@@ -281,21 +308,22 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
 {
     const struct vipd_value *backends = vipd_get(row, "backends");
     const struct vipd_value *removed_backends = vipd_get(row, "leaving");
+    bool refuses = has_text(row, "on_all_failed", "refuse");
     char buf[TEXT_SIZE];
 
     say(cli, "%s: port %s of ", get_text(row, "name"), format_service_ports(row, buf));
-    say(cli, "%s, mode %s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"),
+    say(cli, "%s, mode %s%s%s%s\n", JOIN(vipd_get(row, "vips")), get_text(row, "mode"),
         has_text(row, "sticky", "client") ? ", sticky: client" : "",
-        has_text(row, "on_fail", "keep") ? ", on-fail: keep" : "");
+        has_text(row, "on_fail", "keep") ? ", on-fail: keep" : "", refuses ? ", all-failed: refuse" : "");
     if (vipd_get(row, "allow") != NULL) {
         say(cli, "allowed clients: %s\n", JOIN(vipd_get(row, "allow")));
     }
     print_backend_health_check(cli, vipd_get(row, "check"));
     if (get_bool(row, "all_failed")) {
         const char *warning =
-            count_backends_in_state(backends, "up") > 0
-                ? "every backend of one address family fails its check, so all of them are used"
-                : "every backend fails its check, so all are used";
+            FORMAT_TEMP("every backend%s fails its check, so %s",
+                        count_backends_in_state(backends, "up") > 0 ? " of one address family" : "",
+                        refuses ? "clients are refused" : "all are used");
         say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     if (vipd_get(row, "unheld") != NULL) {

@@ -595,10 +595,21 @@ static int parse_hook_program_name(struct config_reader *reader, const struct do
     return 0;
 }
 
+/* Parses the name of a program in hooks-dir, or that of the file which the row's `expected` describes. */
 static int parse_program_attribute(struct config_reader *reader, const struct document_node *value,
                                    void *object)
 {
-    return parse_hook_program_name(reader, value, get_attribute_field(reader, object));
+    const struct attribute *row = get_current_attribute(reader);
+
+    if (row->expected == NULL) {
+        return parse_hook_program_name(reader, value, get_attribute_field(reader, object));
+    }
+    if (!target_is_program(value->text)) {
+        return config_refuse(reader, value, "expected %s, without a path, found '%.60s'", row->expected,
+                             value->text);
+    }
+    text_copy_padded(get_attribute_field(reader, object), row->size, value->text, strlen(value->text));
+    return 0;
 }
 
 /* Parses one user hook into a struct hook. The value is a program's name, or a map with `run` and `timeout`.
@@ -681,7 +692,7 @@ static int parse_check_target(struct config_reader *reader, const struct documen
     }
     spec->kind = kind;
     text_copy_padded(spec->target, sizeof spec->target, text, strlen(text));
-    return 0;
+    return cluster_refuse_format(cluster_of(reader), value, target_get_min_format(spec));
 }
 
 /* ------------------------------------------------------------------ pinning and settings */
@@ -1024,8 +1035,8 @@ static bool attribute_needs_newer_format(struct config_reader *reader, const str
     if (row->since == 0) {
         return false;
     }
-    /* parse_timing_setting() tests the format itself. The types after ATTRIBUTE_TIMING, which are nested maps
-     * and the attributes of services and notification receivers, are not tested here either. */
+    /* parse_timing_setting() and cluster_read_service() test the format themselves. The other types after
+     * ATTRIBUTE_TIMING, which are nested maps and attributes of notification receivers, are not tested. */
     if (row->type >= ATTRIBUTE_TIMING) {
         return false;
     }

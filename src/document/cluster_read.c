@@ -116,6 +116,27 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
 
 /* ------------------------------------------------------------------ checks */
 
+int cluster_settle_verification(struct config_reader *reader, const struct document_node *map, bool is_https, check_file_name ca, bool *insecure)
+{
+    const struct document_node *given_ca = cluster_place(map, "ca");
+    bool sets_ca = given_ca != map && !config_is_none(given_ca);
+    bool sets_insecure = *insecure && cluster_place(map, "insecure") != map;
+
+    if (sets_ca && sets_insecure) {
+        return config_refuse(reader, cluster_place(map, "insecure"), "'ca' and 'insecure': expected one of them, as 'insecure' verifies nothing");
+    }
+    if (!is_https && (sets_ca || sets_insecure)) {
+        return config_refuse(reader, cluster_place(map, sets_ca ? "ca" : "insecure"), "only an HTTPS check verifies a certificate");
+    }
+    if (!is_https || sets_insecure || (given_ca != map && !sets_ca)) {
+        memset(ca, 0, sizeof(check_file_name));
+    }
+    if (!is_https || sets_ca) {
+        *insecure = false;
+    }
+    return 0;
+}
+
 int cluster_read_check(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct check_spec *spec = into;
@@ -131,6 +152,10 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     }
     if (spec->target[0] == '\0') {
         return config_refuse(config, map, "check '%s' does not say what it looks at: expected one of http, tcp, exec, process, file and ping", map->key->text);
+    }
+    err = cluster_settle_verification(config, map, target_is_https(spec), spec->ca, &spec->insecure);
+    if (err != 0) {
+        return err;
     }
     const struct document_node *every = cluster_place(map, "every"), *timeout = cluster_place(map, "timeout");
     if (every != map && timeout == map && spec->timeout_ms > spec->every_ms) {

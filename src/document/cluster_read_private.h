@@ -41,6 +41,11 @@ int cluster_keys(const struct attribute rows[], int n, struct config_key ret[]);
 int cluster_refuse_both(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n,
                         const char *why);
 
+/* Reconciles the keys `ca` and `insecure` of a health check, after `map` has been read. A key of `map` replaces the other one's earlier value,
+ * and a check that is no longer HTTPS loses both. Refuses a map that sets both, or sets one for another kind of check. */
+NODISCARD int cluster_settle_verification(struct config_reader *reader, const struct document_node *map, bool is_https, check_file_name ca,
+                                          bool *insecure);
+
 /* A whole number, as the row permits it. */
 NODISCARD int cluster_read_number(struct config_reader *reader, const struct document_node *value, const struct attribute *row, uint32_t *ret);
 

@@ -97,26 +97,64 @@ static bool map_has_value_for_key(const struct document_node *map, const char *k
     return value != map && !config_is_none(value);
 }
 
-int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into)
+/* What the keys of a service's map are parsed into. */
+struct parsed_service
 {
-    struct service *service = into;
+    struct service service;
+    struct service backups; /* Only the backends are used: they are the value of the key `backup`. */
+};
+
+/* Reads the keys of a service's map into `service`. The keys `to` and `backup` each replace their own part of
+ * the backends, whatever their order. */
+static int read_service_keys(struct cluster_reader *reader, const struct document_node *map,
+                             struct service *service)
+{
     struct config_reader *config = &reader->config;
+    struct parsed_service parsed = {.service = *service};
     struct config_key keys[ATTRIBUTES_MAX];
     int n_keys = cluster_keys(SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N, keys);
-    const struct document_node *check = map;
 
     if (config_is_request(config)) {
         n_keys += cluster_keys(&SERVICE_ATTRIBUTES[SERVICE_HTTP], SERVICE_ATTRIBUTES_N - SERVICE_HTTP,
                                &keys[n_keys]);
-    } else {
+    }
+    keys[SERVICE_BACKUP].offset = offsetof(struct parsed_service, backups);
+    int err = config_read_map(config, map, keys, n_keys, &parsed, NULL);
+    if (err != 0) {
+        return err;
+    }
+    const struct document_node *backup = cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_BACKUP].name);
+    const char *problem = service_inherit_backups(&parsed.service, service);
+    if (problem == NULL && backup != map) {
+        problem = service_set_backups(&parsed.service, &parsed.backups);
+    }
+    if (problem != NULL) {
+        return config_refuse(config, backup, "%s", problem);
+    }
+    *service = parsed.service;
+    return cluster_refuse_format(reader, map, service_get_min_format(service));
+}
+
+int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into)
+{
+    struct service *service = into;
+    struct config_reader *config = &reader->config;
+    const struct document_node *check = map;
+
+    if (!config_is_request(config)) {
         check = cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_CHECK].name);
     }
-    int err = config_read_map(config, map, keys, n_keys, service, NULL);
+    int err = read_service_keys(reader, map, service);
     if (err != 0) {
         return err;
     }
     err = cluster_refuse_both(config, check, &SERVICE_ATTRIBUTES[SERVICE_HTTP],
                               SERVICE_PROBE_PORT - SERVICE_HTTP, "a check does one thing");
+    if (err != 0) {
+        return err;
+    }
+    err = cluster_settle_verification(config, check, service->check.kind == SERVICE_CHECK_HTTPS,
+                                      service->check.ca, &service->check.insecure);
     if (err != 0) {
         return err;
     }

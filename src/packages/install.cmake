@@ -24,7 +24,7 @@ add_dependencies(manual libvipd libvipd_archive) # with vipd and vipctl, all tha
 
 install(TARGETS vipd DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS vipctl DESTINATION ${CMAKE_INSTALL_BINDIR})
-foreach(program vipd-web vipd-notify) # vipctl and vipd look there, seen from themselves
+foreach(program vipd-web vipd-notify vipd-https) # vipctl and vipd look there, seen from themselves
   if(TARGET ${program})
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()

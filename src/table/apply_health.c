@@ -45,6 +45,12 @@ bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
     if (apply->table->format < 2 && !is_ascii(spec->target)) {
         return refuse(apply, OUTCOME_INVALID, "check: letters other than ASCII need format 2: upgrade every node first");
     }
+    if (apply->table->format < target_get_min_format(spec)) {
+        return refuse(apply, OUTCOME_INVALID, "check: this needs format %u: upgrade every node first", target_get_min_format(spec));
+    }
+    if (spec->ca[0] != '\0' && !target_is_program(spec->ca)) {
+        return refuse(apply, OUTCOME_INVALID, "check: ca is not the name of a file");
+    }
     return true;
 }
 

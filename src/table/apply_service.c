@@ -42,7 +42,14 @@ bool apply_validate_service(const struct apply *apply, const struct service *ser
     if (!look_up_service_vips(apply, service, vips)) {
         return false;
     }
-    return service_validate(service, vips, apply->outcome);
+    if (!service_validate(service, vips, apply->outcome)) {
+        return false;
+    }
+    if (service_get_min_format(service) > apply->table->format) {
+        return refuse(apply, OUTCOME_INVALID, "service %s needs format %u: upgrade every node first",
+                      service->name, service_get_min_format(service));
+    }
+    return true;
 }
 
 /*

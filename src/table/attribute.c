@@ -73,9 +73,9 @@ _Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each attribute has
 
 const struct attribute CHECK_ATTRIBUTES[] = {
     [CHECK_HTTP] = {"http", .type = ATTRIBUTE_TARGET, .value = "URL", .expected = "a URL, like \"http://127.0.0.1:8404/healthz\"",
-                    .help = "GET http://ADDRESS[:PORT][/PATH]: passes with a status of 2xx or 3xx"},
+                    .help = "GET http[s]://ADDRESS[:PORT][/PATH]: passes with a status of 2xx or 3xx"},
     [CHECK_TCP] = {"tcp", .type = ATTRIBUTE_TARGET, .value = "ADDRESS:PORT", .expected = "ADDRESS:PORT, like 127.0.0.1:5432",
-                   .help = "passes when a connection is accepted"},
+                   .help = "passes when a connection is accepted; here and in a URL, {address} is the node's own"},
     [CHECK_EXEC] = {"exec", .type = ATTRIBUTE_TARGET, .value = "NAME", .expected = "a program's name",
                     .help = "a program in the node's checks-dir: passes when it ends with 0"},
     [CHECK_PROCESS] = {"process", .type = ATTRIBUTE_TARGET, .value = "NAME", .expected = "a process's name",
@@ -521,6 +521,7 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
     memset(to, 0, sizeof *to); /* This also clears the padding, and the bytes after each string's NUL. */
     memcpy(to->name, from->name, strlen(from->name));
     memcpy(to->target, from->target, strlen(from->target));
+    memcpy(to->ca, from->ca, strlen(from->ca));
     to->kind = from->kind;
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         attribute_set_number(&CHECK_ATTRIBUTES[i], to, attribute_get_number(&CHECK_ATTRIBUTES[i], from));
@@ -529,7 +530,7 @@ void check_spec_assign(struct check_spec *to, const struct check_spec *from)
 
 bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
 {
-    if (!streq(a->target, b->target) || a->kind != b->kind) {
+    if (!streq(a->target, b->target) || !streq(a->ca, b->ca) || a->kind != b->kind) {
         return false;
     }
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {

@@ -7,6 +7,9 @@
 #include "table/service_pool.h"
 #include "table/table.h"
 
+#define FORMAT_WITH_SERVICES 2
+#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse` and HTTPS checks. */
+
 int table_service_by_name(const struct table *table, const char *name)
 {
     if (name[0] == '\0') {
@@ -56,8 +59,27 @@ uint32_t service_get_backends_of_family(const struct service *service, unsigned 
     return backends;
 }
 
-/* Returns the bitmap of the configured backends that are not draining. */
-static uint32_t get_non_draining_backends(const struct service *service)
+uint32_t service_get_backups(const struct service *service)
+{
+    uint32_t backups = 0;
+
+    for (int i = 0; i < service->n_backends; i++) {
+        if (service->backends[i].backup) {
+            backups |= 1u << i;
+        }
+    }
+    return backups;
+}
+
+uint32_t service_get_min_format(const struct service *service)
+{
+    if (service->refuse || service->check.kind == SERVICE_CHECK_HTTPS || service_get_backups(service) != 0) {
+        return FORMAT_WITH_BACKUPS;
+    }
+    return FORMAT_WITH_SERVICES;
+}
+
+uint32_t service_get_non_draining_backends(const struct service *service)
 {
     uint32_t backends = 0;
 
@@ -73,7 +95,7 @@ bool service_all_backends_failed(const struct service *service, const struct ser
                                  unsigned family)
 {
     uint32_t candidates =
-        get_non_draining_backends(service) & service_get_backends_of_family(service, family);
+        service_get_non_draining_backends(service) & service_get_backends_of_family(service, family);
 
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
@@ -81,6 +103,7 @@ bool service_all_backends_failed(const struct service *service, const struct ser
 /*
  * Returns whether backend `i` passes its health check. A backend that has no result yet counts as healthy
  * only if it was created together with the service, and this node was already running then (health->fresh).
+ * A service that refuses clients never uses a backend without a result.
  */
 static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
 {
@@ -90,27 +113,43 @@ static bool is_backend_healthy(const struct service *service, const struct servi
     if (has_bit(health->failing, i)) {
         return false;
     }
-    return health->fresh && service->backends[i].added == service->created;
+    return health->fresh && !service->refuse && service->backends[i].added == service->created;
+}
+
+/* Returns the bitmap of the backends of one address family that get new flows. */
+static uint32_t select_backends_of_family(const struct service *service, const struct service_health *health,
+                                          unsigned family)
+{
+    uint32_t candidates =
+        service_get_non_draining_backends(service) & service_get_backends_of_family(service, family);
+    uint32_t ordinary = candidates & ~service_get_backups(service);
+    uint32_t healthy = 0;
+
+    FOR_BITS(i, candidates) {
+        if (is_backend_healthy(service, health, i)) {
+            healthy |= 1u << i;
+        }
+    }
+    if ((healthy & ordinary) != 0) {
+        return healthy & ordinary;
+    }
+    /* After a node's start, a backup may have its first result before the ordinary backends have theirs. */
+    bool awaits_first_results = ordinary != 0 && (ordinary & health->failing) == 0;
+    if (healthy != 0 && !awaits_first_results) {
+        return healthy;
+    }
+    if (service->refuse) {
+        return 0;
+    }
+    return awaits_first_results ? ordinary : candidates;
 }
 
 uint32_t service_select_backends_for_new_flows(const struct service *service,
                                                const struct service_health *health, bool *ret_all_failed)
 {
-    static const unsigned FAMILIES[] = {4, 6};
-    uint32_t undrained = get_non_draining_backends(service);
-    uint32_t healthy = 0;
-    uint32_t used = 0;
+    uint32_t used =
+        select_backends_of_family(service, health, 4) | select_backends_of_family(service, health, 6);
 
-    for (int i = 0; i < service->n_backends; i++) {
-        if (is_backend_healthy(service, health, i)) {
-            healthy |= 1u << i;
-        }
-    }
-    FOR_ALL(family, FAMILIES) {
-        uint32_t candidates = undrained & service_get_backends_of_family(service, *family);
-
-        used |= (candidates & healthy) != 0 ? candidates & healthy : candidates;
-    }
     if (ret_all_failed != NULL) {
         *ret_all_failed = service_all_backends_failed(service, health, 4) ||
                           service_all_backends_failed(service, health, 6);
@@ -123,7 +162,7 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     if (service->keep) {
         return true;
     }
-    uint32_t undrained = get_non_draining_backends(service);
+    uint32_t undrained = service_get_non_draining_backends(service);
     uint32_t same_family = service_get_backends_of_family(service, service->backends[i].at.addr.family);
 
     /*
@@ -133,8 +172,14 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
         return false;
     }
-    bool all_fail = (same_family & ~health->failing) == 0;
-    return !has_bit(health->failing, i) || all_fail;
+    /* For the same reason, a UDP flow leaves a backup when an ordinary backend passes again. */
+    uint32_t ordinary = undrained & same_family & ~service_get_backups(service);
+    if (service->protocol == SERVICE_UDP && service->backends[i].backup &&
+        (ordinary & health->passing) != 0) {
+        return false;
+    }
+    bool all_are_used = !service->refuse && (same_family & ~health->failing) == 0;
+    return !has_bit(health->failing, i) || all_are_used;
 }
 
 uint32_t service_select_backends_keeping_flows(const struct service *service,

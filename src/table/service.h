@@ -33,11 +33,12 @@ enum service_check_kind
     /* The default check probes the service's own port. A TCP backend must accept a connection. A UDP backend
      * must not reject a datagram, and its host must answer an ICMP echo. */
     SERVICE_CHECK_PORT = 0,
-    SERVICE_CHECK_TCP,  /* The backend must accept a TCP connection. */
-    SERVICE_CHECK_HTTP, /* The backend's HTTP response must have a status of 2xx or 3xx. */
-    SERVICE_CHECK_EXEC, /* A program in the node's checks directory must exit with status 0. */
+    SERVICE_CHECK_TCP,   /* The backend must accept a TCP connection. */
+    SERVICE_CHECK_HTTP,  /* The backend's HTTP response must have a status of 2xx or 3xx. */
+    SERVICE_CHECK_EXEC,  /* A program in the node's checks directory must exit with status 0. */
+    SERVICE_CHECK_HTTPS, /* This is SERVICE_CHECK_HTTP over TLS. It exists since format 6. */
 };
-#define SERVICE_CHECK_KINDS_N 4
+#define SERVICE_CHECK_KINDS_N 5
 ASSERT_ENUM_COUNT(service_check_kind, SERVICE_CHECK_KINDS_N);
 
 struct service_check
@@ -47,6 +48,8 @@ struct service_check
     uint16_t port;                    /* the port to check, or 0 for the port that the backend serves */
     uint32_t every_ms, timeout_ms;    /* the check's interval and timeout; table/target.h has their limits */
     uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
+    char ca[NAME_SIZE]; /* the file in checks-dir with the certificates that HTTPS trusts, or "" */
+    bool insecure;      /* HTTPS does not verify the backend's certificate. */
 };
 
 #define BACKEND_WEIGHT_DEFAULT 100
@@ -58,6 +61,7 @@ struct backend
     struct endpoint at;
     uint16_t weight; /* the backend's relative share of the clients, from 1 to BACKEND_WEIGHT_MAX */
     bool draining;   /* A draining backend keeps its flows, but gets no new ones. */
+    bool backup;     /* A backup gets new flows only while the other backends fail. */
     /*
      * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
      * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
@@ -80,6 +84,7 @@ struct service
      * backend that is draining.
      */
     bool keep;
+    bool refuse; /* If no backend passes its check, clients are refused. Otherwise all backends are used. */
     uint8_t n_vips;
     uint8_t n_ports;
     uint8_t n_allow;
@@ -109,10 +114,11 @@ struct service_health
 };
 
 /*
- * Returns the bitmap of the backends that get new flows, which is 0 if all are draining.
+ * Returns the bitmap of the backends that get new flows, which may be 0.
  *
- * New flows go to the healthy backends that are not draining. If an address family has no such backend, they
- * go to all of its backends that are not draining. Unless `ret_all_failed` is NULL, it is set to whether
+ * Draining backends get none. Within an address family, new flows go to the healthy ordinary backends, or
+ * else to the healthy backups. If there are none either, they go to all backends, or to none if the service
+ * has `refuse` set. Unless `ret_all_failed` is NULL, it is set to whether
  * service_all_backends_failed() is true for IPv4 or IPv6.
  */
 uint32_t service_select_backends_for_new_flows(const struct service *service,
@@ -122,5 +128,8 @@ uint32_t service_select_backends_for_new_flows(const struct service *service,
  * (UDP) or reset (TCP). A drained or removed backend keeps its TCP connections, which end eventually. */
 uint32_t service_select_backends_keeping_flows(const struct service *service,
                                                const struct service_health *health);
+
+/* Returns the first data format that can store the service. */
+uint32_t service_get_min_format(const struct service *service);
 
 #endif

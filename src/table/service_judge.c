@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "table/detail.h"
+#include "table/service_pool.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
@@ -24,6 +25,9 @@ static bool validate_service_list_lengths(const struct service *service, struct 
         service->n_backends > BACKENDS_MAX || service->n_allow > SERVICE_ALLOW_MAX) {
         return detail_say(outcome, OUTCOME_LIMIT,
                           "a service has at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
+    }
+    if (__builtin_popcount(service_get_backups(service)) == service->n_backends) {
+        return detail_say(outcome, OUTCOME_INVALID, "a service needs a backend that is not a backup");
     }
     return true;
 }
@@ -54,6 +58,7 @@ static bool is_check_target_valid(const struct service_check *check)
     }
     switch (check->kind) {
     case SERVICE_CHECK_HTTP:
+    case SERVICE_CHECK_HTTPS:
         return check->target[0] == '/';
     case SERVICE_CHECK_EXEC:
         return target_is_program(check->target);
@@ -77,6 +82,7 @@ static bool validate_check_interval(const struct service_check *check, struct ou
     case SERVICE_CHECK_PORT:
     case SERVICE_CHECK_TCP:
     case SERVICE_CHECK_HTTP:
+    case SERVICE_CHECK_HTTPS:
         break;
     }
     if (check->every_ms < min_ms || check->every_ms > TARGET_EVERY_MAX_MS) {
@@ -89,6 +95,9 @@ static bool validate_backend_check(const struct service_check *check, struct out
 {
     if (!is_check_target_valid(check)) {
         return detail_say(outcome, OUTCOME_INVALID, "the health check does not say what it asks for");
+    }
+    if (check->ca[0] != '\0' && !target_is_program(check->ca)) {
+        return detail_say(outcome, OUTCOME_INVALID, "health check: ca is not the name of a file");
     }
     if (!validate_check_interval(check, outcome)) {
         return false;

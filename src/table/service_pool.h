@@ -18,6 +18,12 @@ int service_count_backends_including_removed(const struct service *service);
 /* Returns the bitmap of the backends that have the IP version `family`. Bit i stands for backends[i]. */
 uint32_t service_get_backends_of_family(const struct service *service, unsigned family);
 
+/* Returns the bitmap of the configured backends that are not draining. */
+uint32_t service_get_non_draining_backends(const struct service *service);
+
+/* Returns the bitmap of the configured backends that are backups. */
+uint32_t service_get_backups(const struct service *service);
+
 /* Returns whether the address family has backends that are not draining, and all of those fail their
  * checks. */
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,

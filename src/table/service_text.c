@@ -14,6 +14,8 @@
 #define DECIMAL_DIGITS "0123456789"
 #define NUMBER_DIGITS_MAX 9 /* Every number with this many digits fits into 32 bits. */
 #define LIST_ITEM_SIZE 80
+#define WEIGHT_NOT_GIVEN 0
+#define TOO_MANY_WITH_BACKUPS "a service has at most 32 backends, including its backups"
 #define UDP_SUFFIX "/udp"
 #define UDP_SUFFIX_LEN (sizeof UDP_SUFFIX - 1)
 
@@ -32,15 +34,19 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_VIPS] = {"vips", .type = ATTRIBUTE_SERVICE_VIPS, LIST(n_vips), .expected = "a list of VIPs, like [web]"},
     [SERVICE_PORTS] = {"ports", .type = ATTRIBUTE_SERVICE_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587 or 8000-8003"},
     [SERVICE_TO] = {"to", .type = ATTRIBUTE_SERVICE_BACKENDS, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12"},
+    [SERVICE_BACKUP] = {"backup", .type = ATTRIBUTE_SERVICE_BACKENDS, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13"},
     [SERVICE_MODE] = {"mode", 0, ATTRIBUTE_SERVICE_WORD, FIELD(mode), .max = 1, .words = {"nat", "direct"}, .expected = "nat or direct"},
     [SERVICE_STICKY] = {"sticky", 0, ATTRIBUTE_SERVICE_WORD, FIELD(sticky), .max = 1, .words = {"none", "client"},
                         .expected = "client or none"},
     [SERVICE_ON_FAIL] = {"on-fail", 0, ATTRIBUTE_SERVICE_WORD, FIELD(keep), .max = 1, .words = {"reset", "keep"},
                          .expected = "reset or keep"},
+    [SERVICE_ALL_FAILED] = {"all-failed", 0, ATTRIBUTE_SERVICE_WORD, FIELD(refuse), .since = 6, .max = 1, .words = {"use", "refuse"},
+                            .expected = "use or refuse"},
     [SERVICE_ALLOW] = {"allow", .type = ATTRIBUTE_SERVICE_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8"},
     [SERVICE_CHECK] = {"check", .type = ATTRIBUTE_SECTION, .max = SERVICE_ATTRIBUTES_N - SERVICE_CHECK - 1, .or_zero = true,
                        .expected = "a map, like {http: /healthz, every: 1s}"},
     [SERVICE_HTTP] = {"http", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "a path, like /healthz"},
+    [SERVICE_HTTPS] = {"https", .type = ATTRIBUTE_SERVICE_PROBE, .since = 6, .expected = "a path, like /healthz"},
     [SERVICE_CONNECT] = {"tcp", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "true"},
     [SERVICE_EXEC] = {"exec", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "the name of a program in the nodes' checks-dir"},
     [SERVICE_PROBE_PORT] = {"port", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.port), .max = 65535,
@@ -53,6 +59,8 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
                       .expected = "a number from 1 to 100"},
     [SERVICE_RISE] = {"rise", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.rise), .min = 1, .max = TARGET_COUNT_MAX, .standard = 2,
                       .expected = "a number from 1 to 100"},
+    [SERVICE_CA] = {"ca", 0, ATTRIBUTE_PROGRAM, FIELD(check.ca), .since = 6, .expected = "the name of a file in the nodes' checks-dir"},
+    [SERVICE_INSECURE] = {"insecure", 0, ATTRIBUTE_BOOL, FIELD(check.insecure), .since = 6, .max = 1},
 };
 /* clang-format on */
 
@@ -234,14 +242,38 @@ static bool parse_backend_weight(const char *text, uint64_t *ret)
     return *ret >= 1 && *ret <= BACKEND_WEIGHT_MAX;
 }
 
+/* Inserts the endpoint, the weight and the `backup` flag of `wanted` into the sorted list of backends. */
+static const char *add_backend_in_order(struct service *service, const struct backend *wanted)
+{
+    unsigned index = 0;
+
+    while (index < service->n_backends &&
+           service_compare_endpoints(&service->backends[index].at, &wanted->at) < 0) {
+        index++;
+    }
+    if (index < service->n_backends &&
+        service_compare_endpoints(&service->backends[index].at, &wanted->at) == 0) {
+        return "is given twice";
+    }
+    if (service->n_backends == BACKENDS_MAX) {
+        return "is one too many: a service has at most 32 backends";
+    }
+    struct backend *backend = &service->backends[index];
+    memmove(backend + 1, backend, (service->n_backends - index) * sizeof *backend);
+    memset(backend, 0, sizeof *backend);
+    backend->at = wanted->at;
+    backend->weight = wanted->weight;
+    backend->backup = wanted->backup;
+    service->n_backends++;
+    return NULL;
+}
+
 /* Adds a backend with an optional weight, such as "10.0.0.11:8443" or "10.0.0.11:8443=50". */
-static const char *add_backend(struct service *service, const char *text)
+static const char *add_weighted_backend(struct service *service, const char *text, uint64_t weight)
 {
     char host[ENDPOINT_TEXT_MAX + 1];
     size_t len = strcspn(text, "=");
     struct endpoint at;
-    uint64_t weight = BACKEND_WEIGHT_DEFAULT;
-    unsigned index = 0;
 
     if (!text_copy_padded(host, sizeof host, text, len)) {
         return "is no backend: expected ADDRESS or ADDRESS:PORT";
@@ -253,21 +285,86 @@ static const char *add_backend(struct service *service, const char *text)
     if (text[len] == '=' && !parse_backend_weight(text + len + 1, &weight)) {
         return "has no weight from 1 to 1000; vipctl service drain takes it out of use";
     }
-    while (index < service->n_backends && service_compare_endpoints(&service->backends[index].at, &at) < 0) {
-        index++;
+    return add_backend_in_order(service, &(struct backend){.at = at, .weight = (uint16_t)weight});
+}
+
+static const char *add_backend(struct service *service, const char *text)
+{
+    return add_weighted_backend(service, text, BACKEND_WEIGHT_DEFAULT);
+}
+
+static const char *add_backup(struct service *backups, const char *text)
+{
+    if (backups->n_backends == 0 && strcasecmp(text, "none") == 0) {
+        return NULL;
     }
-    if (index < service->n_backends && service_compare_endpoints(&service->backends[index].at, &at) == 0) {
-        return "is given twice";
+    return add_weighted_backend(backups, text, WEIGHT_NOT_GIVEN);
+}
+
+/* Removes the backups that are not in the bitmap `kept`, and marks the backends in `kept` as backups. */
+static void replace_backup_flags(struct service *service, uint32_t kept)
+{
+    uint8_t n = 0;
+
+    for (int i = 0; i < service->n_backends; i++) {
+        if (has_bit(kept, i) || !service->backends[i].backup) {
+            service->backends[n] = service->backends[i];
+            service->backends[n].backup = has_bit(kept, i);
+            n++;
+        }
     }
-    if (service->n_backends == BACKENDS_MAX) {
-        return "is one too many: a service has at most 32 backends";
+    memset(&service->backends[n], 0, (size_t)(BACKENDS_MAX - n) * sizeof service->backends[0]);
+    service->n_backends = n;
+}
+
+const char *service_set_backups(struct service *service, const struct service *backups)
+{
+    uint32_t existing = 0; /* Bit i stands for service->backends[i]. */
+    uint32_t missing = 0;  /* Bit i stands for backups->backends[i]. */
+
+    for (int i = 0; i < backups->n_backends; i++) {
+        int index = service_find_backend(service, &backups->backends[i].at);
+
+        if (index == SERVICE_BACKEND_AMBIGUOUS) {
+            return "the service has several backends with that address: say which port, too";
+        }
+        if (index == SLOT_NONE) {
+            missing |= 1u << i;
+            continue;
+        }
+        existing |= 1u << index;
+        if (backups->backends[i].weight != WEIGHT_NOT_GIVEN) {
+            service->backends[index].weight = backups->backends[i].weight;
+        }
     }
-    struct backend *backend = &service->backends[index];
-    memmove(backend + 1, backend, (service->n_backends - index) * sizeof *backend);
-    memset(backend, 0, sizeof *backend);
-    backend->at = at;
-    backend->weight = (uint16_t)weight;
-    service->n_backends++;
+    replace_backup_flags(service, existing);
+    FOR_BITS(i, missing) {
+        struct backend backup = backups->backends[i];
+
+        backup.backup = true;
+        if (backup.weight == WEIGHT_NOT_GIVEN) {
+            backup.weight = BACKEND_WEIGHT_DEFAULT;
+        }
+        if (add_backend_in_order(service, &backup) != NULL) {
+            return TOO_MANY_WITH_BACKUPS;
+        }
+    }
+    return NULL;
+}
+
+const char *service_inherit_backups(struct service *service, const struct service *old)
+{
+    FOR_FIRST(backend, old->backends, old->n_backends) {
+        const struct endpoint served = {.addr = backend->at.addr,
+                                        .port = service_get_backend_port(service, backend)};
+
+        if (!backend->backup || service_find_backend(service, &served) != SLOT_NONE) {
+            continue;
+        }
+        if (add_backend_in_order(service, backend) != NULL) {
+            return TOO_MANY_WITH_BACKUPS;
+        }
+    }
     return NULL;
 }
 
@@ -314,6 +411,7 @@ void service_clear_list(struct service *service, int attribute)
         service->n_ports = 0;
         break;
     case SERVICE_TO:
+    case SERVICE_BACKUP:
         memset(service->backends, 0, sizeof service->backends);
         service->n_backends = 0;
         break;
@@ -325,8 +423,10 @@ void service_clear_list(struct service *service, int attribute)
     case SERVICE_MODE:
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
+    case SERVICE_ALL_FAILED:
     case SERVICE_CHECK:
     case SERVICE_HTTP:
+    case SERVICE_HTTPS:
     case SERVICE_CONNECT:
     case SERVICE_EXEC:
     case SERVICE_PROBE_PORT:
@@ -334,6 +434,8 @@ void service_clear_list(struct service *service, int attribute)
     case SERVICE_TIMEOUT:
     case SERVICE_FALL:
     case SERVICE_RISE:
+    case SERVICE_CA:
+    case SERVICE_INSECURE:
     case SERVICE_ATTRIBUTES_N:
         break;
     }
@@ -412,6 +514,7 @@ static const char *set_backend_health_check(struct service_check *check, enum se
         }
         break;
     case SERVICE_CHECK_HTTP:
+    case SERVICE_CHECK_HTTPS:
         if (!is_valid_http_path(text)) {
             return "is no path: expected one like /healthz, of at most 127 bytes";
         }
@@ -491,10 +594,14 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
         return parse_comma_separated_items(service, attribute, add_port_range, text, ret_invalid_item);
     case SERVICE_TO:
         return parse_comma_separated_items(service, attribute, add_backend, text, ret_invalid_item);
+    case SERVICE_BACKUP:
+        return parse_comma_separated_items(service, attribute, add_backup, text, ret_invalid_item);
     case SERVICE_ALLOW:
         return add_allowed_networks(service, text, ret_invalid_item);
     case SERVICE_HTTP:
         return set_backend_health_check(&service->check, SERVICE_CHECK_HTTP, text);
+    case SERVICE_HTTPS:
+        return set_backend_health_check(&service->check, SERVICE_CHECK_HTTPS, text);
     case SERVICE_CONNECT:
         return set_backend_health_check(&service->check, SERVICE_CHECK_TCP, text);
     case SERVICE_EXEC:
@@ -502,6 +609,7 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     case SERVICE_MODE:
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
+    case SERVICE_ALL_FAILED:
         return set_keyword_attribute(service, row, text);
     case SERVICE_EVERY:
     case SERVICE_TIMEOUT:
@@ -516,10 +624,13 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     case SERVICE_VIPS:
     case SERVICE_CHECK:
         return set_number_attribute(service, row, text);
+    /* These attributes have types that other objects have too, and the parsers of those types handle them. */
+    case SERVICE_CA:
+    case SERVICE_INSECURE:
     case SERVICE_ATTRIBUTES_N:
         break;
     }
-    abort(); /* `attribute` is not a valid enum service_attribute_index. */
+    abort();
 }
 
 void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given)
@@ -535,6 +646,7 @@ void service_adjust_check_defaults(struct service *service, bool every_given, bo
     case SERVICE_CHECK_PORT:
     case SERVICE_CHECK_TCP:
     case SERVICE_CHECK_HTTP:
+    case SERVICE_CHECK_HTTPS:
         break;
     }
     if (!timeout_given && check->timeout_ms > check->every_ms) {

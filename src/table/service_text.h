@@ -18,9 +18,11 @@ enum service_attribute_index
     SERVICE_VIPS = 0,
     SERVICE_PORTS,
     SERVICE_TO,
+    SERVICE_BACKUP,
     SERVICE_MODE,
     SERVICE_STICKY,
     SERVICE_ON_FAIL,
+    SERVICE_ALL_FAILED,
     SERVICE_ALLOW,
     /*
      * In a cluster document, all following attributes are nested under the key "check". A control request
@@ -28,6 +30,7 @@ enum service_attribute_index
      */
     SERVICE_CHECK,
     SERVICE_HTTP,
+    SERVICE_HTTPS,
     SERVICE_CONNECT,
     SERVICE_EXEC,
     SERVICE_PROBE_PORT,
@@ -35,6 +38,8 @@ enum service_attribute_index
     SERVICE_TIMEOUT,
     SERVICE_FALL,
     SERVICE_RISE,
+    SERVICE_CA,
+    SERVICE_INSECURE,
     SERVICE_ATTRIBUTES_N
 };
 extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
@@ -49,6 +54,8 @@ void service_init_defaults(struct service *service);
  * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
  * string, which describes the valid values, or a phrase such as "is no port ...", which is meant to follow
  * the rejected text.
+ *
+ * SERVICE_BACKUP is parsed into a separate, empty service, which is then passed to service_set_backups().
  */
 const char *service_parse_attribute(struct service *service, int attribute, const char *text);
 
@@ -56,6 +63,17 @@ const char *service_parse_attribute(struct service *service, int attribute, cons
  * refers to. That part ends at the next comma or at the end of the string. */
 const char *service_parse_attribute_locating_error(struct service *service, int attribute, const char *text,
                                                    const char **ret_invalid_item);
+
+/*
+ * Makes the backends of `backups` the backups of `service`, and removes its other backups. A backup that
+ * `service` has as a backend already keeps its port and its weight, unless `backups` gives one. Returns NULL,
+ * or a message about the backups.
+ */
+const char *service_set_backups(struct service *service, const struct service *backups);
+
+/* Adds the backups of `old` that are no backends of `service`. Returns NULL, or a message about the backups.
+ */
+const char *service_inherit_backups(struct service *service, const struct service *old);
 
 /* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
 void service_clear_list(struct service *service, int attribute);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "table/service_pool.h"
 #include "table/service_text.h"
 
 /* Writes an endpoint or prefix, in quotes if it contains a character that is special in YAML's flow style. */
@@ -25,11 +26,21 @@ static void write_ports(const struct service *service, struct buffer *to)
     buffer_append(to, "]");
 }
 
-static void write_backends(const struct service *service, struct buffer *to)
+/* Writes either the backups or the ordinary backends. */
+static void write_backends(const struct service *service, bool backups, struct buffer *to)
 {
+    const char *separator = "";
+
+    if (backups && service_get_backups(service) == 0) {
+        return;
+    }
     buffer_append(to, "{");
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        buffer_append(to, backend > service->backends ? ", " : "");
+        if (backend->backup != backups) {
+            continue;
+        }
+        buffer_append(to, separator);
+        separator = ", ";
         write_yaml_address(to, SERVICE_ENDPOINT_TEXT(&backend->at));
         if (backend->weight == BACKEND_WEIGHT_DEFAULT) {
             buffer_append(to, ": {}");
@@ -54,8 +65,8 @@ static void write_allowed_networks(const struct service *service, struct buffer 
 }
 
 /*
- * Writes the value of the attribute "tcp", "http" or "exec": "true", the HTTP path or the program's name.
- * Writes nothing if `attribute` does not match the health check's kind.
+ * Writes the value of the attribute "tcp", "http", "https" or "exec": "true", the HTTP path or the program's
+ * name. Writes nothing if `attribute` does not match the health check's kind.
  */
 static void write_check_kind_attribute(const struct service_check *check, int attribute, struct buffer *to)
 {
@@ -69,6 +80,11 @@ static void write_check_kind_attribute(const struct service_check *check, int at
         break;
     case SERVICE_CHECK_HTTP:
         if (attribute == SERVICE_HTTP) {
+            buffer_append(to, check->target);
+        }
+        break;
+    case SERVICE_CHECK_HTTPS:
+        if (attribute == SERVICE_HTTPS) {
             buffer_append(to, check->target);
         }
         break;
@@ -101,12 +117,14 @@ void service_format_attribute(const struct service *service, int attribute, char
         write_ports(service, &to);
         break;
     case SERVICE_TO:
-        write_backends(service, &to);
+    case SERVICE_BACKUP:
+        write_backends(service, attribute == SERVICE_BACKUP, &to);
         break;
     case SERVICE_ALLOW:
         write_allowed_networks(service, &to);
         break;
     case SERVICE_HTTP:
+    case SERVICE_HTTPS:
     case SERVICE_CONNECT:
     case SERVICE_EXEC:
         write_check_kind_attribute(&service->check, attribute, &to);
@@ -114,6 +132,7 @@ void service_format_attribute(const struct service *service, int attribute, char
     case SERVICE_MODE:
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
+    case SERVICE_ALL_FAILED:
         if (!is_default) {
             buffer_append(&to, row->words[number]);
         }
@@ -131,6 +150,14 @@ void service_format_attribute(const struct service *service, int attribute, char
             buffer_print(&to, "%u", number);
         }
         break;
+    case SERVICE_CA:
+        buffer_append(&to, service->check.ca);
+        break;
+    case SERVICE_INSECURE:
+        if (!is_default) {
+            buffer_append(&to, "true");
+        }
+        break;
     case SERVICE_VIPS:
     case SERVICE_CHECK:
     case SERVICE_ATTRIBUTES_N:
@@ -138,18 +165,31 @@ void service_format_attribute(const struct service *service, int attribute, char
     }
 }
 
-static bool are_backend_lists_equal(const struct service *a, const struct service *b)
+/* Returns the index of the first backup or ordinary backend from `index` on, or n_backends if there is none.
+ */
+static int find_next_backend(const struct service *service, bool backup, int index)
 {
-    if (a->n_backends != b->n_backends) {
-        return false;
+    while (index < service->n_backends && service->backends[index].backup != backup) {
+        index++;
     }
-    for (int i = 0; i < a->n_backends; i++) {
-        if (!endpoint_equal(&a->backends[i].at, &b->backends[i].at) ||
-            a->backends[i].weight != b->backends[i].weight) {
+    return index;
+}
+
+/* Compares either the backups or the ordinary backends of two services. */
+static bool are_backend_lists_equal(const struct service *a, const struct service *b, bool backups)
+{
+    int i = find_next_backend(a, backups, 0);
+    int k = find_next_backend(b, backups, 0);
+
+    while (i < a->n_backends && k < b->n_backends) {
+        if (!endpoint_equal(&a->backends[i].at, &b->backends[k].at) ||
+            a->backends[i].weight != b->backends[k].weight) {
             return false;
         }
+        i = find_next_backend(a, backups, i + 1);
+        k = find_next_backend(b, backups, k + 1);
     }
-    return true;
+    return i == a->n_backends && k == b->n_backends;
 }
 
 static bool are_allowed_networks_equal(const struct service *a, const struct service *b)
@@ -176,16 +216,22 @@ bool service_attribute_is_equal(const struct service *a, const struct service *b
         return a->protocol == b->protocol && a->n_ports == b->n_ports &&
                memcmp(a->ports, b->ports, sizeof a->ports) == 0;
     case SERVICE_TO:
-        return are_backend_lists_equal(a, b);
+    case SERVICE_BACKUP:
+        return are_backend_lists_equal(a, b, attribute == SERVICE_BACKUP);
+    case SERVICE_CA:
+        return streq(a->check.ca, b->check.ca);
     case SERVICE_ALLOW:
         return are_allowed_networks_equal(a, b);
     case SERVICE_HTTP:
+    case SERVICE_HTTPS:
     case SERVICE_CONNECT:
     case SERVICE_EXEC:
         return a->check.kind == b->check.kind && streq(a->check.target, b->check.target);
     case SERVICE_MODE:
     case SERVICE_STICKY:
     case SERVICE_ON_FAIL:
+    case SERVICE_ALL_FAILED:
+    case SERVICE_INSECURE:
     case SERVICE_CHECK:
     case SERVICE_PROBE_PORT:
     case SERVICE_EVERY:

@@ -8,6 +8,10 @@
 
 #define HTTP "http://"
 #define HTTP_PORT 80
+#define HTTPS "https://"
+#define HTTPS_PORT 443
+#define OWN_ADDRESS "{address}"
+#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS. */
 
 static bool is_plain(const char *text)
 {
@@ -19,11 +23,37 @@ static bool is_plain(const char *text)
     return text[0] != '\0';
 }
 
-/* "ADDRESS", "ADDRESS:PORT", "[v6]", "[v6]:PORT" of len bytes. */
-static bool parse_host(const char *text, size_t len, struct endpoint *ret)
+static bool has_prefix(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Parses "ADDRESS:PORT" or "{address}:PORT" into `target`. Returns whether the text is valid. */
+static bool parse_host_with_port(const char *text, struct target *target)
+{
+    char example[ENDPOINT_TEXT_MAX];
+    struct endpoint endpoint;
+
+    if (!has_prefix(text, OWN_ADDRESS ":")) {
+        return endpoint_parse(text, &target->at) == 0;
+    }
+    /* The port is parsed as that of any other address. */
+    if (snprintf(example, sizeof example, "127.0.0.1%s", text + strlen(OWN_ADDRESS)) >= (int)sizeof example) {
+        return false;
+    }
+    if (endpoint_parse(example, &endpoint) != 0) {
+        return false;
+    }
+    target->at = (struct endpoint){.port = endpoint.port};
+    target->is_own_address = true;
+    return true;
+}
+
+/* "ADDRESS", "[v6]" or "{address}" of len bytes, each with or without ":PORT". */
+static bool parse_host(const char *text, size_t len, struct target *target)
 {
     char host[ENDPOINT_TEXT_MAX + 1];
-    struct endpoint endpoint = {.port = HTTP_PORT};
+    struct endpoint endpoint = {.port = target->is_https ? HTTPS_PORT : HTTP_PORT};
 
     if (len < 2) {
         return false;
@@ -33,7 +63,12 @@ static bool parse_host(const char *text, size_t len, struct endpoint *ret)
     }
     memcpy(host, text, len);
     host[len] = '\0';
-    if (endpoint_parse(host, ret) == 0) {
+    if (parse_host_with_port(host, target)) {
+        return true;
+    }
+    if (streq(host, OWN_ADDRESS)) {
+        target->at = endpoint;
+        target->is_own_address = true;
         return true;
     }
     bool has_brackets = text[0] == '[' && text[len - 1] == ']';
@@ -48,25 +83,24 @@ static bool parse_host(const char *text, size_t len, struct endpoint *ret)
     if (endpoint.addr.family == 6 && !has_brackets) {
         return false;
     }
-    *ret = endpoint;
+    target->at = endpoint;
     return true;
 }
 
 static const char *parse_http(const char *text, struct target *target)
 {
-    const char *host = text + sizeof HTTP - 1;
+    target->is_https = has_prefix(text, HTTPS);
+    const char *scheme = target->is_https ? HTTPS : HTTP;
 
-    if (strncmp(text, "https:", 6) == 0) {
-        return "http://, without TLS; https is asked by a program (--exec), like curl -fsS --cacert CA.pem URL";
+    if (!has_prefix(text, scheme) || !is_plain(text)) {
+        return "http://ADDRESS[:PORT][/PATH] or https://..., in ASCII and without blanks";
     }
-    if (strncmp(text, HTTP, sizeof HTTP - 1) != 0 || !is_plain(text)) {
-        return "http://ADDRESS[:PORT][/PATH], in ASCII and without blanks";
-    }
+    const char *host = text + strlen(scheme);
     target->host = host;
     target->host_len = (int)strcspn(host, "/");
     target->text = host + target->host_len;
-    if (!parse_host(host, (size_t)target->host_len, &target->at)) {
-        return "http:// and an address (no name), like http://127.0.0.1:8080/healthz or http://[::1]/";
+    if (!parse_host(host, (size_t)target->host_len, target)) {
+        return "http:// and an address (no name), like http://127.0.0.1:8080/healthz, https://[::1]/ or http://{address}:8008/";
     }
     return NULL;
 }
@@ -74,16 +108,17 @@ static const char *parse_http(const char *text, struct target *target)
 /* Adds a missing "http://" and a missing '/' before the query. Returns `ret`, or `text` if the result is invalid. */
 static const char *complete_url(const char *text, char ret[CHECK_TARGET_SIZE])
 {
-    bool is_url = strncasecmp(text, HTTP, sizeof HTTP - 1) == 0;
-    const char *host = is_url ? text + sizeof HTTP - 1 : text;
+    const char *scheme = strncasecmp(text, HTTPS, strlen(HTTPS)) == 0 ? HTTPS : HTTP;
+    bool is_url = strncasecmp(text, scheme, strlen(scheme)) == 0;
+    const char *host = is_url ? text + strlen(scheme) : text;
     int len = (int)strcspn(host, "/?");
     const char *colon = strchr(text, ':');
-    struct target target;
+    struct target target = {0};
 
     if (!is_url && colon != NULL && strncmp(colon, "://", 3) == 0) {
         return text;
     }
-    int n = snprintf(ret, CHECK_TARGET_SIZE, HTTP "%.*s%s%s", len, host, host[len] == '?' ? "/" : "", host + len);
+    int n = snprintf(ret, CHECK_TARGET_SIZE, "%s%.*s%s%s", scheme, len, host, host[len] == '?' ? "/" : "", host + len);
     if (n >= CHECK_TARGET_SIZE) {
         return text;
     }
@@ -125,8 +160,8 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
         wrong = parse_http(text, &target);
         break;
     case CHECK_TCP:
-        if (endpoint_parse(text, &target.at) != 0) {
-            wrong = "ADDRESS:PORT, like 127.0.0.1:5432 or [::1]:5432";
+        if (!parse_host_with_port(text, &target)) {
+            wrong = "ADDRESS:PORT, like 127.0.0.1:5432, [::1]:5432 or {address}:5432";
         }
         break;
     case CHECK_EXEC:
@@ -152,6 +187,21 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
         *ret = target;
     }
     return wrong;
+}
+
+bool target_is_https(const struct check_spec *spec)
+{
+    return spec->kind == CHECK_HTTP && has_prefix(spec->target, HTTPS);
+}
+
+uint32_t target_get_min_format(const struct check_spec *spec)
+{
+    struct target target;
+
+    if (target_parse(spec->kind, spec->target, &target) != NULL) {
+        return 1;
+    }
+    return target.is_https || target.is_own_address ? FORMAT_WITH_HTTPS : 1;
 }
 
 /* Returns whether every run of a check of this kind executes a user's program, which is costly. */

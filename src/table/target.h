@@ -3,14 +3,15 @@
 
 /* What a health check looks at, as text:
  *
- *     http     http://ADDRESS[:PORT][/PATH]   passes when the answer's status is 2xx or 3xx
+ *     http     http[s]://ADDRESS[:PORT][/PATH] passes when the answer's status is 2xx or 3xx
  *     tcp      ADDRESS:PORT                   a connection is accepted
  *     exec     NAME                           of a program in the node's own directory of checks; it ends with 0
  *     process  NAME                           a process of that name runs
  *     file     /PATH                          it exists
  *     ping     ADDRESS or gateway             an echo is answered; gateway: the node's default router
  *
- * Addresses only: a name would make a health check depend on a name server. */
+ * Addresses only: a name would make a health check depend on a name server. The ADDRESS of http and tcp may be {address}, which stands
+ * for that of the node that runs the check. */
 
 #include <stdbool.h>
 
@@ -24,10 +25,18 @@ struct target
     const char *text;   /* http: the path, or ""; exec, process, file: all of it. Within the text that was read */
     int host_len;       /* http: bytes of the Host header ... */
     const char *host;   /* ... within that text */
+    bool is_https;
+    bool is_own_address; /* The host is {address}, so `at` has only the port. */
 };
 
 /* NULL and *ret, or what was expected instead (then *ret is untouched). The text has at most CHECK_TARGET_MAX_LEN bytes. */
 const char *target_parse(enum check_kind kind, const char *text, struct target *ret);
+
+/* Returns whether the check requests an https:// URL. */
+bool target_is_https(const struct check_spec *spec);
+
+/* Returns the first data format that can store the check. */
+uint32_t target_get_min_format(const struct check_spec *spec);
 
 /* What is meant by what target_parse() would refuse: 127.0.0.1:8080/health is http://127.0.0.1:8080/health. The text itself, or ret. */
 const char *target_meant(enum check_kind kind, const char *text, char ret[CHECK_TARGET_SIZE]);

@@ -61,7 +61,12 @@ ASSERT_ENUM_COUNT(check_kind, CHECK_KINDS_N);
     ROW(0, bool, node, "scope", ATTRIBUTE_WORD, .words = {"vip", "node"}, .value = "vip|node",                                                     \
         .help = "vip (default): of VIPs that require it; node: every VIP requires it")                                                             \
     ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release",                                     \
-        .help = "when no node passes: keep (default) the VIP where it is, or release it")
+        .help = "when no node passes: keep (default) the VIP where it is, or release it")                                                         \
+    ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir",               \
+        .help = "https: trust only the certificates of this file in the node's checks-dir; \"none\" ends that")                                    \
+    ROW(6, bool, insecure, "insecure", ATTRIBUTE_BOOL, .value = "yes|no", .help = "https: do not verify the server's certificate")
+
+typedef char check_file_name[NAME_SIZE]; /* the name of a file in the node's checks-dir, or "" */
 
 /* A health check as a user gives it. */
 struct check_spec

@@ -4,13 +4,18 @@
 #include "table/service_text.h"
 #include "wire/table_fields.h"
 
-/* Returns how many of a service's attributes consist of a single number. */
-static uint32_t count_numeric_attributes(void)
+/* Returns whether the attribute consists of a single number, and exists in this format. */
+static bool is_numeric_attribute(const struct attribute *attribute, uint32_t format)
+{
+    return attribute->size > 0 && attribute->size <= sizeof(uint32_t) && attribute->since <= format;
+}
+
+static uint32_t count_numeric_attributes(uint32_t format)
 {
     uint32_t n = 0;
 
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        if (attribute->size > 0) {
+        if (is_numeric_attribute(attribute, format)) {
             n++;
         }
     }
@@ -19,9 +24,9 @@ static uint32_t count_numeric_attributes(void)
 
 static void pack_numeric_attributes(struct packer *packer, const void *from)
 {
-    pack_array(packer, count_numeric_attributes());
+    pack_array(packer, count_numeric_attributes(packer->format));
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        if (attribute->size > 0) {
+        if (is_numeric_attribute(attribute, packer->format)) {
             pack_uint(packer, attribute_get_number(attribute, from));
         }
     }
@@ -29,11 +34,11 @@ static void pack_numeric_attributes(struct packer *packer, const void *from)
 
 static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
 {
-    uint32_t n = count_numeric_attributes();
+    uint32_t n = count_numeric_attributes(unpacker->format);
 
     (void)unpack_array(unpacker, n, n); /* Any other length puts the unpacker in its error state. */
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        if (attribute->size > 0) {
+        if (is_numeric_attribute(attribute, unpacker->format)) {
             uint32_t value = (uint32_t)unpack_uint(unpacker, attribute->max);
 
             if (value < attribute->min) {
@@ -50,7 +55,8 @@ static FIELDS(BACKEND_FIELDS,
     UINT_UPTO(backend, weight, BACKEND_WEIGHT_MAX),
     BOOL(backend, draining),
     UINT_UPTO(backend, place, BACKENDS_MAX - 1),
-    UINT(backend, added));
+    UINT(backend, added),
+    BOOL(backend, backup, .since = 6));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */
@@ -98,5 +104,6 @@ FIELDS(SERVICE_FIELDS,
     ITEM_OTHER(backends),
     UINT(service, seed),
     UINT(service, created),
-    UINT(service, changed));
+    UINT(service, changed),
+    TEXT(service, check.ca, .since = 6));
 /* clang-format on */

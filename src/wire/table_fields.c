@@ -135,8 +135,8 @@ FIELDS(GROUP_FIELDS,
 
 /* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/vip.h). */
 #define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \
-    {.since = (from), .type = _Generic((kind_of_value)0, bool: FIELD_BOOL, default: FIELD_UINT), MEMBER(check_spec, member), \
-     .max = UINT64_MAX >> (64 - 8 * sizeof(kind_of_value))},
+    {.since = (from), .type = _Generic((kind_of_value *)0, bool *: FIELD_BOOL, check_file_name *: FIELD_TEXT, default: FIELD_UINT), \
+     MEMBER(check_spec, member), .max = _Generic((kind_of_value *)0, uint8_t *: UINT8_MAX, uint16_t *: UINT16_MAX, default: UINT32_MAX)},
 
 const struct field CHECK_FIELDS[] = {
     TEXT(check_spec, name),

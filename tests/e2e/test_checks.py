@@ -336,7 +336,7 @@ def test_refused(clean):
     node = clean.any()
     for args, code in [
         (("check", "add", "x"), USAGE),
-        (("check", "add", "x", "--http", "https://127.0.0.1/"), USAGE),
+        (("check", "add", "x", "--http", "https://localhost/"), USAGE),
         (("check", "add", "x", "--http", "http://localhost/"), USAGE),
         (("check", "add", "x", "--tcp", "127.0.0.1"), USAGE),
         (("check", "add", "x", "--exec", "/bin/sh"), USAGE),

@@ -34,6 +34,7 @@ MAY_INCLUDE = {
     "client": {"base", "table", "wire"},
     "import": {"base", "table"},
     "notify": {"base"},
+    "https": set(),
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
 }
@@ -52,7 +53,7 @@ for folder, others in {
     "api": ("document",),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
-MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "web"}
+MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "web"}
 LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {
@@ -82,7 +83,7 @@ THIRD_PARTY = {
     r"libsmartcols/.*": ("libsmartcols", None),
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),
     r"systemd/sd-daemon\.h": ("libsystemd's readiness", None),
-    r"curl/.*": ("libcurl", None),
+    r"curl/.*": ("libcurl", re.compile(r"^(notify|https)/main\.c$")),
     r"openssl/.*": ("OpenSSL", re.compile(r"^io/peers/(tls|tls_key|seal)\.c$")),
     r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),
 }

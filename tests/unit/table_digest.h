@@ -156,13 +156,28 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     return hash;
 }
 
+/* An attribute of format 6 or later counts only if it is set, so that the tables of older formats keep their digests. */
+static uint64_t digest_attribute(uint64_t hash, const struct attribute *attribute, const void *object)
+{
+    const char *string = attribute_get_string(attribute, object);
+    uint64_t number = attribute_get_number(attribute, object);
+
+    if (string != NULL) {
+        return string[0] != '\0' ? digest_text(hash, string) : hash;
+    }
+    if (attribute->since >= 6) {
+        return number != 0 ? digest_number(digest_text(hash, attribute->name), number) : hash;
+    }
+    return digest_number(hash, number);
+}
+
 static uint64_t digest_check(uint64_t hash, const struct check *check)
 {
     const struct check_spec *spec = &check->spec;
 
     hash = digest_text(digest_text(digest_number(hash, spec->kind), spec->name), spec->target);
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        hash = digest_number(hash, attribute_get_number(&CHECK_ATTRIBUTES[i], spec));
+        hash = digest_attribute(hash, &CHECK_ATTRIBUTES[i], spec);
     }
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
@@ -211,7 +226,7 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
 {
     hash = digest_number(digest_text(hash, service->name), service->protocol);
     FOR_FIRST(service_attribute, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N) {
-        hash = service_attribute->size > 0 ? digest_number(hash, attribute_get_number(service_attribute, service)) : hash;
+        hash = service_attribute->size > 0 ? digest_attribute(hash, service_attribute, service) : hash;
     }
     hash = digest_text(digest_number(hash, service->check.kind), service->check.target);
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -225,7 +240,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     }
     FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         hash = digest_number(digest_addr(hash, &backend->at.addr), backend->at.port);
-        hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24);
+        hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24 |
+                                       (uint64_t)backend->backup << 32);
         hash = digest_number(hash, backend->added);
     }
     return digest_number(digest_number(digest_number(hash, service->seed), service->created), service->changed);

@@ -112,7 +112,7 @@ static struct service largest_service(void)
     fill(service.name, NAME_SIZE, 's');
     service.protocol = SERVICE_UDP;
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (SERVICE_ATTRIBUTES[i].size > 0) {
+        if (SERVICE_ATTRIBUTES[i].size > 0 && SERVICE_ATTRIBUTES[i].since == 0) {
             attribute_set_number(&SERVICE_ATTRIBUTES[i], &service, SERVICE_ATTRIBUTES[i].max);
         }
     }
@@ -576,6 +576,11 @@ static void services_are_whole(void **state)
     assert_true(service_equal(&got.service.spec, &command.service.spec) && got.service.spec.seed == UINT64_MAX);
     assert_true(got.service.spec.backends[31].draining && !got.service.spec.backends[30].draining && got.service.spec.backends[31].added == UINT64_MAX);
     assert_true(got.service.changed == 77 && strcmp(got.service.name, "web") == 0);
+    command.format = 6;
+    command.service.spec.refuse = command.service.spec.check.insecure = command.service.spec.backends[3].backup = true;
+    TEXT_COPY(command.service.spec.check.ca, "ca.pem");
+    assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
+    assert_true(service_equal(&got.service.spec, &command.service.spec));
     command = sample(COMMAND_SERVICE_DRAIN);
     assert_int_equal(decode(mem.bytes, encode(&command), &got), 0);
     assert_true(got.service_drain.on && got.service_drain.at.port == 8443 && got.service_drain.at.addr.bytes[3] == 11);

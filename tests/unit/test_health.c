@@ -99,7 +99,13 @@ static void targets(void **state)
         {CHECK_HTTP, "http://10.0.0.1", "10.0.0.1:80", ""},
         {CHECK_HTTP, "http://[::1]/", "[::1]:80", "/"},
         {CHECK_HTTP, "http://[2001:db8::1]:81", "[2001:db8::1]:81", ""},
-        {CHECK_HTTP, "https://127.0.0.1/", NULL, NULL},
+        {CHECK_HTTP, "https://127.0.0.1/", "127.0.0.1:443", "/"},
+        {CHECK_HTTP, "https://[::1]:6443/readyz", "[::1]:6443", "/readyz"},
+        {CHECK_HTTP, "https://localhost/", NULL, NULL},
+        {CHECK_HTTP, "http://{address}x/", NULL, NULL},
+        {CHECK_TCP, "{address}", NULL, NULL},
+        {CHECK_TCP, "{address}:65536", NULL, NULL},
+        {CHECK_TCP, "{node}:80", NULL, NULL},
         {CHECK_HTTP, "http://localhost/", NULL, NULL},
         {CHECK_HTTP, "http://::1/", NULL, NULL},
         {CHECK_HTTP, "http://127.0.0.1:0/", NULL, NULL},
@@ -172,7 +178,8 @@ static void targets_that_are_meant(void **state)
     }
     memset(longest + strlen(longest), 'x', sizeof longest - 1 - strlen(longest));
     assert_ptr_equal(target_meant(CHECK_HTTP, longest, meant), longest);
-    assert_non_null(strstr(target_parse(CHECK_HTTP, "https://127.0.0.1/", &target), "--cacert"));
+    assert_null(target_parse(CHECK_HTTP, target_meant(CHECK_HTTP, "HTTPS://{address}?a", meant), &target));
+    assert_true(target.is_https && target.is_own_address && target.at.port == 443);
 }
 
 /* ------------------------------------------------------------------ a cluster */

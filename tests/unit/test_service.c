@@ -41,6 +41,51 @@ static void test_backends_of_new_service_are_used_before_first_check(void **stat
                      5);
 }
 
+static uint32_t select_backends(const struct service *service, uint32_t passing, uint32_t failing)
+{
+    return service_select_backends_for_new_flows(
+        service, &(struct service_health){.passing = passing, .failing = failing}, NULL);
+}
+
+static void test_backup_is_used_only_while_all_other_backends_fail(void **state)
+{
+    struct service service = make_service(3);
+
+    service.backends[2].backup = true;
+    assert_int_equal(select_backends(&service, 7, 0), 3);
+    assert_int_equal(select_backends(&service, 6, 1), 2);
+    assert_int_equal(select_backends(&service, 4, 3), 4);
+    assert_int_equal(select_backends(&service, 0, 7), 7);
+    assert_int_equal(select_backends(&service, 4, 0), 3); /* The others have no result yet. */
+    service.backends[0].draining = true;
+    service.backends[1].draining = true;
+    assert_int_equal(select_backends(&service, 7, 0), 4);
+}
+
+static void test_only_udp_flows_leave_backup_when_other_backend_passes_again(void **state)
+{
+    struct service service = make_service(2);
+    const struct service_health health = {.passing = 3};
+
+    service.backends[1].backup = true;
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 3);
+    service.protocol = SERVICE_UDP;
+    assert_int_equal(service_select_backends_keeping_flows(&service, &health), 1);
+}
+
+static void test_refusing_service_uses_only_backends_that_have_passed(void **state)
+{
+    struct service service = make_service(2);
+
+    service.refuse = true;
+    assert_int_equal(select_backends(&service, 1, 2), 1);
+    assert_int_equal(select_backends(&service, 0, 3), 0);
+    assert_int_equal(
+        service_select_backends_for_new_flows(&service, &(struct service_health){.fresh = true}, NULL), 0);
+    assert_int_equal(service_select_backends_keeping_flows(&service, &(struct service_health){.failing = 3}),
+                     0);
+}
+
 static void test_backend_added_later_waits_for_first_passed_check(void **state)
 {
     struct service service = make_service(3);
@@ -339,6 +384,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_backends_of_new_service_are_used_before_first_check),
+        cmocka_unit_test(test_backup_is_used_only_while_all_other_backends_fail),
+        cmocka_unit_test(test_only_udp_flows_leave_backup_when_other_backend_passes_again),
+        cmocka_unit_test(test_refusing_service_uses_only_backends_that_have_passed),
         cmocka_unit_test(test_backend_added_later_waits_for_first_passed_check),
         cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes_its_check),
         cmocka_unit_test(test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported),

@@ -68,6 +68,44 @@ static struct command make_service_command(const char *name, uint16_t vip, const
     return command;
 }
 
+/* Asserts that the table rejects the command in format 5, and accepts it in format 6. */
+static void assert_needs_format_6(struct command *command)
+{
+    struct table *table = make_table_with_two_vips();
+
+    table->format = 5;
+    assert_non_null(strstr(apply_command(table, command).detail, "needs format 6"));
+    table->format = 6;
+    assert_int_equal(apply_command(table, command).code, OUTCOME_DONE);
+    free(table);
+}
+
+static void test_new_attributes_of_services_need_format_6(void **state)
+{
+    const struct command plain = make_service_command("web", 0, "443", "10.0.0.11,10.0.0.12");
+    struct command command = plain;
+
+    command.service.spec.refuse = true;
+    assert_needs_format_6(&command);
+    command = plain;
+    command.service.spec.backends[1].backup = true;
+    assert_needs_format_6(&command);
+    command = plain;
+    assert_null(service_parse_attribute(&command.service.spec, SERVICE_HTTPS, "/readyz"));
+    assert_needs_format_6(&command);
+}
+
+static void test_new_attributes_of_checks_need_format_6(void **state)
+{
+    struct command command = {.type = COMMAND_CHECK_SET, .check.spec = check_spec_default()};
+
+    TEXT_COPY(command.check.spec.name, "api");
+    TEXT_COPY(command.check.spec.target, "https://127.0.0.1/");
+    assert_needs_format_6(&command);
+    TEXT_COPY(command.check.spec.target, "http://{address}/");
+    assert_needs_format_6(&command);
+}
+
 static void test_invalid_service_is_rejected_with_reason(void **state)
 {
     static const struct
@@ -319,6 +357,8 @@ static void test_service_report_survives_encoding_and_parsing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_new_attributes_of_services_need_format_6),
+        cmocka_unit_test(test_new_attributes_of_checks_need_format_6),
         cmocka_unit_test(test_invalid_service_is_rejected_with_reason),
         cmocka_unit_test(test_service_cannot_be_backend_of_another_service),
         cmocka_unit_test(test_remaining_backend_keeps_its_state_when_service_changes),

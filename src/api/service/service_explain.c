@@ -31,6 +31,9 @@ static const char *explain_whether_backend_is_used(const struct service *service
     if (has_bit(health->failing, index)) {
         return has_bit(used, index) ? "it fails its check, as all do: all are used" : "it fails its check";
     }
+    if (!has_bit(used, index) && service->backends[index].backup) {
+        return "it is a backup, which is used only while the others fail";
+    }
     if (!has_bit(used, index)) {
         return "it waits for the first check that passes";
     }
@@ -78,6 +81,9 @@ static const char *explain_why_client_gets_no_backend(const struct table *table,
     }
     if (!allowed) {
         return "the service does not allow this client";
+    }
+    if (n_used == 0 && service->refuse) {
+        return "no backend that is in use passes its check, so clients are refused";
     }
     if (n_used == 0) {
         return "every backend is drained";

@@ -227,9 +227,9 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     struct api_backend_counters load = api_sum_backend_load(call, slot, backend_index);
 
     struct value *row =
-        value_row(call->arena, "address %s, port %u, weight %u, state %s", ADDR_TEXT(&backend->at.addr),
-                  service_get_backend_port(service, backend), backend->weight,
-                  backend->draining ? "draining" : backend_health_to_string(verdict));
+        value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
+                  ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend), backend->weight,
+                  backend->backup, backend->draining ? "draining" : backend_health_to_string(verdict));
     if (report != NULL && !backend->draining && verdict != API_BACKEND_UNCHECKED && report->since_ms > 0) {
         value_fill(call->arena, row, "since_ms %jd", report->since_ms);
     }
@@ -248,18 +248,17 @@ static struct value *make_health_check_settings_row(const struct api_call *call,
                                                     const struct service *service)
 {
     static const char *const KIND_NAMES[] = {
-        [SERVICE_CHECK_PORT] = "port",
-        [SERVICE_CHECK_TCP] = "tcp",
-        [SERVICE_CHECK_HTTP] = "http",
-        [SERVICE_CHECK_EXEC] = "exec",
+        [SERVICE_CHECK_PORT] = "port", [SERVICE_CHECK_TCP] = "tcp",     [SERVICE_CHECK_HTTP] = "http",
+        [SERVICE_CHECK_EXEC] = "exec", [SERVICE_CHECK_HTTPS] = "https",
     };
     _Static_assert(LENGTH(KIND_NAMES) == SERVICE_CHECK_KINDS_N, "each kind of check has a name");
     const struct service_check *check = &service->check;
 
-    return value_row(call->arena,
-                     "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u",
-                     KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms,
-                     check->fall, check->rise);
+    return value_row(
+        call->arena,
+        "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u, ca %s?, insecure %d?",
+        KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms, check->fall,
+        check->rise, check->ca, check->insecure);
 }
 
 /* Returns the names of the service's VIPs that have no owner, or NULL if all have one. */
@@ -316,10 +315,11 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
                   SERVICE_ATTRIBUTES[SERVICE_MODE].words[service->mode], backends);
     (void)service_select_backends_for_new_flows(service, &health,
                                                 &all_failed); /* Only `all_failed` is needed here. */
-    value_fill(call->arena, row, "all_failed %d, node %s, sticky %s, on_fail %s", all_failed,
-               api_get_node_name(call->table, api_get_primary_service_node(call, service)),
+    value_fill(call->arena, row, "all_failed %d, node %s, sticky %s, on_fail %s, on_all_failed %s",
+               all_failed, api_get_node_name(call->table, api_get_primary_service_node(call, service)),
                SERVICE_ATTRIBUTES[SERVICE_STICKY].words[service->sticky],
-               SERVICE_ATTRIBUTES[SERVICE_ON_FAIL].words[service->keep]);
+               SERVICE_ATTRIBUTES[SERVICE_ON_FAIL].words[service->keep],
+               SERVICE_ATTRIBUTES[SERVICE_ALL_FAILED].words[service->refuse]);
     if (service->n_allow > 0) {
         struct value *allow = value_array(call->arena);
         for (int i = 0; i < service->n_allow; i++) {

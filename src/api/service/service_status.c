@@ -88,20 +88,20 @@ static void diagnose_all_backends_drained_or_failing(const struct api_call *call
     const struct service *service = &call->table->services[slot];
     struct service_health health =
         api_get_service_health(service, api_get_primary_service_report(call, slot));
-    uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
     uint32_t pool = service_get_backends_of_family(service, family);
     const char *family_name = "";
 
     if (service_get_backends_of_family(service, 4) != 0 && service_get_backends_of_family(service, 6) != 0) {
         family_name = family == 4 ? " IPv4" : " IPv6";
     }
-    if (pool != 0 && (used & pool) == 0) {
-        add_service_problem(
-            call, service,
-            api_format(call, "every%s backend is drained: new connections get no answer", family_name));
+    if (pool != 0 && (service_get_non_draining_backends(service) & pool) == 0) {
+        add_service_problem(call, service,
+                            api_format(call, "every%s backend is drained: new connections %s", family_name,
+                                       service->refuse ? "are refused" : "get no answer"));
     } else if (service_all_backends_failed(service, &health, family)) {
-        add_service_problem(
-            call, service, api_format(call, "every%s backend fails its check, so all are used", family_name));
+        add_service_problem(call, service,
+                            api_format(call, "every%s backend fails its check, so %s", family_name,
+                                       service->refuse ? "clients are refused" : "all are used"));
     }
 }
 

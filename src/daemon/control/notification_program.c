@@ -5,13 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buffer.h"
 #include "daemon/vip/hooks.h"
+#include "io/process/program.h"
 
 #define NOTIFY_PROGRAM "vipd-notify"
-#define NOTIFY_INSTALLED_PATH "/../libexec/vipd/" NOTIFY_PROGRAM
 #define ALERTMANAGER_PORT ":9093"
 #define ALERTMANAGER_PATH "/api/v2/alerts"
 #define ADDRESSES_TRACKED_MAX 64
@@ -20,15 +19,7 @@
 
 void notification_program_find(char ret_path[PATH_MAX])
 {
-    char own_path[PATH_MAX - sizeof NOTIFY_INSTALLED_PATH];
-    ssize_t len = readlink("/proc/self/exe", own_path, sizeof own_path - 1);
-    const char *slash = len > 0 ? memrchr(own_path, '/', (size_t)len) : NULL;
-    int folder_len = slash ? (int)(slash - own_path) : 0;
-
-    snprintf(ret_path, PATH_MAX, "%.*s/" NOTIFY_PROGRAM, folder_len, own_path);
-    if (access(ret_path, X_OK) < 0) {
-        snprintf(ret_path, PATH_MAX, "%.*s" NOTIFY_INSTALLED_PATH, folder_len, own_path);
-    }
+    program_find_helper(NOTIFY_PROGRAM, ret_path);
 }
 
 static bool is_address_pending(uint64_t pending_addresses, int position)

@@ -5,6 +5,7 @@
 
 #include "daemon/timer.h"
 #include "io/check/check.h"
+#include "io/process/program.h"
 #include "table/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
@@ -62,6 +63,7 @@ struct backends
      */
     uint64_t caught_up_index;
     bool checks_any;
+    char https_program[PATH_MAX];
     int services_end; /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
@@ -92,6 +94,7 @@ static enum check_kind choose_check_kind(const struct service *service)
     case SERVICE_CHECK_TCP:
         return CHECK_TCP;
     case SERVICE_CHECK_HTTP:
+    case SERVICE_CHECK_HTTPS:
         return CHECK_HTTP;
     case SERVICE_CHECK_EXEC:
         return CHECK_EXEC;
@@ -288,7 +291,10 @@ static bool make_check_spec(const struct service *service, const struct endpoint
 
     switch (ret->kind) {
     case CHECK_HTTP:
-        TEXT_PRINT(ret->target, "http://%s%s", ENDPOINT_TEXT(at), service->check.target);
+        TEXT_PRINT(ret->target, "%s://%s%s", service->check.kind == SERVICE_CHECK_HTTPS ? "https" : "http",
+                   ENDPOINT_TEXT(at), service->check.target);
+        TEXT_COPY(ret->ca, service->check.ca);
+        ret->insecure = service->check.insecure;
         return true;
     case CHECK_TCP:
         TEXT_COPY(ret->target, ENDPOINT_TEXT(at));
@@ -335,6 +341,7 @@ static void run_check(uv_timer_t *timer)
     }
     const struct check_job job = {.spec = &spec,
                                   .dir = context->config->checks_dir,
+                                  .https_program = backend->backends->https_program,
                                   .node = context->name,
                                   .backend = ENDPOINT_TEXT(&served),
                                   .udp_port = checked.port,
@@ -360,7 +367,8 @@ static void update_check_timer(struct checked_backend *backend)
 static bool is_same_check(const struct service_check *a, const struct service_check *b)
 {
     return a->kind == b->kind && a->port == b->port && a->every_ms == b->every_ms &&
-           a->timeout_ms == b->timeout_ms && streq(a->target, b->target);
+           a->timeout_ms == b->timeout_ms && streq(a->target, b->target) && streq(a->ca, b->ca) &&
+           a->insecure == b->insecure;
 }
 
 /* Updates a backend's check state and timer from the definition in service->backends[position]. */
@@ -627,6 +635,7 @@ struct backends *backends_new(const struct context *context, struct datapath *da
 
     backends->context = context;
     backends->datapath = datapath;
+    program_find_helper(CHECK_HTTPS_PROGRAM, backends->https_program);
     timer_init(&backends->wake_timer, context, backends);
     return backends;
 }

@@ -195,6 +195,7 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
         .udp = service->protocol == SERVICE_UDP,
         .direct = service->mode == SERVICE_DIRECT,
         .sticky = service->sticky,
+        .refuse = service->refuse,
         .seed = service->seed,
         .clients = chooser->seed,
         .vips = contents->vips[position],

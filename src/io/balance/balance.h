@@ -96,6 +96,7 @@ struct balance_service
     bool udp;    /* false for TCP */
     bool direct; /* The backends have the VIP too, and reply to clients directly. */
     bool sticky; /* The client's address alone, without its port, selects the backend. */
+    bool refuse; /* A TCP client gets a RST if no backend of its address family accepts new flows. */
     uint64_t seed;
     uint64_t clients; /* seed of the client hash that selects a backend; 0 to use `seed` */
     const struct balance_vip *vips;

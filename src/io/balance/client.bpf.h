@@ -451,6 +451,42 @@ static __always_inline int request_flow_reset(struct __sk_buff *skb, struct work
     return TC_ACT_SHOT;
 }
 
+/*
+ * Turns a SYN into the RST that a closed port would send (RFC 9293, 3.10.7.1), and returns it to the client.
+ * The host's stack cannot do that, because a server of this host may listen at the service's port.
+ */
+static __noinline int refuse_connection(struct __sk_buff *skb, struct work *work)
+{
+    const __u32 checksum = work->transport + TCP_CHECKSUM_OFFSET;
+    const __u32 old_sequence = work->head.sequence;
+    const __u32 old_acknowledged = work->head.acknowledged;
+    const __u16 old_flags = bpf_htons(work->head.flags);
+
+    work->head.sequence = 0;
+    work->head.acknowledged = bpf_htonl(bpf_ntohl(old_sequence) + 1);
+    work->head.flags = TCP_RST | TCP_ACK;
+    if (bpf_l4_csum_replace(skb, checksum, old_sequence, 0, 4) != 0 ||
+        bpf_l4_csum_replace(skb, checksum, old_acknowledged, work->head.acknowledged, 4) != 0 ||
+        bpf_l4_csum_replace(skb, checksum, old_flags, bpf_htons(TCP_RST | TCP_ACK), 2) != 0 ||
+        bpf_skb_store_bytes(skb, work->transport, &work->head, TCP_HEAD_SIZE, 0) != 0) {
+        return drop_packet(COUNT_UNREADABLE);
+    }
+    work->next = work->packet;
+    work->next.source[0] = work->packet.target[0];
+    work->next.source[1] = work->packet.target[1];
+    work->next.target[0] = work->packet.source[0];
+    work->next.target[1] = work->packet.source[1];
+    work->next.source_port = work->packet.target_port;
+    work->next.target_port = work->packet.source_port;
+    if (work->from == LOOPBACK_IFINDEX) {
+        return deliver_via_loopback(skb, work);
+    }
+    if (rewrite_packet(skb, work) != 0) {
+        return drop_packet(COUNT_UNREADABLE);
+    }
+    return redirect_by_route(skb, work->from);
+}
+
 /* Returns whether the packet's source is the address and port of a backend. */
 static __always_inline bool is_from_backend(struct work *work)
 {
@@ -522,6 +558,13 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         }
         if (!is_client_allowed(work, service)) {
             return drop_packet(COUNT_NOT_ALLOWED);
+        }
+        if (service->flags & SERVICE_REFUSING) {
+            /* The packet is not counted as dropped, because the service is configured to do this. */
+            if ((work->tcp_flags & (TCP_SYN | TCP_ACK | TCP_RST)) != TCP_SYN || work->is_fragment) {
+                return TC_ACT_SHOT;
+            }
+            return refuse_connection(skb, work);
         }
         backend = choose_backend_by_slot(work, service);
         /*

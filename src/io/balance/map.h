@@ -78,6 +78,7 @@ enum service_flag
     SERVICE_RESETTING = 4, /* The service's connections are being reset. */
     SERVICE_GONE = 8,      /* The service is removed: packets of unknown flows go to the host's stack. */
     SERVICE_ANY_NODE = 16, /* Backends reply to clients directly, so any node can forward. */
+    SERVICE_REFUSING = 32, /* No backend accepts new flows, and a SYN is answered with a RST. */
 };
 
 struct service_value

@@ -338,6 +338,7 @@ struct tcp_head
     __u16 window;
 };
 #define TCP_HEAD_SIZE 14 /* bytes up to and including the flags */
+#define TCP_CHECKSUM_OFFSET 16
 #define TCP_OPTIONS_OFFSET 20
 
 /* Per-CPU scratch memory for the packet that is being processed. The fields at the end cache lookups from one

@@ -138,6 +138,16 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
     return add_backend_ports(balance, service, backend, route.local);
 }
 
+static bool has_accepting_backend(const struct balance_service *service, unsigned family)
+{
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->at.addr.family == family && backend->takes) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int add_vip_entries(struct balance *balance, const struct balance_service *service,
                            const struct balance_vip *vip, const __u64 local_ids[2])
 {
@@ -160,6 +170,9 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
     }
     if (service->direct) {
         value.flags |= SERVICE_ANY_NODE;
+    }
+    if (service->refuse && !has_accepting_backend(service, vip->addr.family)) {
+        value.flags |= SERVICE_REFUSING;
     }
     /* A VIP whose connections are being reset counts as held, even after its address is removed. */
     if (vip->ends_s) {

@@ -33,6 +33,7 @@ struct check_run
     void *ud;
     enum check_kind kind;
     char text[CHECK_TARGET_SIZE]; /* the target's; `target` points into it */
+    char own_host[ENDPOINT_TEXT_MAX]; /* what `target.host` points to instead, for {address} */
     struct target target;
 
     char answer[ANSWER_MAX + 1]; /* http */
@@ -43,8 +44,18 @@ struct check_run
     struct echo_tag tag;
     int udp; /* connected, a datagram is on its way; -1: none */
 
-    struct child *child; /* exec, file, process */
+    struct child *child; /* exec, file, process, https */
+
+    struct /* The program of an https check is started when the connection is open, and then needs these parts of the job. */
+    {
+        struct launcher *launcher;
+        const char *program, *dir;
+        check_file_name ca;
+        bool insecure;
+    } https;
 };
+
+static void start_https_request(struct check_run *run);
 
 /* Only the first word counts. */
 static void PRINTF(3, 4) tell(struct check_run *run, bool passed, const char *format, ...)
@@ -142,7 +153,11 @@ static void on_connected(uv_poll_t *poll, int status, int events)
         tell(run, true, "connected");
         break;
     case CHECK_HTTP:
-        send_http_request(run);
+        if (run->target.is_https) {
+            start_https_request(run);
+        } else {
+            send_http_request(run);
+        }
         break;
     case CHECK_PING:
     case CHECK_EXEC:
@@ -198,8 +213,22 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
 
 static void start_connection(struct check_run *run, const struct check_job *job)
 {
-    int err = connect_to_target(run, job);
+    if (run->target.is_own_address && !job->address) {
+        tell(run, false, "this node does not know its address yet");
+        return;
+    }
+    if (run->target.is_own_address) {
+        run->target.at.addr = *job->address;
+        run->target.host = endpoint_format(&run->target.at, run->own_host);
+        run->target.host_len = (int)strlen(run->own_host);
+    }
+    run->https.launcher = job->launcher;
+    run->https.program = job->https_program;
+    run->https.dir = job->dir;
+    TEXT_COPY(run->https.ca, job->spec->ca);
+    run->https.insecure = job->spec->insecure;
 
+    int err = connect_to_target(run, job);
     if (err) {
         tell(run, false, "%s", uv_strerror(err));
     }
@@ -371,8 +400,16 @@ static void on_ended(void *ud, const struct child_result *result)
             tell(run, result->passed, "%s", result->why);
         }
         break;
-    case CHECK_TCP:
     case CHECK_HTTP:
+        if (result->end == CHILD_EXITED && result->output[0] != '\0') {
+            tell(run, result->passed, "%s", result->output);
+        } else if (result->end == CHILD_TIMED_OUT) {
+            tell(run, false, CHECK_SILENT);
+        } else {
+            tell(run, false, "program " CHECK_HTTPS_PROGRAM ": %s", result->why);
+        }
+        break;
+    case CHECK_TCP:
     case CHECK_PING:
         abort(); /* These kinds start no child. */
     }
@@ -384,17 +421,43 @@ static void on_gone(void *ud)
     handles_release_ref(ud);
 }
 
-static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
+static void launch_child(struct check_run *run, struct launcher *launcher, const struct child_spec *spec)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
-    const struct child_spec spec = {.program = *program, .timeout_ms = job->spec->timeout_ms};
-    int err = child_start(&run->child, job->launcher, &spec, &OPS, run);
+    int err = child_start(&run->child, launcher, spec, &OPS, run);
 
     if (err) {
-        tell(run, false, "%.150s: %s", spec.program.path, strerror(-err));
+        tell(run, false, "%.150s: %s", spec->program.path, strerror(-err));
     } else {
         handles_add_ref(run);
     }
+}
+
+static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
+{
+    launch_child(run, job->launcher, &(struct child_spec){.program = *program, .timeout_ms = job->spec->timeout_ms});
+}
+
+/* Passes the open connection to the program that makes the request (src/https/main.c). */
+static void start_https_request(struct check_run *run)
+{
+    char url[sizeof "VIPD_URL=" + CHECK_TARGET_SIZE + ENDPOINT_TEXT_MAX];
+    char ca[sizeof "VIPD_CA=" + PATH_MAX];
+    const char *env[] = {url, NULL, NULL};
+
+    TEXT_PRINT(url, "VIPD_URL=https://%.*s%s", run->target.host_len, run->target.host, run->target.text);
+    if (run->https.insecure) {
+        env[1] = "VIPD_INSECURE=1";
+    } else if (run->https.ca[0] != '\0') {
+        TEXT_PRINT(ca, "VIPD_CA=%s/%s", run->https.dir, run->https.ca);
+        env[1] = ca;
+    }
+    (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
+
+    /* The time of the connection counts, so the program gets what is left. */
+    uint32_t left_ms = (uint32_t)uv_timer_get_due_in(&run->timer);
+    const struct child_spec spec = {.program = {.path = run->https.program, .env = env}, .input_fd = &run->handles.fd, .timeout_ms = left_ms};
+    launch_child(run, run->https.launcher, &spec);
 }
 
 static void start_exec_check(struct check_run *run, const struct check_job *job)

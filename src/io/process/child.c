@@ -6,6 +6,7 @@
 #include "io/process/child.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -155,6 +156,10 @@ static int open_input(const struct child_spec *spec)
 {
     int ends[2] = {-1, -1};
 
+    if (spec->input_fd) {
+        int copy = fcntl(*spec->input_fd, F_DUPFD_CLOEXEC, 0);
+        return copy < 0 ? -errno : copy;
+    }
     if (spec->input_len > CHILD_INPUT_MAX) {
         return -EMSGSIZE;
     }

@@ -44,6 +44,7 @@ struct child_spec
     struct launcher_program program;
     const char *input;      /* its standard input, or NULL */
     size_t input_len;       /* at most CHILD_INPUT_MAX */
+    const int *input_fd;    /* If this is not NULL, the program gets a copy of the descriptor instead of `input`. */
     uint32_t timeout_ms;
 };
 

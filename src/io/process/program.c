@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
+
 #define SYMLINKS_MAX 40 /* the kernel's limit for one path, see path_resolution(7) */
 #define ANY_EXECUTE_BIT (S_IXUSR | S_IXGRP | S_IXOTH)
 
@@ -167,4 +169,17 @@ int program_verify_trusted(const char *path, char *ret_why, size_t size)
         return reject_with_reason(&message, -EACCES, path, "is not a program: chmod +x");
     }
     return 0;
+}
+
+void program_find_helper(const char *name, char ret_path[PATH_MAX])
+{
+    char own_path[PATH_MAX];
+    ssize_t len = readlink("/proc/self/exe", own_path, sizeof own_path);
+    const char *slash = len > 0 ? memrchr(own_path, '/', (size_t)len) : NULL;
+    int folder_len = slash ? (int)(slash - own_path) : 0;
+
+    text_format(ret_path, PATH_MAX, "%.*s/%s", folder_len, own_path, name);
+    if (access(ret_path, X_OK) < 0) {
+        text_format(ret_path, PATH_MAX, "%.*s/../libexec/vipd/%s", folder_len, own_path, name);
+    }
 }

@@ -462,6 +462,7 @@ function renderServiceList(services) {
     services.map((service) => {
       const up = service.backends.filter((backend) => backend.state === "up").length;
       const all = service.backends.length;
+      const allFailedEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all are used";
       return createElement(
         "li",
         { class: "aged" },
@@ -475,7 +476,7 @@ function renderServiceList(services) {
           "p",
           { class: "what" },
           `Port ${service.ports.join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
-          service.all_failed ? " · every backend fails its check, so all are used" : "",
+          service.all_failed ? ` · every backend fails its check, so ${allFailedEffect}` : "",
         ),
         createElement(
           "table",
