@@ -172,6 +172,11 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         raft_node_fail_on_error(modules->raft, consensus_transfer(consensus, action->to, daemon_now_ms()),
                                 "transfer");
         break;
+    case ACT_ASK_ARBITER:
+    case ACT_SOLICIT:
+    case ACT_TAKE_OVER:
+    case ACT_YIELD:
+        break;
     case ACT_LOG:
         core_log_write(modules, action);
         break;

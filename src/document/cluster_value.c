@@ -171,7 +171,7 @@ static bool is_empty_or_default_number(const struct attribute *row, const void *
 bool cluster_is_default(const struct attribute *row, const void *of)
 {
     if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
-        return false;
+        return row->type == ATTRIBUTE_PROGRAM && attribute_get_string(row, of)[0] == '\0';
     }
     switch (row->type) {
     case ATTRIBUTE_TARGET:

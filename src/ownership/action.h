@@ -27,6 +27,10 @@ enum action_type
     ACT_REPORT,        /* send this node's report to the leader `to` (to itself: step EV_REPORT) */
     ACT_ELECT,         /* start an election now, as if the leader `to` had sent TimeoutNow */
     ACT_TRANSFER,      /* hand the leadership to node `to` */
+    ACT_ASK_ARBITER,   /* ask the arbiter program that the log names, and take over if it agrees; report EV_ARBITER */
+    ACT_SOLICIT,       /* solicit the gateway of the pair, and the addresses and VIPs of node `to`; report EV_PRESENCE */
+    ACT_TAKE_OVER,     /* take over under the terms `number`; if that is done, report EV_ARBITER before the next step */
+    ACT_YIELD,         /* both nodes took over: save the configuration, empty the log, and end */
     ACT_LOG,           /* tell people */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
@@ -55,6 +59,7 @@ struct action
         struct heartbeat heartbeat;
         const struct answer *answer; /* valid until the next step */
         time_ns lease_end;
+        uint64_t number;
         uint16_t vip;
         enum configure_role configure;
         struct

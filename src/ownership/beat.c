@@ -2,6 +2,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "ownership/pair.h"
 
 static void send_time_noted(struct core *core, time_ns now)
 {
@@ -45,7 +46,7 @@ static time_ns next_beat(const struct core *core, time_ns now)
     time_ns rest = known_rest(core);
     int leader = table_node_by_id(core->table, core->lead.leader);
     at = !rest && at > core->agent.beat_last + interval ? core->agent.beat_last + interval : at;
-    if (!core->agent.running) {
+    if (!core->agent.running || now >= core->agent.supported_until) { /* A node of a pair may go on without acks for days. */
         return at;
     }
     if (leader != SLOT_NONE && core->agent.acked[leader] < acked && now < core->agent.acked[leader] + 3 * core_suspect(core)) {
@@ -145,6 +146,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     beat.seq = ++core->agent.seq;
     reach_fill_heartbeat(core, &beat);
     delay_fill_heartbeat(core, &beat);
+    pair_fill_heartbeat(core, &beat);
     send_time_noted(core, now);
     if (!beat.rests) {
         core->agent.rests_since = 0;

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/pair.h"
 
 size_t core_size(void)
 {
@@ -218,6 +219,12 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_ASKED:
         reach_queue_probe_results(core, event);
         return;
+    case EV_ARBITER:
+        pair_handle_arbiter_event(core, event);
+        return;
+    case EV_PRESENCE:
+        pair_handle_presence_event(core, event);
+        return;
     case EV_SHUTDOWN:
         core->agent.shutdown = core->agent.dirty = true;
         core->agent.idle_since = core->agent.shutdown_since = event->now;
@@ -243,6 +250,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     disk_note(core, event->writing_since, now, actions);
     core->agent.waits = event->waits;
     core->agent.has_unreported_errors = event->has_unreported_errors;
+    core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
     if (changed) {
         table_changed(core, now, actions);
@@ -259,6 +267,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     standing_update(core, event->unconnected, now);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
     election_step(core, now, actions);
+    pair_step(core, now, actions);
     leader_step(core, now, actions);
     beat_step(core, now, actions);
     stages_step(core, now);

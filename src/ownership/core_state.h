@@ -192,6 +192,28 @@ struct core
 
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
 
+    struct /* pair_takeover.c */
+    {
+        bool has_two_voters;       /* from the last event */
+        bool has_seen_first_terms; /* This run has caught up, and has looked at the terms of that time. */
+        uint64_t number;           /* the terms that the following fields are about */
+
+        uint64_t claimed_number; /* the last terms that this node may have claimed at an arbiter program */
+        uint64_t taken_number;   /* the last terms under which this run took over */
+        bool is_asking;          /* An ACT_ASK_ARBITER has had no result yet. */
+        time_ns ask_at;          /* the earliest time for the next one */
+
+        /* A round of solicitations is identified by the time at which it was sent. */
+        time_ns solicited_at; /* the last round, or 0 while the other node acks heartbeats */
+        time_ns gateway_replied_to;
+        time_ns peer_replied_to;
+        time_ns absent_since; /* the first of the consecutive rounds to which only the gateway replied, or 0 */
+
+        uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
+        time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
+        time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
+    } pair;
+
     struct /* voter.c */
     {
         time_ns promised[NODES_MAX]; /* and slew_wait() longer */

@@ -113,7 +113,7 @@ static struct departure_step plan_step(const struct core *core, int departing, t
 {
     uint64_t voters = core->table->voters;
 
-    if (core->table->format < DEPARTURE_FORMAT || !in_set(voters, departing) ||
+    if (!RULE(PLANNED_STOP) || core->table->format < DEPARTURE_FORMAT || !in_set(voters, departing) ||
         core->table->nodes[departing].wish == WISH_VOTER) {
         return NO_STEP;
     }

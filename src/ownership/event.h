@@ -43,6 +43,8 @@ enum event_type
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
     EV_HOOK,      /* a before-take or before-release hook has ended, whatever came of it; or the program of `attach` */
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
+    EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
+    EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
 };
 
@@ -95,6 +97,7 @@ struct event
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
+    bool has_two_voters;  /* Raft's newest configuration has this node and exactly one other voter. */
     int64_t wall_ms;  /* Unix; copied into commands, never compared */
     time_ns phase;    /* since the wall clock passed a multiple of the heartbeats' interval; 0 = not known */
     union {
@@ -179,6 +182,15 @@ struct event
             const struct asked_vip *list; /* valid until the event was stepped */
             unsigned n;
         } asked;
+        struct
+        {
+            uint64_t number; /* the terms that the arbiter was asked about, or 0 if it was not asked */
+            bool has_taken_over;
+        } arbiter;
+        struct
+        {
+            bool is_gateway; /* Otherwise the reply is from an address or a VIP of the other node. */
+        } presence;
     };
 };
 

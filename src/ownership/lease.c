@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/pair.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
  * any timing of that table allows: a faulty voter says anything. Versions that do not say so know of one timing only. */
@@ -151,7 +152,7 @@ void lease_update(struct core *core)
         ends[v] = sent ? sent + slew_shorten(core, lease) : 0;
         full[v] = sent ? sent + lease : 0;
     }
-    core->agent.lease_end = by_majority(core, ends);
+    core->agent.lease_end = MAX(by_majority(core, ends), pair_get_continued_lease_end(core, before));
     if (!RULE(N1_NOW) && before > core->agent.lease_end) {
         core->agent.lease_end = before;
     }

@@ -35,6 +35,9 @@ bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 
 bool core_is_leased(const struct core *core, time_ns now)
 {
+    if (core->pair.yield_at != 0) {
+        return false;
+    }
     return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && now < core->agent.lease_end;
 }
 

@@ -8,6 +8,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "ownership/pair.h"
 
 /* How dispensable a voter is. */
 enum weakness
@@ -184,12 +185,20 @@ static int heir(const struct core *core, time_ns now)
     return SLOT_NONE;
 }
 
+/* P2: the voters of a pair change only when both have applied the withdrawal of its terms. */
+static void change_role(struct core *core, int node, enum configure_role role, time_ns now, struct actions *actions)
+{
+    if (!RULE(P2_WITHDRAW) || !pair_propose_withdrawal(core, actions)) {
+        configure(core, node, role, now, actions);
+    }
+}
+
 static bool promote(struct core *core, int node, time_ns now, struct actions *actions)
 {
     if (tolerance(core, core->table->voters | 1ull << node, now) < 0 || departure_awaits_acks_of(core, node, now)) {
         return false;
     }
-    configure(core, node, CONFIGURE_VOTER, now, actions);
+    change_role(core, node, CONFIGURE_VOTER, now, actions);
     return true;
 }
 
@@ -199,7 +208,7 @@ static bool demote(struct core *core, int node, time_ns now, struct actions *act
         return false;
     }
     if (node != core->slot) {
-        configure(core, node, CONFIGURE_STANDBY, now, actions);
+        change_role(core, node, CONFIGURE_STANDBY, now, actions);
         return true;
     }
     int to = heir(core, now);
@@ -241,7 +250,7 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
         return demote(core, down, now, actions);
     }
     bool wished = up != SLOT_NONE && core->table->nodes[up].wish == WISH_VOTER && weak > WEAK_NEVER;
-    bool grows = n < core->table->voting.count && (n % 2 == 0 || n_fit > 1);
+    bool grows = n < core->table->voting.count && (n % 2 == 0 || n_fit > 1 || pair_needs_two_voters(core));
     if (up != SLOT_NONE && (weak >= WEAK_LOST || wished || grows)) {
         if (n < VOTERS_MAX) {
             return promote(core, up, now, actions);
@@ -356,7 +365,7 @@ bool roster_step(struct core *core, time_ns now, struct actions *actions)
             return true;
         }
     }
-    return change_members(core, now, actions);
+    return pair_propose_terms(core, all_have_applied(core), now, actions) || change_members(core, now, actions);
 }
 
 /* ---------------------------------------------------------------- what is refused */

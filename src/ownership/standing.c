@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/pair.h"
 
 #define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
 
@@ -162,6 +163,13 @@ static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
     return leaders;
 }
 
+/* Returns whether `voters` is one node of a pair whose arbiter would let it take over. */
+static bool can_take_over_alone(const struct core *core, uint64_t voters)
+{
+    return __builtin_popcountll(voters) == 1 && pair_get_peer(core) != SLOT_NONE &&
+           pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE;
+}
+
 struct survivors standing_find_survivors(const struct core *core, uint64_t lost, time_ns now)
 {
     struct survivors survivors = {0};
@@ -183,6 +191,11 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
     FOR_BITS(voter, voters) {
         survivors.n_voters =
             MAX(survivors.n_voters, __builtin_popcountll(find_voters_reachable_from(core, voter, voters)));
+    }
+    if (can_take_over_alone(core, voters)) {
+        survivors.has_quorum = true;
+        survivors.holders = holders & voters;
+        return survivors;
     }
     uint64_t leaders = find_possible_leaders(core, voters);
     survivors.has_quorum = leaders != 0;

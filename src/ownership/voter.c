@@ -4,6 +4,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "ownership/pair.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
@@ -147,6 +148,9 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
 {
     time_ns interval = core_interval(core);
     const struct answer *answer = &core->answer;
+    if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
+        return false; /* A late ack would leave the other node less time to ask the arbiter. */
+    }
     return core->voted && answer->acked && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
            !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
@@ -155,6 +159,9 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
 {
     int node = table_node_by_id(core->table, heartbeat->from);
     if (node == SLOT_NONE || node == core->slot || !heartbeat->run) {
+        return;
+    }
+    if (pair_handle_split_brain(core, heartbeat, now, actions)) {
         return;
     }
     const struct hearing *h = &core->hearing[node];
@@ -180,7 +187,7 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     struct supported *last = &core->voter.supported[node];
     time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
     time_ns lease = 0;
-    if (!heartbeat->returns) {
+    if (!heartbeat->returns && pair_may_ack(core, heartbeat)) {
         lease = voter_ack(core, node, heartbeat->gen, now);
     }
     answer->acked = lease > 0;

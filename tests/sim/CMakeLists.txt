@@ -51,6 +51,10 @@ set_tests_properties(sim_restarts PROPERTIES COST 40)
 # Whenever the leader says that the loss of a node would be survived, it is.
 add_test(NAME sim_survival COMMAND sim --survival --seeds 1..2000)
 set_tests_properties(sim_survival PROPERTIES COST 30)
+# Two nodes with each kind of arbiter take over from each other, and at the end one of them is stopped for good.
+add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
+add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)
+set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)

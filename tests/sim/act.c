@@ -149,6 +149,7 @@ void act_links(struct sim_node *node)
     node->report.links[0].n_prefixes = 1;
     node->report.links[0].prefixes[0] =
         (struct prefix){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(node->slot + 1)}}, .len = 24};
+    pair_add_gateway(&node->report.links[0]);
     prober_update_link_isolation(node, &node->report.links[0]);
     node_event(node, &event);
 }
@@ -212,6 +213,7 @@ static void say(const struct sim_node *node, const struct action *action)
         [LOG_CHECK_PASSES] = "check passes", [LOG_DISK_LATE] = "disk late",
         [LOG_DISK_WELL] = "disk well",       [LOG_DISK_DEAD] = "disk dead",
         [LOG_MAINTENANCE] = "maintenance",   [LOG_MAINTENANCE_LOST] = "maintenance lost",
+        [LOG_SPLIT_BRAIN] = "split brain",
     };
 
     world_say(node->slot, "says: %s%s%c%s%s %llu", TEXTS[action->log.id], action->log.node >= 0 ? " node " : "",
@@ -289,6 +291,18 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
         if (consensus_transfer(node->consensus, action->to, clock_own(node) / MS) < 0) {
             node_stop(node);
         }
+        break;
+    case ACT_ASK_ARBITER:
+        pair_ask_arbiter(node);
+        break;
+    case ACT_SOLICIT:
+        pair_solicit(node, action->to);
+        break;
+    case ACT_TAKE_OVER:
+        pair_take_over(node, action->number);
+        break;
+    case ACT_YIELD:
+        world_violated(VIOLATION_SAFETY, "both nodes took over");
         break;
     case ACT_LOG:
         say(node, action);

@@ -34,6 +34,18 @@ static void plan(struct sim_node *node, uint16_t vip, enum hooking_kind kind, ui
     }
 }
 
+/* Returns whether the kernel has reported a change of the address that the process has not read yet. */
+static bool is_removal_unread(const struct sim_node *node, int address)
+{
+    for (unsigned i = 0; i < node->inbox_n; i++) {
+        const struct input *input = &node->inbox[(node->inbox_head + i) % INBOX_MAX];
+        if (input->kind == INPUT_ADDRESS && input->address == address) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void hooks_ask(struct sim_node *node, const struct action *action)
 {
     if (action->type == ACT_RESET) {
@@ -49,7 +61,7 @@ void hooks_ask(struct sim_node *node, const struct action *action)
     /* What a process that was stopped since the step does is late, and nobody's fault: the lease may be over by then. */
     bool stopped = clock_own(node) > node->step_at + 2 * MS;
     bool expired = node->step_at < node->kernel.lease_end && node->kernel.lease_end <= clock_own(node); /* between the step and its action */
-    if (!stopped && !expired && (action->hook.point == HOOK_AFTER_TAKE || action->hook.point == HOOK_BEFORE_RELEASE)) {
+    if (!stopped && !expired && !is_removal_unread(node, address) && (action->hook.point == HOOK_AFTER_TAKE || action->hook.point == HOOK_BEFORE_RELEASE)) {
         if (address < 0 || !kernel_holds(node, address)) {
             world_violated(VIOLATION_BUG, "%c runs %s of %s, which it does not hold", 'a' + node->slot,
                            hook_point_text(action->hook.point), vip->name);

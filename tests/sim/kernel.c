@@ -141,6 +141,7 @@ void kernel_reboot(struct sim_node *node)
     memset(&node->kernel, 0, sizeof node->kernel);
     memset(node->flying, 0, sizeof node->flying);
     node->kernel.link_up = true;
+    node->is_off = true;
 }
 
 void kernel_sent(struct sim_node *node, int address)

@@ -34,6 +34,7 @@ static const char *USAGE =
     "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
+    "  --pair             two nodes with an arbiter, which take over from each other\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
@@ -145,6 +146,9 @@ static void print_stats(const struct sim_stats *s, double cpu, uint64_t seeds)
     if (s->turns_seen > 0) {
         printf("maintenance: %llu entries in a node's turn, %llu went to their end after the faults\n",
                (unsigned long long)s->turns_seen, (unsigned long long)s->maintained);
+    }
+    if (s->takeovers > 0) {
+        printf("takeovers %llu\n", (unsigned long long)s->takeovers);
     }
     if (s->reads > 0) {
         printf("readings answered %llu\n", (unsigned long long)s->reads);
@@ -294,7 +298,7 @@ int main(int argc, char **argv)
         {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
-        {NULL, 0, NULL, 0},
+        {"pair", no_argument, NULL, 'p'},          {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
     uint64_t from = 1, to = 100, trace = 0, twice = 0, like = 0;
@@ -356,6 +360,9 @@ int main(int argc, char **argv)
             break;
         case 'U':
             options.restarts = true;
+            break;
+        case 'p':
+            options.pair = true;
             break;
         case 'R':
             options.reach = true;

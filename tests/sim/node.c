@@ -115,6 +115,7 @@ static void step(struct sim_node *node, struct event *event)
     }
     core_set_disk(node->core, (struct core_disk){.sync_ms = disk_sync_ms(node), .error = node->disk_error});
     event->unconnected = world.survival ? survival_get_unconnected_nodes(node) : 0;
+    event->has_two_voters = world.pair && node->consensus != NULL && consensus_get_other_voter(node->consensus) != 0;
     foreign_step(node, event);
     core_step(node->core, event, node->actions);
     node->next_action = 0;
@@ -344,6 +345,9 @@ static void on_input(struct sim_node *node)
     case INPUT_LOST:
         consensus_disconnected(node->consensus, input.from_id);
         break;
+    case INPUT_PAIR:
+        pair_handle_input(node, &input);
+        break;
     case INPUT_GONE:
         node->gone = true;
         node_stop(node);
@@ -448,6 +452,7 @@ static void open_process(struct sim_node *node)
 {
     node->epoch++;
     node->alive = true;
+    node->is_off = false;
     node->stopping = node->leaving = node->applied_queued = node->pumping = node->was_member = node->gone = false;
     node->replica.caught_up = node->found_proposed = node->started_raft = false;
     node->run = chance_next(&world.work) | 1;

@@ -64,6 +64,18 @@
     X(READ_ROUND, "a leader answers what it is asked without a majority's word that it still is one")                 \
     X(REPEAT_ONCE, "a request that was done before is done again")                                                     \
     X(REPEAT_INDEX, "a repeated request is answered with its own index, not with that of the first time")              \
+    X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
+    X(P1_PROGRAM, "a node keeps its lease alone though a program may let the other one take over")                     \
+    X(P2_WITHDRAW, "the voters of a pair are changed while its terms are in force")                                    \
+    X(P2_RENEW, "terms stay in force though a node may have claimed their number")                                     \
+    X(P3, "a node takes over under terms that its log has withdrawn")                                                  \
+    X(P3_ARBITER, "an arbiter program grants a number to both nodes")                                                  \
+    X(P4, "a node that has taken over acks the other one before that has applied the takeover")                        \
+    X(P5_GATEWAY, "a node takes over though the gateway does not reply")                                               \
+    X(P5_PEER, "a node takes over though the other one replies to ARP")                                                \
+    X(P5_WAIT, "a node takes over before the other one's lease from the gateway has ended")                            \
+    X(P5_LEASE, "a node whose lease has ended takes over by the gateway")                                              \
+    X(PLANNED_STOP, "the voters stay as they are when one of them is stopped in order")                                \
     X(DELETE, "a deleted address is forgotten with whoever it waits for")
 
 enum sim_rule

@@ -67,13 +67,21 @@ static void choose_nodes(struct chance *c)
     static const struct
     {
         int voters, others, witnesses;
-    } SHAPES[] = {{3, 0, 0}, {3, 0, 0}, {3, 1, 0}, {3, 0, 1}, {5, 0, 0}, {5, 1, 0}, {5, 0, 1}, {4, 0, 0}, {3, 2, 0}};
+    } SHAPES[] = {{3, 0, 0}, {3, 0, 0}, {3, 1, 0}, {3, 0, 1}, {5, 0, 0}, {5, 1, 0}, {5, 0, 1}, {4, 0, 0}, {3, 2, 0},
+                  {2, 0, 0}, {1, 1, 0}};
+    enum { N_PAIR_SHAPES = 2, FIRST_PAIR_SHAPE = LENGTH(SHAPES) - N_PAIR_SHAPES };
     unsigned members;
-    unsigned shape = (unsigned)chance_below(c, world.all_live ? 5 : sizeof SHAPES / sizeof SHAPES[0]);
+    unsigned shape = (unsigned)chance_below(c, world.all_live ? 5 : FIRST_PAIR_SHAPE);
     struct consensus_server servers[SIM_NODES];
 
+    if (world.pair) {
+        shape = FIRST_PAIR_SHAPE + shape % N_PAIR_SHAPES;
+    }
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
     world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted;
+    if (world.pair && world.roster) {
+        world.roster = chance_below(c, 2) == 0; /* Most pairs keep their members. */
+    }
     world.n = (int)members + (world.roster && members < SIM_NODES ? (int)chance_below(c, 2) : 0); /* one that may join */
     for (int i = 0; i < world.n; i++) {
         struct sim_node *node = &world.nodes[i];
@@ -162,6 +170,9 @@ static void dispatch(struct timer *timer)
             slow_disks_handle_timer();
         }
         break;
+    case TIMER_PAIR:
+        pair_handle_timer(timer);
+        break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
         break;
@@ -232,6 +243,7 @@ static void loop(uint64_t calm_at, bool no_calm)
 {
     struct timer timer;
     struct calm calm = {.why = ""};
+    bool is_judged = false;
 
     while (world.violation == VIOLATION_NONE && !world.script_done && world_take(&timer)) {
         world.stats->events++;
@@ -243,11 +255,14 @@ static void loop(uint64_t calm_at, bool no_calm)
             faults_heal();
         }
         dispatch(&timer);
-        if (world.calm && judge(&calm)) {
+        if (world.calm && !is_judged && judge(&calm)) {
             oracle_end();
             worst(&world.stats->held_ns_worst, &world.stats->held_seed, calm.held_since);
             worst(&world.stats->even_ns_worst, &world.stats->even_seed, calm.even_since);
-            return;
+            is_judged = true;
+            if (!pair_begin_final_test()) {
+                return;
+            }
         }
     }
 }
@@ -258,6 +273,16 @@ static void plan_loss(struct schedule *schedule, const struct options *options)
 
     schedule->n = 1;
     schedule->list[0] = (struct fault){.kind = FAULT_LOSS, .at = world.now + FORMED, .for_ns = seconds * 1000 * MS, .arg = options->loss * 10};
+}
+
+static bool is_any_pair_rule_broken(void)
+{
+    for (int rule = SIM_RULE_P1_CONTINUE; rule <= SIM_RULE_PLANNED_STOP; rule++) {
+        if (sim_broken[rule]) {
+            return true;
+        }
+    }
+    return false;
 }
 
 enum violation run_seed(uint64_t seed, const struct options *options, struct schedule *schedule, bool planned,
@@ -275,6 +300,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.script_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
+    world.pair = options->pair || is_any_pair_rule_broken();
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -312,6 +338,10 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     if (options->restarts) {
         restarts_start_mode();
+    }
+    if (world.pair) {
+        script_reset_state();
+        pair_start_mode();
     }
     prober_start_mode();
     reader_start_mode();

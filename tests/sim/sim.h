@@ -196,6 +196,7 @@ enum input_kind
     INPUT_TERM,    /* SIGTERM */
     INPUT_REACHED, /* there is a connection to a peer */
     INPUT_LOST,    /* and none any more */
+    INPUT_PAIR,    /* a reply of an arbiter, or a person's command (pair.c) */
     INPUT_GONE,    /* a member says that this node is none any more */
 };
 
@@ -279,6 +280,7 @@ struct sim_node
     bool gone;       /* it ends because it was removed */
     bool out;        /* at the beginning it is no member */
     bool founder_witness;
+    bool is_off; /* The host has lost power, and has not started yet. */
     enum node_role role;
     struct sim_disk disk;
     struct sim_kernel kernel;
@@ -367,7 +369,7 @@ struct sim_stats
     uint64_t restarts, elections, fences, clears, admits, moves, snapshots, changes, changes_refused, changes_lost;
     uint64_t turns_seen, maintained; /* entries with a node under maintenance; maintenances that went to their end */
     uint64_t unreached; /* VIPs that were found to be out of reach where they were */
-    uint64_t announcements, reads;
+    uint64_t announcements, reads, takeovers;
     uint64_t held_ns_worst, even_ns_worst;
     uint64_t held_seed, even_seed;
     struct message_stats messages;
@@ -403,6 +405,7 @@ struct world
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
     bool slow_disks, survival; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
+    bool pair;        /* two nodes with an arbiter (pair.c) */
     bool slow_kernel; /* it keeps some additions waiting */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
     bool answers;     /* what clients are told is one history (reader.c) */
@@ -478,6 +481,7 @@ enum timer_kind
     TIMER_READER,
     TIMER_RESTART,
     TIMER_SCRIPT,
+    TIMER_PAIR,
 };
 struct timer
 {
@@ -531,6 +535,17 @@ uint32_t disk_sync_ms(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* pair.c */
+void pair_start_mode(void);
+const char *pair_get_first_arbiter(void);
+void pair_add_gateway(struct link *link);
+void pair_ask_arbiter(struct sim_node *node);
+void pair_solicit(struct sim_node *node, uint64_t peer_id);
+void pair_take_over(struct sim_node *node, uint64_t number);
+void pair_handle_input(struct sim_node *node, const struct input *input);
+void pair_handle_timer(const struct timer *timer);
+bool pair_begin_final_test(void); /* Returns false if the seed has none. The test sets world.script_done. */
 
 /* script.c */
 void script_reset_state(void);
@@ -704,7 +719,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

@@ -246,6 +246,14 @@ NODISCARD int consensus_transfer(struct consensus *c, uint64_t to, uint64_t now_
  * CONSENSUS_BEHIND. */
 NODISCARD int consensus_elect(struct consensus *c, uint64_t now_ms);
 
+/* Makes this server the only voter, and then the leader, without the other voter's consent. The caller must know that the other
+ * voter does not do the same. Returns 0, CONSENSUS_NO_SUCH_SERVER unless this is one of two voters, CONSENSUS_BUSY or -errno. */
+NODISCARD int consensus_take_over(struct consensus *c, uint64_t now_ms);
+/* Returns the id of the other voter, or 0 unless the newest configuration has this server and exactly one other as voters. */
+uint64_t consensus_get_other_voter(const struct consensus *c);
+/* Returns whether the log has an entry at `index`, committed or not. Its data are valid until the log changes. */
+bool consensus_get_entry(const struct consensus *c, uint64_t index, struct consensus_entry *ret);
+
 bool consensus_is_leader(const struct consensus *c);
 uint64_t consensus_leader(const struct consensus *c); /* id, 0 = unknown */
 uint64_t consensus_term(const struct consensus *c);

@@ -142,6 +142,7 @@ struct consensus
 
     uint64_t barrier;
     bool barrier_due;
+    bool is_taking_over; /* The entry of a takeover is being written. */
 
     bool reads; /* all members know the messages of consensus_read.c */
     uint64_t read_round, read_confirmed; /* the last one begun; all up to this one are confirmed */
@@ -214,6 +215,10 @@ bool consensus_election_intercept(struct consensus *c, uint64_t from, const stru
 bool consensus_election_count_vote(struct consensus *c);
 /* Handles an expired election timer by repeating the vote request. Returns false if the library is to handle it. */
 bool consensus_election_extend(struct consensus *c);
+
+/* consensus_takeover.c */
+/* Makes this server the leader when the entry of its takeover is on disk. Returns whether it did. */
+bool consensus_takeover_elect(struct consensus *c);
 
 /* consensus_snapshot.c */
 struct consensus_work *consensus_work_new(struct consensus *c); /* queued; NULL: dead, no memory */

@@ -254,7 +254,7 @@ void consensus_tell(struct consensus *c)
 int consensus_pump(struct consensus *c)
 {
     static bool (*const duties[])(struct consensus *) = {
-        consensus_election_count_vote, barrier_if_due, give_out_jobs, consensus_deliver, tell_role, tell_disk,
+        consensus_election_count_vote, consensus_takeover_elect, barrier_if_due, give_out_jobs, consensus_deliver, tell_role, tell_disk,
         restore_if_due, apply_one, consensus_post_commit, consensus_tell_read, consensus_take_if_due,
     };
 

@@ -7,6 +7,7 @@
 
 #include "base/rule.h"
 #include "table/timing.h"
+#include "wire/command.h"
 #include "wire/snapshot.h"
 
 void replica_start(struct replica *replica, const struct consensus_state *state, const struct timing *timing)
@@ -112,6 +113,70 @@ unsigned replica_build_configuration(const struct consensus *consensus, uint64_t
         break;
     }
     return n;
+}
+
+static bool has_two_voters(const struct consensus_entry *configuration)
+{
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+    unsigned n_servers = 0;
+    unsigned n_voters = 0;
+
+    if (consensus_servers_in(configuration->data, configuration->len, servers, CONSENSUS_SERVERS_MAX,
+                             &n_servers) != 0) {
+        return false;
+    }
+    FOR_FIRST(server, servers, MIN(n_servers, CONSENSUS_SERVERS_MAX)) {
+        if (server->role == CONSENSUS_VOTER) {
+            n_voters++;
+        }
+    }
+    return n_voters == 2;
+}
+
+static void update_pair_terms(struct pair_terms *terms, const struct consensus_entry *entry)
+{
+    struct pair_command command;
+
+    switch (entry->type) {
+    case CONSENSUS_COMMAND:
+        if (command_decode_pair(entry->data, entry->len, &command)) {
+            pair_update_terms(terms, entry->index, &command);
+        }
+        break;
+    case CONSENSUS_CHANGE:
+        if (!has_two_voters(entry)) {
+            *terms = (struct pair_terms){0};
+        }
+        break;
+    case CONSENSUS_BARRIER:
+        break;
+    }
+}
+
+struct pair_terms replica_find_pair_terms(const struct consensus *consensus, const struct table *table)
+{
+    struct pair_terms terms = table->pair;
+    struct consensus_entry entry;
+
+    if (consensus_get_other_voter(consensus) == 0) {
+        return (struct pair_terms){0};
+    }
+    for (uint64_t index = table->applied + 1; index <= consensus_last_index(consensus); index++) {
+        if (!consensus_get_entry(consensus, index, &entry)) {
+            return (struct pair_terms){0}; /* A snapshot is about to replace the table. */
+        }
+        update_pair_terms(&terms, &entry);
+    }
+    return terms;
+}
+
+int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
+                      uint64_t now_ms)
+{
+    if (number == 0 || (replica_find_pair_terms(consensus, table).number != number && RULE(P3))) {
+        return CONSENSUS_BEHIND;
+    }
+    return consensus_take_over(consensus, now_ms);
 }
 
 int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret)

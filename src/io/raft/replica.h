@@ -66,6 +66,15 @@ unsigned replica_build_configuration(const struct consensus *consensus, uint64_t
                                      enum configure_role role,
                                      struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
 
+/* Returns the terms of the pair that are in force at the end of this node's log, whether the table has them
+ * yet or not. Their number is 0 if there are none. */
+struct pair_terms replica_find_pair_terms(const struct consensus *consensus, const struct table *table);
+
+/* Takes over if the terms at the end of the log still have that number (rule P3). Returns CONSENSUS_BEHIND if
+ * they have not, and otherwise the result of consensus_take_over(). */
+NODISCARD int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
+                                uint64_t now_ms);
+
 /* Decodes a snapshot into an empty table, for consensus_ops.restore. Returns the result of snapshot_decode(),
  * or -EBADMSG if the snapshot has another index. */
 NODISCARD int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret);
