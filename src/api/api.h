@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "api/cluster/metrics.h"
+#include "api/problems/pair.h"
 #include "api/service/service.h"
 #include "table/command.h"
 #include "ownership/core.h"
@@ -121,6 +122,7 @@ struct api_daemon
     const char *dead_link; /* the interface with the address at which it listens, if that is down; else NULL */
     const char *data;      /* its data directory, and the room on that disk; NULL = not known */
     uint64_t free_bytes, disk_bytes;
+    struct api_pair pair;
     const void *reports_ud;
     const struct value *(*report)(const void *ud, int node); /* what another node last said of itself, or NULL; NULL = none did */
 };

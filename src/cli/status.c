@@ -127,6 +127,9 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
     if (problems_mention_lost_redundancy(vipd_get(status, "problems"))) {
         return;
     }
+    if (vipd_get(status, "pair") != NULL && !vipd_bool(vipd_get(vipd_first(losses), "quorum"), true)) {
+        return; /* The line about the arbiter, or a problem, has said what such a loss means. */
+    }
     for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n_shown < LOSSES_SHOWN_MAX;
          loss = vipd_next(loss)) {
         print_effect_of_node_failure(cli, loss);
@@ -135,6 +138,28 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
     if (vipd_count(losses) > n_shown) {
         say(cli, "  and without each of %u more nodes\n", vipd_count(losses) - n_shown);
     }
+}
+
+/* Prints who decides which node of a pair takes over. Returns the number of lines. */
+static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
+{
+    const char *arbiter = get_text(pair, "arbiter");
+    const char *gateway = get_text_or(pair, "gateway", NULL);
+
+    if (pair == NULL) {
+        return 0;
+    }
+    if (gateway != NULL) {
+        say(cli, "arbiter: the gateway %s\n", gateway);
+        say(cli, "  This assumes that both nodes receive each other's ARP packets while they reach it.\n");
+        return 2;
+    }
+    if (arbiter[0] == '\0') {
+        say(cli, "arbiter: none, so the VIPs of a failed node wait for vipctl takeover\n");
+    } else {
+        say(cli, "arbiter: %s\n", CLEAN(arbiter));
+    }
+    return 1;
 }
 
 /* Prints a line such as "3 services: 5 of 6 backends up; down: shop 10.0.0.11:443". Returns the number of
@@ -490,6 +515,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
+    n_used_rows += print_arbiter(cli, vipd_get(status, "pair"));
     print_node_failure_tolerance(cli, status);
     print_maintenance_summary(cli, vipd_get(status, "maintenance"));
 

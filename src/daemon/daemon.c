@@ -76,6 +76,7 @@ static void close_all(void *ud)
     dispatcher_close(d->dispatcher);
     health_close(modules->health);
     prober_close(modules->prober);
+    arbiter_close(modules->arbiter);
     backends_close(modules->backends);
     hooks_close(modules->hooks, kernel_has_remaining_vip_addresses(modules->kernel));
     notifications_close(modules->notifications);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/core_log.h"
+#include "daemon/pair/split_brain.h"
 #include "daemon/timer.h"
 #include "io/process/priority.h"
 
@@ -173,9 +174,17 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
                                 "transfer");
         break;
     case ACT_ASK_ARBITER:
+        arbiter_ask(modules->arbiter);
+        break;
     case ACT_SOLICIT:
+        presence_solicit(modules->presence, action->to);
+        break;
     case ACT_TAKE_OVER:
+        /* If the terms have been withdrawn meanwhile, nothing is left to do. */
+        (void)arbiter_take_over(modules->arbiter, action->number, PAIR_GATEWAY_ARBITER);
+        break;
     case ACT_YIELD:
+        split_brain_yield(dispatcher->context, modules->storage, modules->raft);
         break;
     case ACT_LOG:
         core_log_write(modules, action);
@@ -196,6 +205,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
 static void fill_common_event_fields(struct dispatcher *dispatcher, struct event *event)
 {
     const struct modules *modules = dispatcher->modules;
+    const struct consensus *consensus = raft_node_consensus(modules->raft);
     uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
 
     clock_look(&dispatcher->clock, daemon_now(), &event->slew);
@@ -204,6 +214,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->waits = requester_has_late_request(dispatcher->context->requester);
     event->has_unreported_errors = own_report_has_unreported_errors(modules->own_report);
     event->unconnected = members_unconnected_voters(modules->members);
+    event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms != 0 ? (uint64_t)event->wall_ms % interval_ms * MS : 0;
 }

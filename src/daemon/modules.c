@@ -222,6 +222,7 @@ static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
     struct modules *modules = ud;
 
     prober_vip_claimed(modules->prober, vip, mac);
+    presence_handle_vip_claim(modules->presence, vip);
 }
 
 static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE])
@@ -229,6 +230,7 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
     struct modules *modules = ud;
 
     prober_neighbour_seen(modules->prober, addr, mac);
+    presence_handle_neighbour(modules->presence, addr);
 }
 
 /*
@@ -416,6 +418,18 @@ static void create_service_modules(struct modules *modules)
                                                                       .maps = modules->service_maps});
 }
 
+static void create_pair_modules(struct modules *modules)
+{
+    const struct context *context = modules->context;
+
+    modules->presence = presence_new(context, &(struct presence_deps){.own_report = modules->own_report,
+                                                                      .members = modules->members,
+                                                                      .conflict = modules->conflict});
+    modules->arbiter = arbiter_new(context, &(struct arbiter_deps){.storage = modules->storage,
+                                                                   .raft = modules->raft,
+                                                                   .presence = modules->presence});
+}
+
 static void create_control_modules(struct modules *modules)
 {
     const struct context *context = modules->context;
@@ -435,6 +449,7 @@ static void create_control_modules(struct modules *modules)
                                                      .hooks = modules->hooks,
                                                      .resets = modules->resets,
                                                      .health = modules->health,
+                                                     .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->view);
@@ -448,6 +463,8 @@ static void create_control_modules(struct modules *modules)
                                                       .bootstrap = modules->bootstrap,
                                                       .addresses = modules->addresses,
                                                       .backends_report = modules->backends_report,
+                                                      .presence = modules->presence,
+                                                      .arbiter = modules->arbiter,
                                                       .view = modules->view,
                                                       .notifications = modules->notifications});
 }
@@ -460,6 +477,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
     create_cluster_modules(modules);
     create_vip_modules(modules);
     modules->prober = prober_new(context, modules->own_report, modules->conflict);
+    create_pair_modules(modules);
     create_service_modules(modules);
     create_control_modules(modules);
 }
@@ -477,6 +495,8 @@ void modules_free(struct modules *modules)
     backends_report_free(modules->backends_report);
     backends_free(modules->backends);
     datapath_free(modules->datapath);
+    arbiter_free(modules->arbiter);
+    presence_free(modules->presence);
     prober_free(modules->prober);
     health_free(modules->health);
     resets_free(modules->resets);

@@ -23,6 +23,8 @@
 #include "daemon/fence/attachment.h"
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
+#include "daemon/pair/arbiter.h"
+#include "daemon/pair/presence.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/backends.h"
 #include "daemon/services/backends_report.h"
@@ -90,6 +92,8 @@ struct modules
     struct resets *resets;
     struct health_checks *health;
     struct prober *prober;
+    struct presence *presence;
+    struct arbiter *arbiter;
     struct datapath *datapath;
     struct backends *backends;
     struct backends_report *backends_report;

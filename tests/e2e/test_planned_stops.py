@@ -25,6 +25,7 @@ def start_pair(cluster, founders):
     else:
         cluster.start()
     cluster.wait_formed()
+    wait_until(lambda: get_voters(a) == {"a", "b"}, WAIT_S, "both nodes vote")
     return a, b
 
 
@@ -70,11 +71,10 @@ def test_rolling_maintenance_of_a_pair():
             cluster.wait_served(witness, vip)
             assert_only_planned_moves(cluster, witness, vip)
 
-        voter, standby = (a, b) if get_voters(a) == {"a"} else (b, a)
-        standby.kill()
-        cluster.wait_fenced(standby, voter)
-        refused = voter.vipctl_raw("maintenance", "run", "--nodes", voter.name, "--", "true")
-        assert refused.returncode == UNSAFE and f"{voter.name} is the only voter" in refused.stderr
+        assert b.terminate() == 0
+        cluster.wait_fenced(b, a)
+        refused = a.vipctl_raw("maintenance", "run", "--nodes", "a", "--", "true")
+        assert refused.returncode == UNSAFE and "a is the only voter" in refused.stderr
 
 
 @pytest.mark.parametrize("first_crashes", [False, True], ids=["two stops", "a crash and a stop"])
@@ -130,4 +130,17 @@ def test_voter_that_was_promoted_by_hand_keeps_its_vote():
         a, b = start_pair(cluster, 1)
         a.vipctl("node", "promote", "a")
         assert a.terminate() == 0
-        assert get_voters(b) == {"a"}
+        assert get_voters(b) == {"a", "b"}
+
+
+def test_a_demoted_node_of_a_pair_stays_a_standby():
+    """The voter then takes the VIPs of the standby without an arbiter."""
+    with Cluster(2, founders=1) as cluster:
+        a, b = start_pair(cluster, 1)
+        a.vipctl("node", "demote", "b", "--wait")
+        vip = cluster.vip4(0)
+        cluster.add_vip(vip)
+        cluster.move(vip, b)
+        assert get_voters(a) == {"a"}
+        b.kill()
+        assert cluster.wait_held(vip, but=["b"]) == [a]

@@ -58,14 +58,14 @@ LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {
     "api": ("request", "vip", "cluster", "service", "document", "problems", "events"),
-    "daemon": ("cluster", "vip", "fence", "reach", "services", "control", "tools"),
+    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools"),
 }
 LAYER_OF_FOLDER = {layer: layer for layer in LAYERS} | {f"{layer}/{name}": layer for layer, names in SUBFOLDERS.items() for name in names}
 
 # A folder of daemon/ may include those of a lower level, and its own. The base is what every module uses; the rest of daemon/ itself
 # connects the modules.
 DAEMON_BASE = ("context", "timer", "own_report")
-DAEMON_LEVELS = {"base": 0, "fence": 1, "vip": 2, "cluster": 2, "reach": 3, "services": 3, "control": 4, "tools": 4, "top": 5}
+DAEMON_LEVELS = {"base": 0, "fence": 1, "vip": 2, "cluster": 2, "reach": 3, "pair": 3, "services": 3, "control": 4, "tools": 4, "top": 5}
 
 # Third-party headers: pattern -> (what it is, which files may include it; None: any one file).
 THIRD_PARTY = {

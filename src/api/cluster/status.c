@@ -138,6 +138,7 @@ struct value *api_show_status(const struct api_call *call)
     struct value *maintenance = api_make_maintenance_summary(call);
     value_fill(call->arena, result, "maintenance %p?", maintenance);
     put_slow_disks(call, result);
+    api_put_pair(call, result);
     put_problems(call, result);
     api_put_node_loss_analysis(call, result);
     return result;

@@ -103,7 +103,7 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
         if (!is_here(call->view, node)) {
             continue;
         }
-        bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum;
+        bool quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node);
         if (!quorum || survey->stranded[node] > 0) {
             value_push(call->arena, losses, loss_row(call, node, quorum));
         }

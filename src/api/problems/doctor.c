@@ -491,13 +491,8 @@ static void find_redundancy(const struct api_call *call)
     if (value_get_bool(survey, "survives", true)) {
         return;
     }
-    if (__builtin_popcountll(table->voters) == 2) { /* worse than one: either may fail for both */
-        api_add_finding(call, "two voters: when either dies every VIP is down; a third machine as a witness, which holds none, ends that",
-                        &(struct finding){
-                            .check = "redundancy",
-                            .command = "vipctl invite",
-                            .advice = "it prints the line for the new host: add --witness there",
-                        });
+    if (__builtin_popcountll(table->voters) == 2 && !value_get_bool(value_first(value_get(survey, "losses")), "quorum", true)) {
+        api_add_two_voters_finding(call);
         return;
     }
     FOR_ITEMS(loss, value_get(survey, "losses")) {

@@ -78,6 +78,10 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     const char *since = api_format_since_time(call, since_ms);
     struct finding finding = {.check = "quorum", .since_ms = since_ms};
 
+    if (n_reached < n_needed && daemon->pair.peer[0] != '\0') {
+        api_add_silent_peer_problem(call, since_ms);
+        return;
+    }
     if (n_reached >= n_needed) {
         finding.effect =
             "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
@@ -394,6 +398,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     diagnose_unfinished_key_rotation(&call);
     diagnose_interfaces(&call);
     api_add_hook_findings(&call);
+    api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
     api_move_findings_to_rows(&call, false, rows);
     api_move_findings_to_rows(&call, true, rows);

@@ -133,6 +133,28 @@ const uint64_t *members_unlisted(const struct members *members, size_t *ret_n)
     return members->unlisted;
 }
 
+bool members_get_endpoint(const struct members *members, uint64_t id, struct endpoint *ret)
+{
+    const struct node *node = context_find_node(members->context, id);
+    struct kept_member kept[NODES_MAX];
+    size_t len = 0;
+
+    if (node != NULL) {
+        *ret = node->at;
+        return true;
+    }
+    if (store_get(storage_store(members->deps.storage), "members", kept, sizeof kept, &len) != 0) {
+        return false;
+    }
+    FOR_FIRST(member, kept, len / sizeof *kept) {
+        if (member->id == id) {
+            *ret = member->at;
+            return true;
+        }
+    }
+    return false;
+}
+
 static void keep_members(struct members *members)
 {
     struct kept_member kept[NODES_MAX];

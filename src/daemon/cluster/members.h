@@ -53,6 +53,10 @@ void members_skip_command(struct members *members, const struct command *command
 /* Fills in the hello message, by which this node identifies itself on a new connection. */
 void members_make_hello(const struct members *members, struct hello *ret);
 
+/* Finds the address and port of another member, in the table or else in the data directory. Returns whether
+ * they are known. */
+bool members_get_endpoint(const struct members *members, uint64_t id, struct endpoint *ret);
+
 /* Returns the random id of that node's data directory, as members_pin_identity() has recorded it, or 0. */
 uint64_t members_get_data_directory_id(const struct members *members, uint64_t id);
 

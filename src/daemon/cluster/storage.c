@@ -19,6 +19,7 @@ struct storage
     struct store_room disk; /* as last looked at */
     uint64_t cluster_id; /* of the data directory, where the table does not know it yet; 0 = unknown */
     uint32_t format; /* of the data directory: the table's, as last kept; 0 = unknown */
+    uint64_t truncate_from; /* the first entry that storage_close() deletes, or 0 */
     bool founded;
     bool is_outdated;
 };
@@ -168,10 +169,19 @@ time_ns storage_writing_since(const struct storage *storage, uint64_t raft_since
     return raft_since_ms * MS;
 }
 
+void storage_truncate_log_at_close(struct storage *storage, uint64_t index)
+{
+    storage->truncate_from = index;
+}
+
 void storage_close(struct storage *storage)
 {
     store_thread_stop(storage->writer);
     storage->writer = NULL;
+    if (storage->truncate_from != 0) {
+        struct consensus_job job = {.truncate_from = storage->truncate_from};
+        (void)log_error(LOG_STORE, "the log cannot be truncated", store_write(storage->store, (struct consensus_job *[]){&job}, 1));
+    }
     store_close(storage->store);
     storage->store = NULL;
 }

@@ -19,6 +19,7 @@
 #include "daemon/control/call_document.h"
 #include "daemon/control/call_lead.h"
 #include "daemon/control/call_node.h"
+#include "daemon/control/call_takeover.h"
 #include "daemon/control/invite.h"
 #include "daemon/timer.h"
 #include "io/control/access.h"
@@ -37,6 +38,7 @@ struct requests
     struct call_answerer *answerer;
     struct call_leader *leader;
     struct call_node *node;
+    struct call_takeover *takeover;
     struct invites *invites;
     struct control *control;
     struct access access;
@@ -113,7 +115,7 @@ static void dispatch(struct requests *r, struct call *call)
         if (call_is(call, "invite")) {
             invites_create(r->invites, call);
         } else if (call_is(call, "takeover")) {
-            call_refuse(call, CONTROL_UNSAFE, NULL, "this cluster is not a pair");
+            call_takeover_handle(r->takeover, call);
         } else {
             call_node_handle_key(r->node, call);
         }
@@ -157,7 +159,11 @@ static void give_up(struct requests *r, struct call *call, uint64_t now)
         break;
     case API_NODE:
     case API_HOLDER:
-        call_node_time_out(r->node, call);
+        if (call_is(call, "takeover")) {
+            call_takeover_time_out(r->takeover, call);
+        } else {
+            call_node_time_out(r->node, call);
+        }
         break;
     case API_UNKNOWN:
     case API_OWN:
@@ -580,6 +586,8 @@ struct requests *requests_new(const struct context *context, const struct reques
                                                                     .parser = r->parser, .answerer = r->answerer});
     r->node = call_node_new(context, &(struct call_node_deps){.members = deps->members, .keys = deps->keys, .addresses = deps->addresses,
                                                               .view = deps->view, .answerer = r->answerer});
+    r->takeover = call_takeover_new(context, &(struct call_takeover_deps){.raft = deps->raft, .members = deps->members, .presence = deps->presence,
+                                                                          .arbiter = deps->arbiter});
     r->invites = invites_new(context, &(struct invites_deps){.credentials = deps->credentials, .members = deps->members, .keys = deps->keys,
                                                              .calls = r->calls});
     return r;
@@ -588,6 +596,7 @@ struct requests *requests_new(const struct context *context, const struct reques
 void requests_free(struct requests *r)
 {
     invites_free(r->invites);
+    call_takeover_free(r->takeover);
     call_node_free(r->node);
     call_leader_free(r->leader);
     call_answerer_free(r->answerer);

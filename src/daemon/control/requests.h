@@ -17,6 +17,8 @@
 #include "daemon/context.h"
 #include "daemon/control/notifications.h"
 #include "daemon/control/view.h"
+#include "daemon/pair/arbiter.h"
+#include "daemon/pair/presence.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/vip/addresses.h"
 
@@ -32,6 +34,8 @@ struct requests_deps
     const struct bootstrap *bootstrap;
     struct addresses *addresses;
     struct backends_report *backends_report;
+    struct presence *presence;
+    struct arbiter *arbiter;
     struct view_source *view;
     struct notifications *notifications;
 };

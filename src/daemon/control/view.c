@@ -25,7 +25,7 @@ struct view_source
     struct api_survey survey;
     struct api_daemon daemon;
     struct api_counter counters[32];
-    char waits[VOTERS_MAX * NAME_SIZE + 192];
+    char waits[VOTERS_MAX * NAME_SIZE + 512];
     const char *refusals[NODES_MAX];
     char own_address[ADDR_TEXT_MAX];
     struct api_hooks hooks;
@@ -138,6 +138,18 @@ static const char *fence_why(const struct view_source *r)
     return error[0] != '\0' ? error : NULL;
 }
 
+/* Returns what a node without a table waits for, or "" if the node has a table. */
+static const char *describe_wait(struct view_source *r, const struct api_pair *pair)
+{
+    if (r->context->table->cluster_id != 0) {
+        return "";
+    }
+    if (pair->peer[0] != '\0' && !peers_is_connected(members_peers(r->deps.members), pair->peer_id)) {
+        return api_describe_pair_wait(pair, r->waits, sizeof r->waits);
+    }
+    return bootstrap_describe_wait(r->deps.bootstrap, r->waits, sizeof r->waits);
+}
+
 struct api_view view_make(struct view_source *r, bool local)
 {
     const struct addr *own = &r->context->config->listen.addr;
@@ -145,6 +157,7 @@ struct api_view view_make(struct view_source *r, bool local)
     uint64_t close = members_busy_connections(r->deps.members); /* of the others' connections the end is noticed late */
     const char *services_error = datapath_error(r->deps.datapath);
     const struct store_room *disk = storage_disk_space(r->deps.storage);
+    struct api_pair pair = arbiter_get_state(r->deps.arbiter);
 
     r->hooks = hooks_get_api_callbacks(r->deps.hooks);
     r->services = backends_report_get_api_callbacks(r->deps.backends_report);
@@ -152,7 +165,8 @@ struct api_view view_make(struct view_source *r, bool local)
     r->daemon = (struct api_daemon){
         .node = r->context->name,
         .cluster = r->context->config->cluster,
-        .waits = r->context->table->cluster_id ? "" : bootstrap_describe_wait(r->deps.bootstrap, r->waits, sizeof r->waits),
+        .waits = describe_wait(r, &pair),
+        .pair = pair,
         .id = r->context->self,
         .started_ms = r->context->started_ms,
         .fence = fence_kind(r),

@@ -17,6 +17,7 @@
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/context.h"
+#include "daemon/pair/arbiter.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
 #include "daemon/vip/health.h"
@@ -42,6 +43,7 @@ struct view_deps
     struct hooks *hooks;
     const struct resets *resets;
     const struct health_checks *health;
+    const struct arbiter *arbiter;
     const struct datapath *datapath;
     struct backends_report *backends_report;
 };

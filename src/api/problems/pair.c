@@ -1,0 +1,221 @@
+#include "api/problems/pair.h"
+
+#include "api/api.h"
+#include "api/problems/finding.h"
+#include "api/problems/own.h"
+#include "api/request/call.h"
+#include "wire/value.h"
+
+#define REASON_SIZE 512
+#define FAILURE_SHOWN_MS                                                                                     \
+    600000 /* for which a failure of the program stays a problem after the peer's return */
+
+static const char *describe_program_answer(const struct api_pair *pair, char ret[REASON_SIZE])
+{
+    const char *name = pair->terms.arbiter;
+    const char *separator = pair->detail[0] != '\0' ? ": " : "";
+
+    switch (pair->state) {
+    case API_ARBITER_REFUSED:
+        return text_format(ret, REASON_SIZE, "the arbiter %s says no%s%s", name, separator, pair->detail);
+    case API_ARBITER_FAILED:
+        return text_format(ret, REASON_SIZE, "the arbiter %s gives no answer, which means no%s%s", name,
+                           separator, pair->detail);
+    case API_ARBITER_IDLE:
+    case API_ARBITER_AGREED:
+        break;
+    }
+    return text_format(ret, REASON_SIZE, "it is asking the arbiter %s", name);
+}
+
+static const char *describe_gateway_answer(const struct api_pair *pair, bool is_leased, char ret[REASON_SIZE])
+{
+    if (is_leased && pair->state == API_ARBITER_REFUSED) {
+        return text_format(ret, REASON_SIZE, "the address %s of %s still answers on the link", pair->detail,
+                           pair->peer);
+    }
+    if (is_leased) {
+        return text_format(ret, REASON_SIZE, "it is asking the gateway %s", ADDR_TEXT(&pair->terms.gateway));
+    }
+    return text_format(ret, REASON_SIZE,
+                       "it was restarted or has lost the gateway %s, so %s may have taken over meanwhile",
+                       ADDR_TEXT(&pair->terms.gateway), pair->peer);
+}
+
+/* Returns a clause that says why this node has not taken over. */
+static const char *describe_missing_takeover(const struct api_pair *pair, bool is_leased,
+                                             char ret[REASON_SIZE])
+{
+    switch (pair_get_arbiter_kind(&pair->terms)) {
+    case ARBITER_GATEWAY:
+        return describe_gateway_answer(pair, is_leased, ret);
+    case ARBITER_PROGRAM:
+        return describe_program_answer(pair, ret);
+    case ARBITER_NONE:
+        break;
+    }
+    return "the pair has no arbiter";
+}
+
+const char *api_describe_pair_wait(const struct api_pair *pair, char *ret, size_t size)
+{
+    char reason[REASON_SIZE];
+
+    return text_format(
+        ret, size,
+        "this node has no quorum: it reaches 1 of 2 voters, and needs 2 (not reached: %s); all "
+        "VIPs may be down. It does not take over, because %s. Start %s, or repair the network; "
+        "if %s is off, run vipctl takeover %s",
+        pair->peer, describe_missing_takeover(pair, false, reason), pair->peer, pair->peer, pair->peer);
+}
+
+void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
+{
+    const struct api_pair *pair = &call->daemon->pair;
+    const char *node = call->daemon->node;
+    bool is_leased = core_is_leased(call->core, call->now);
+    char reason[REASON_SIZE];
+    const char *effect =
+        api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", pair->peer);
+
+    if (is_leased) {
+        effect = api_format(call, "This node keeps its VIPs. If %s is down, the VIPs of %s are down.",
+                            pair->peer, pair->peer);
+    }
+    api_add_finding(
+        call,
+        api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", node,
+                   is_leased ? "" : api_format_since_time(call, since_ms)),
+        &(struct finding){
+            .check = "quorum",
+            .since_ms = is_leased ? 0 : since_ms,
+            .effect = api_format(call, "%s It does not take over, because %s.", effect,
+                                 describe_missing_takeover(pair, is_leased, reason)),
+            .command = api_format(call, "vipctl status, on %s", pair->peer),
+            .advice = api_format(
+                call, "Start %s, or repair the network. If %s is off, run vipctl takeover %s here.",
+                pair->peer, pair->peer, pair->peer),
+        });
+}
+
+static void add_arbiter_problem(const struct api_call *call, const char *message, const char *advice)
+{
+    api_add_finding(call, message,
+                    &(struct finding){
+                        .check = "arbiter",
+                        .effect = "if the other node fails, this node does not take over by itself",
+                        .advice = advice,
+                    });
+}
+
+static void add_program_finding(const struct api_call *call, const char *program)
+{
+    const struct api_hooks *hooks = call->daemon->hooks;
+    const struct api_pair *pair = &call->daemon->pair;
+    char why[API_EXPLANATION_SIZE];
+
+    if (hooks != NULL && !hooks->fit(hooks->ud, program, why, sizeof why)) {
+        add_arbiter_problem(
+            call, api_format(call, "the arbiter %s cannot be run here: %s", program, why),
+            "put it into hooks-dir on both nodes; it belongs to root, and nobody else may write it");
+    } else if (pair->state == API_ARBITER_FAILED && pair->age_ms < FAILURE_SHOWN_MS &&
+               api_has_quorum(call->view)) {
+        add_arbiter_problem(call,
+                            api_format(call, "the arbiter %s gave no answer when it was last asked: %s",
+                                       program, pair->detail),
+                            "repair it; this problem is shown for ten minutes");
+    } else {
+        api_add_ok_finding(call, "arbiter", "the arbiter %s can be run here", program);
+    }
+}
+
+void api_add_arbiter_finding(const struct api_call *call)
+{
+    const struct pair_terms *terms = &call->table->pair;
+
+    if (terms->number == 0) {
+        return;
+    }
+    switch (pair_get_arbiter_kind(terms)) {
+    case ARBITER_NONE:
+        if (terms->arbiter[0] != '\0') {
+            add_arbiter_problem(
+                call, "the arbiter is the gateway, but the two nodes have no gateway in common",
+                "give both nodes a route through one gateway in their common subnet, or choose "
+                "another arbiter: docs/two-machines.md");
+        }
+        break;
+    case ARBITER_GATEWAY:
+        api_add_ok_finding(
+            call, "arbiter",
+            "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
+            "each other's ARP packets",
+            ADDR_TEXT(&terms->gateway));
+        break;
+    case ARBITER_PROGRAM:
+        add_program_finding(call, terms->arbiter);
+        break;
+    }
+}
+
+static int count_members(const struct table *table)
+{
+    int n_members = 0;
+
+    FOR_NODES(slot, table) {
+        n_members++;
+    }
+    return n_members;
+}
+
+void api_add_two_voters_finding(const struct api_call *call)
+{
+    if (call->table->format < PAIR_FORMAT || count_members(call->table) != 2) {
+        api_add_finding(call,
+                        "two voters: when either dies every VIP is down; a third machine as a witness, which "
+                        "holds none, ends that",
+                        &(struct finding){
+                            .check = "redundancy",
+                            .command = "vipctl invite",
+                            .advice = "it prints the line for the new host: add --witness there",
+                        });
+    } else if (call->table->settings.arbiter[0] == '\0') {
+        api_add_finding(
+            call, "a pair without an arbiter: when a node fails, its VIPs are down until vipctl takeover",
+            &(struct finding){
+                .check = "redundancy",
+                .ok = true,
+                .advice = "for automatic failover, set an arbiter or add a witness: "
+                          "docs/two-machines.md",
+            });
+    }
+}
+
+bool api_survivor_lacks_arbiter(const struct api_call *call, int lost)
+{
+    uint64_t others = call->table->voters & ~(1ull << lost);
+
+    if (call->table->pair.number == 0 || others == 0) {
+        return false;
+    }
+    const struct value *report = api_get_node_self_diagnostics(call, __builtin_ctzll(others));
+    FOR_ITEMS(row, value_get(report, "rows")) {
+        if (streq(value_get_string(row, "check", ""), "arbiter") && !value_get_bool(row, "ok", false)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void api_put_pair(const struct api_call *call, struct value *result)
+{
+    const struct pair_terms *terms = &call->table->pair;
+
+    if (terms->number == 0) {
+        return;
+    }
+    const char *gateway =
+        terms->gateway.family != 0 ? api_format(call, "%s", ADDR_TEXT(&terms->gateway)) : NULL;
+    value_fill(call->arena, result, "pair %p",
+               value_row(call->arena, "arbiter %s, gateway %s?", terms->arbiter, gateway));
+}

@@ -1,0 +1,230 @@
+#include "daemon/control/call_takeover.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#include "daemon/pair/peer.h"
+#include "io/net/sockaddr.h"
+
+#define POLL_MS 100
+#define TEST_MS 1000 /* for which the other node must not answer */
+/* After its start, a node asks an arbiter program by itself within this time. */
+#define PROGRAM_WAIT_MS 4000
+#define DECIDED_BY_SIZE 64
+
+struct call_takeover
+{
+    const struct context *context;
+    struct call_takeover_deps deps;
+
+    /* The following fields are about the call that is being handled. */
+    uint64_t token;
+    uint64_t begun_ms;
+    int tcp_fd; /* a connection attempt to the other node's port, or negative */
+    bool has_taken_over;
+    struct pair_peer peer;
+};
+
+struct call_takeover *call_takeover_new(const struct context *context, const struct call_takeover_deps *deps)
+{
+    struct call_takeover *handler = daemon_alloc(sizeof *handler);
+
+    handler->context = context;
+    handler->deps = *deps;
+    handler->tcp_fd = -1;
+    return handler;
+}
+
+void call_takeover_free(struct call_takeover *handler)
+{
+    fd_close(&handler->tcp_fd);
+    free(handler);
+}
+
+static void finish(const struct call_takeover *handler, struct call *call, const char *peer, bool has_changed)
+{
+    CALL_ARENA(arena);
+    struct value *result =
+        value_row(&arena, "changed %d, node %s, peer %s", has_changed, handler->context->name, peer);
+
+    if (call->request.dry_run) {
+        value_put_bool(&arena, result, "dry_run", true);
+    }
+    call_finish(call, &(struct control_reply){.result = result});
+}
+
+static bool leads_alone(const struct context *context)
+{
+    int self = context_own_slot(context);
+
+    return self != SLOT_NONE && core_is_leader(context->core) && context->table->voters == 1ull << self;
+}
+
+/* Answers a call at a node whose log has no terms of a pair. */
+static void answer_without_terms(const struct call_takeover *handler, struct call *call, const char *name)
+{
+    const struct context *context = handler->context;
+    int named = table_node_find(context->table, name);
+
+    if (context->caught_up && named == SLOT_NONE) {
+        call_refuse(call, CONTROL_NOT_FOUND, "vipctl node list shows the nodes", "there is no node %.63s",
+                    name);
+    } else if (leads_alone(context) && core_node_state(context->core, named, daemon_now()) != NODE_STATE_UP) {
+        finish(handler, call, context->table->nodes[named].name, false);
+    } else if (core_has_quorum(context->core, daemon_now())) {
+        call_refuse(call, CONTROL_UNSAFE, "vipctl drain moves the VIPs off a node that runs",
+                    "node %s has a quorum, so there is nothing to take over", context->name);
+    } else {
+        call_refuse(call, CONTROL_UNSAFE,
+                    "start the voters that are down; if they are lost for good, see docs/recovery.md",
+                    "node %s is not one of the two voters of a pair, so it may lack acknowledged changes",
+                    context->name);
+    }
+}
+
+static bool names_peer(const struct context *context, const struct pair_peer *peer, const char *name)
+{
+    int named = table_node_find(context->table, name);
+
+    return named != SLOT_NONE ? context->table->nodes[named].id == peer->id : streq(name, peer->name);
+}
+
+static void begin(struct call_takeover *handler, const struct call *call, const struct pair_peer *peer)
+{
+    struct endpoint endpoint;
+
+    fd_close(&handler->tcp_fd);
+    handler->token = call->token;
+    handler->begun_ms = daemon_now_ms();
+    handler->has_taken_over = false;
+    handler->peer = *peer;
+    if (members_get_endpoint(handler->deps.members, peer->id, &endpoint)) {
+        handler->tcp_fd = socket_to(NULL, &endpoint, SOCK_STREAM);
+    }
+}
+
+/* Refuses the call if the other node has answered since the call began. Returns whether it did. */
+static bool refuse_if_peer_answers(struct call_takeover *handler, struct call *call)
+{
+    const char *name = handler->peer.name;
+    struct presence_reply reply = presence_get_last_peer_reply(handler->deps.presence);
+    uint64_t silent_ms = peers_silent_ms(members_peers(handler->deps.members), handler->peer.id);
+    static const char HINT[] =
+        "switch that host off; if another device answers for it, --force skips this test";
+
+    if (silent_ms < daemon_now_ms() - handler->begun_ms) {
+        call_refuse(call, CONTROL_UNSAFE, "vipctl drain moves the VIPs off a node that runs",
+                    "node %s is not off: its vipd sends messages", name);
+        return true;
+    }
+    if (call->request.force) {
+        return false;
+    }
+    if (reply.at_ms >= handler->begun_ms) {
+        call_refuse(call, CONTROL_UNSAFE, HINT, "node %s is not off: %s answers %s", name,
+                    ADDR_TEXT(&reply.address), reply.address.family == 4 ? "ARP" : "neighbour discovery");
+        return true;
+    }
+    int tcp_result = socket_await(handler->tcp_fd, 0);
+    if (tcp_result == 0 || tcp_result == -ECONNREFUSED) {
+        call_refuse(call, CONTROL_UNSAFE, HINT, "node %s is not off: its host answers by TCP", name);
+        return true;
+    }
+    if (tcp_result != -ETIMEDOUT) {
+        fd_close(&handler->tcp_fd); /* The kernel reports the error only once. */
+    }
+    return false;
+}
+
+/* Takes over, unless an arbiter program has said no or has yet to be asked. */
+static void decide(struct call_takeover *handler, struct call *call)
+{
+    struct api_pair pair = arbiter_get_state(handler->deps.arbiter);
+    bool has_program = pair_get_arbiter_kind(&pair.terms) == ARBITER_PROGRAM;
+    char decided_by[DECIDED_BY_SIZE];
+
+    if (has_program && pair.state == API_ARBITER_IDLE &&
+        daemon_now_ms() < handler->begun_ms + PROGRAM_WAIT_MS) {
+        return;
+    }
+    if (has_program && pair.state == API_ARBITER_REFUSED && !call->request.force) {
+        call_refuse(call, CONTROL_UNSAFE, "start that node; --force takes over, and loses its later changes",
+                    "the arbiter %s says no: node %s may have taken over before it failed",
+                    pair.terms.arbiter, pair.peer);
+        return;
+    }
+    if (call->request.dry_run) {
+        finish(handler, call, pair.peer, true);
+        return;
+    }
+    TEXT_PRINT(decided_by, "vipctl takeover of uid %u", call->uid);
+    handler->has_taken_over =
+        arbiter_take_over(handler->deps.arbiter, handler->peer.terms.number, decided_by);
+    if (!handler->has_taken_over) {
+        call_refuse(call, CONTROL_UNSAFE, "vipctl status shows whether it is back",
+                    "the log has changed meanwhile, so node %s may not be off", handler->peer.name);
+    }
+}
+
+static void advance(struct call_takeover *handler, struct call *call)
+{
+    const char *name = value_get_string(call->request.args, "peer", "");
+    bool is_begun = handler->token == call->token;
+    struct pair_peer peer;
+
+    /* Without terms, either this call or the arbiter has taken over meanwhile, or the other node is back. */
+    if (!pair_peer_find(handler->context, handler->deps.raft, &peer)) {
+        if (!is_begun) {
+            answer_without_terms(handler, call, name);
+        } else if (leads_alone(handler->context)) {
+            finish(handler, call, handler->peer.name, handler->has_taken_over);
+        } else if (!handler->has_taken_over) {
+            (void)refuse_if_peer_answers(handler, call);
+        }
+        return;
+    }
+    if (!names_peer(handler->context, &peer, name)) {
+        call_refuse(call, CONTROL_NOT_FOUND,
+                    "run the command on the node that is left, and name the one that is off",
+                    "the other node of this pair is %s, not %.63s", peer.name, name);
+        return;
+    }
+    if (!is_begun) {
+        begin(handler, call, &peer);
+    }
+    if (refuse_if_peer_answers(handler, call)) {
+        return;
+    }
+    if (daemon_now_ms() >= handler->begun_ms + TEST_MS) {
+        decide(handler, call);
+    }
+    presence_solicit(handler->deps.presence, peer.id);
+}
+
+void call_takeover_handle(struct call_takeover *handler, struct call *call)
+{
+    const struct call *current = call_find(call->calls, handler->token);
+
+    if (!call->local) {
+        call_refuse(call, CONTROL_USAGE, NULL, "a takeover is requested at the node that takes over");
+        return;
+    }
+    call_again(call, POLL_MS);
+    if (current != NULL && current != call && current->state != CALL_DONE) {
+        return; /* Calls are handled one after the other. */
+    }
+    advance(handler, call);
+    if (call->state == CALL_DONE) {
+        fd_close(&handler->tcp_fd);
+    }
+}
+
+void call_takeover_time_out(struct call_takeover *handler, struct call *call)
+{
+    bool has_taken_over = handler->token == call->token && handler->has_taken_over;
+
+    call_refuse(call, CONTROL_TIMEOUT, "vipctl status shows the state; --timeout allows more time", "%s",
+                has_taken_over ? "this node takes over, but its disk has not written that yet"
+                               : "the test whether the other node is off has not ended; nothing was changed");
+}

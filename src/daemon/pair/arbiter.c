@@ -1,0 +1,263 @@
+#include "daemon/pair/arbiter.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/pair/peer.h"
+#include "daemon/timer.h"
+#include "daemon/vip/hooks.h"
+#include "io/raft/replica.h"
+
+#define PROGRAM_TIMEOUT_MS 10000
+#define PROGRAM_SLOW_MS 1000 /* A program that has run for this long is reported as not answering. */
+#define PROGRAM_REFUSES 1    /* the exit status that means "no" */
+#define CLAIM_RETRY_MS 5000
+#define PEER_REPLY_RECENT_MS 2000
+#define N_VARIABLES 6
+#define VARIABLE_SIZE (NAME_SIZE + 32)
+
+struct arbiter
+{
+    const struct context *context;
+    struct arbiter_deps deps;
+
+    struct child *child;    /* the program, until it has ended */
+    struct pair_peer asked; /* what the program was last asked about */
+    uint64_t asked_ms;
+    bool core_waits; /* The ownership state machine waits for the result. */
+
+    /* The last result of the program, and the terms that it is about. */
+    enum api_arbiter_state result;
+    struct pair_terms result_terms;
+    uint64_t result_ms;
+    char detail[CHILD_WHY_SIZE];
+
+    /* A person has taken over while the program gave no answer. It is asked until it has recorded that, so
+     * that it refuses the other node. */
+    bool owes_claim;
+    struct timer claim_timer;
+};
+
+struct arbiter *arbiter_new(const struct context *context, const struct arbiter_deps *deps)
+{
+    struct arbiter *arbiter = daemon_alloc(sizeof *arbiter);
+
+    arbiter->context = context;
+    arbiter->deps = *deps;
+    timer_init(&arbiter->claim_timer, context, arbiter);
+    return arbiter;
+}
+
+void arbiter_free(struct arbiter *arbiter)
+{
+    free(arbiter);
+}
+
+void arbiter_close(struct arbiter *arbiter)
+{
+    child_abandon(arbiter->child);
+    arbiter->child = NULL;
+}
+
+static void report_to_core(const struct arbiter *arbiter, uint64_t number, bool has_taken_over)
+{
+    context_post_result(arbiter->context,
+                        &(struct event){.type = EV_ARBITER, .arbiter = {number, has_taken_over}});
+}
+
+static void start_program(struct arbiter *arbiter);
+
+static void claim_number(void *ud)
+{
+    struct arbiter *arbiter = ud;
+
+    /* When there are new terms, the other node is back, and has learned of the takeover from the log. */
+    if (arbiter->context->table->pair.number > arbiter->asked.terms.number) {
+        arbiter->owes_claim = false;
+    }
+    if (arbiter->owes_claim && arbiter->child == NULL) {
+        start_program(arbiter);
+    }
+}
+
+bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by)
+{
+    const struct context *context = arbiter->context;
+    struct pair_peer peer;
+
+    if (context_is_stopping(context) || !pair_peer_find(context, arbiter->deps.raft, &peer)) {
+        return false;
+    }
+    int result =
+        replica_take_over(raft_node_consensus(arbiter->deps.raft), context->table, number, daemon_now_ms());
+    raft_node_fail_on_error(arbiter->deps.raft, result, "takeover");
+    if (result != 0) {
+        return false;
+    }
+    log_write(LOG_TAKEOVER, "from=%s number=%ju by=\"%s\"", peer.name, number, decided_by);
+    report_to_core(arbiter, number, true);
+
+    bool is_claimed = arbiter->result == API_ARBITER_AGREED && arbiter->result_terms.number == number;
+    if (pair_get_arbiter_kind(&peer.terms) == ARBITER_PROGRAM && !is_claimed) {
+        arbiter->asked = peer;
+        arbiter->owes_claim = true;
+        timer_start(&arbiter->claim_timer, claim_number, NEXT_TURN);
+    }
+    return true;
+}
+
+static void record_result(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
+{
+    const struct pair_terms *terms = &arbiter->asked.terms;
+    bool is_new = result != arbiter->result || terms->number != arbiter->result_terms.number;
+
+    arbiter->result = result;
+    arbiter->result_terms = *terms;
+    arbiter->result_ms = daemon_now_ms();
+    TEXT_COPY(arbiter->detail, detail);
+    if (!is_new) {
+        return;
+    }
+    if (result == API_ARBITER_FAILED) {
+        log_write(LOG_ARBITER_FAILED, "arbiter=%s number=%ju why=\"%s\"", terms->arbiter, terms->number,
+                  detail);
+    } else {
+        log_write(LOG_ARBITER, "arbiter=%s number=%ju answer=%s took_ms=%ju", terms->arbiter, terms->number,
+                  result == API_ARBITER_AGREED ? "yes" : "no", daemon_now_ms() - arbiter->asked_ms);
+    }
+}
+
+static void finish_request(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
+{
+    uint64_t number = arbiter->asked.terms.number;
+    bool core_waits = arbiter->core_waits;
+
+    record_result(arbiter, result, detail);
+    arbiter->core_waits = false;
+    if (result != API_ARBITER_FAILED) {
+        arbiter->owes_claim = false;
+    } else if (arbiter->owes_claim) {
+        timer_start(&arbiter->claim_timer, claim_number, CLAIM_RETRY_MS);
+    }
+    if (result == API_ARBITER_AGREED && arbiter_take_over(arbiter, number, arbiter->asked.terms.arbiter)) {
+        return;
+    }
+    if (core_waits) {
+        report_to_core(arbiter, number, false);
+    }
+}
+
+static void on_program_ended(void *ud, const struct child_result *result)
+{
+    struct arbiter *arbiter = ud;
+
+    arbiter->child = NULL;
+    if (result->passed) {
+        finish_request(arbiter, API_ARBITER_AGREED, result->output);
+    } else if (result->end == CHILD_EXITED && result->code == PROGRAM_REFUSES) {
+        finish_request(arbiter, API_ARBITER_REFUSED, result->output);
+    } else {
+        finish_request(arbiter, API_ARBITER_FAILED, result->why);
+    }
+}
+
+static void start_program(struct arbiter *arbiter)
+{
+    static const struct child_ops OPS = {.ended = on_program_ended};
+    const struct context *context = arbiter->context;
+    const struct pair_peer *peer = &arbiter->asked;
+    char path[PATH_MAX];
+    char variables[N_VARIABLES][VARIABLE_SIZE];
+    const char *const env[N_VARIABLES + 1] = {variables[0], variables[1], variables[2],
+                                              variables[3], variables[4], variables[5]};
+    struct child_spec spec = {.program = {.path = path, .env = env, .trusted = true},
+                              .timeout_ms = PROGRAM_TIMEOUT_MS};
+
+    TEXT_PRINT(variables[0], "VIPD_CLUSTER=%.63s", context->config->cluster);
+    TEXT_PRINT(variables[1], "VIPD_CLUSTER_ID=%016jx", storage_cluster_id(arbiter->deps.storage));
+    TEXT_PRINT(variables[2], "VIPD_NUMBER=%ju", peer->terms.number);
+    TEXT_PRINT(variables[3], "VIPD_NODE=%s", context->name);
+    TEXT_PRINT(variables[4], "VIPD_NODE_ID=%ju", context->self);
+    TEXT_PRINT(variables[5], "VIPD_PEER=%s", peer->name);
+    arbiter->asked_ms = daemon_now_ms();
+    if (!hooks_make_path(context->config, peer->terms.arbiter, path)) {
+        finish_request(arbiter, API_ARBITER_FAILED, HOOKS_NO_PROGRAM);
+        return;
+    }
+    int err = child_start(&arbiter->child, context->launcher, &spec, &OPS, arbiter);
+    if (err != 0) {
+        finish_request(arbiter, API_ARBITER_FAILED, strerror(-err));
+    }
+}
+
+void arbiter_ask(struct arbiter *arbiter)
+{
+    struct pair_peer peer;
+
+    if (arbiter->child != NULL || !pair_peer_find(arbiter->context, arbiter->deps.raft, &peer) ||
+        pair_get_arbiter_kind(&peer.terms) != ARBITER_PROGRAM) {
+        report_to_core(arbiter, 0, false);
+        return;
+    }
+    arbiter->asked = peer;
+    arbiter->owes_claim = false;
+    arbiter->core_waits = true;
+    start_program(arbiter);
+}
+
+static void fill_program_state(const struct arbiter *arbiter, struct api_pair *state)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    if (streq(arbiter->result_terms.arbiter, state->terms.arbiter)) {
+        /* A refusal is about one number only, but a failure is about the program. */
+        bool is_current = arbiter->result_terms.number == state->terms.number;
+        if (is_current || arbiter->result == API_ARBITER_FAILED) {
+            state->state = arbiter->result;
+            state->age_ms = now_ms - arbiter->result_ms;
+            TEXT_COPY(state->detail, arbiter->detail);
+        }
+    }
+    if (state->state == API_ARBITER_IDLE && arbiter->child != NULL &&
+        now_ms >= arbiter->asked_ms + PROGRAM_SLOW_MS) {
+        state->state = API_ARBITER_FAILED;
+        TEXT_COPY(state->detail, "it still runs");
+    }
+}
+
+static void fill_gateway_state(const struct arbiter *arbiter, struct api_pair *state)
+{
+    struct presence_reply reply = presence_get_last_peer_reply(arbiter->deps.presence);
+
+    if (reply.at_ms != 0 && daemon_now_ms() < reply.at_ms + PEER_REPLY_RECENT_MS) {
+        state->state = API_ARBITER_REFUSED;
+        TEXT_COPY(state->detail, ADDR_TEXT(&reply.address));
+    } else if (presence_has_gateway_replied(arbiter->deps.presence)) {
+        state->state = API_ARBITER_AGREED;
+    }
+}
+
+struct api_pair arbiter_get_state(const struct arbiter *arbiter)
+{
+    struct api_pair state = {0};
+    struct pair_peer peer;
+
+    if (!pair_peer_find(arbiter->context, arbiter->deps.raft, &peer)) {
+        return state;
+    }
+    TEXT_COPY(state.peer, peer.name);
+    state.peer_id = peer.id;
+    state.terms = peer.terms;
+    switch (pair_get_arbiter_kind(&peer.terms)) {
+    case ARBITER_NONE:
+        break;
+    case ARBITER_GATEWAY:
+        fill_gateway_state(arbiter, &state);
+        break;
+    case ARBITER_PROGRAM:
+        fill_program_state(arbiter, &state);
+        break;
+    }
+    return state;
+}

@@ -1,0 +1,219 @@
+#include "daemon/pair/presence.h"
+
+#include <stdlib.h>
+
+/* A host replies for all of its addresses or for none, so a few solicitations in each round are enough. */
+#define PEER_ADDRESSES_MAX 16
+#define VIPS_PER_ROUND 4
+#define REPLY_TIMEOUT_MS 1000
+
+struct presence
+{
+    const struct context *context;
+    struct presence_deps deps;
+    uint64_t solicited_ms; /* when the last round was sent */
+    uint64_t gateway_replied_ms;
+    struct presence_reply peer_reply;
+    int next_vip; /* the slot at which the next round continues */
+    unsigned n_peer_addresses;
+    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* those of the last round */
+};
+
+struct presence *presence_new(const struct context *context, const struct presence_deps *deps)
+{
+    struct presence *presence = daemon_alloc(sizeof *presence);
+
+    presence->context = context;
+    presence->deps = *deps;
+    return presence;
+}
+
+void presence_free(struct presence *presence)
+{
+    free(presence);
+}
+
+static bool is_peer_address(const struct presence *presence, const struct addr *address)
+{
+    FOR_FIRST(known, presence->peer_addresses, presence->n_peer_addresses) {
+        if (addr_equal(known, address)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Solicits an address of the other node on each interface in its subnet. An address that both nodes have,
+ * such as that of a container bridge, says nothing about the other node. */
+static void solicit_peer_address(struct presence *presence, const struct addr *address)
+{
+    const struct report *report = own_report_get(presence->deps.own_report);
+    bool is_on_link = false;
+
+    if (presence->n_peer_addresses == PEER_ADDRESSES_MAX || is_peer_address(presence, address) ||
+        netlink_has(presence->context->netlink, address)) {
+        return;
+    }
+    FOR_FIRST(link, report->links, report->n_links) {
+        struct addr source;
+        if (link_address_beside(link, address, &source)) {
+            conflict_solicit(presence->deps.conflict, link->name, address, &source);
+            is_on_link = true;
+        }
+    }
+    if (is_on_link) {
+        presence->peer_addresses[presence->n_peer_addresses] = *address;
+        presence->n_peer_addresses++;
+    }
+}
+
+static bool has_gateway(const struct link *link, const struct addr *gateway)
+{
+    FOR_FIRST(hop, link->hops, link->n_hops) {
+        if (addr_equal(hop, gateway)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void solicit_addresses_on_link(struct presence *presence, const struct link *link)
+{
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        solicit_peer_address(presence, &prefix->addr);
+    }
+}
+
+static void solicit_peer(struct presence *presence, uint64_t peer)
+{
+    const struct node *node = context_find_node(presence->context, peer);
+    struct endpoint listen;
+
+    presence->n_peer_addresses = 0;
+    if (members_get_endpoint(presence->deps.members, peer, &listen)) {
+        solicit_peer_address(presence, &listen.addr);
+    }
+    if (node == NULL) {
+        return;
+    }
+    /* The gateway's link comes first, because the assumption of `arbiter=gateway` is about that link. */
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (has_gateway(link, &presence->context->table->pair.gateway)) {
+            solicit_addresses_on_link(presence, link);
+        }
+    }
+    FOR_FIRST(link, node->links, node->n_links) {
+        solicit_addresses_on_link(presence, link);
+    }
+}
+
+/* Returns an address of the interface from which `target` can be solicited, or one of family 0. */
+static struct addr choose_source(const struct link *link, const struct addr *target)
+{
+    struct addr source = {0};
+
+    if (link_address_beside(link, target, &source)) {
+        return source;
+    }
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix->addr.family == target->family) {
+            return prefix->addr;
+        }
+    }
+    return source;
+}
+
+static void solicit_on_link(struct presence *presence, const struct link *link, const struct addr *target)
+{
+    struct addr source = choose_source(link, target);
+
+    conflict_solicit(presence->deps.conflict, link->name, target, &source);
+}
+
+static void solicit_vips_of_peer(struct presence *presence, uint64_t peer)
+{
+    const struct table *table = presence->context->table;
+    int owner = table_node_by_id(table, peer);
+    unsigned n_solicited = 0;
+
+    for (int i = 0; i < table->vips_end && n_solicited < VIPS_PER_ROUND && owner != SLOT_NONE; i++) {
+        int slot = presence->next_vip % table->vips_end;
+        const struct vip *vip = &table->vips[slot];
+        presence->next_vip = slot + 1;
+        if (!vip->used || vip->owner != owner || vip->settings.no_probe) {
+            continue;
+        }
+        const struct link *link = core_link_for(presence->context->core, slot);
+        if (link != NULL && !vip->settings.bgp && !vip_is_attached(vip)) {
+            solicit_on_link(presence, link, &vip->address.addr);
+            n_solicited++;
+        }
+    }
+}
+
+static void solicit_gateway(struct presence *presence)
+{
+    const struct report *report = own_report_get(presence->deps.own_report);
+    const struct addr *gateway = &presence->context->table->pair.gateway;
+
+    FOR_FIRST(link, report->links, report->n_links) {
+        if (link->up && has_gateway(link, gateway)) {
+            solicit_on_link(presence, link, gateway);
+        }
+    }
+}
+
+void presence_solicit(struct presence *presence, uint64_t peer)
+{
+    presence->solicited_ms = daemon_now_ms();
+    solicit_peer(presence, peer);
+    solicit_vips_of_peer(presence, peer);
+    /* If the other node cannot be solicited, its silence would prove nothing. */
+    if (presence->n_peer_addresses > 0) {
+        solicit_gateway(presence);
+    }
+}
+
+static bool awaits_replies(const struct presence *presence)
+{
+    return presence->solicited_ms != 0 && daemon_now_ms() < presence->solicited_ms + REPLY_TIMEOUT_MS;
+}
+
+static void report_peer_reply(struct presence *presence, const struct addr *address)
+{
+    presence->peer_reply = (struct presence_reply){.at_ms = daemon_now_ms(), .address = *address};
+    POST_EVENT(presence->context, EV_PRESENCE, .presence.is_gateway = false);
+}
+
+void presence_handle_neighbour(struct presence *presence, const struct addr *address)
+{
+    if (!awaits_replies(presence)) {
+        return;
+    }
+    if (is_peer_address(presence, address)) {
+        report_peer_reply(presence, address);
+    } else if (addr_equal(address, &presence->context->table->pair.gateway) &&
+               presence->n_peer_addresses > 0) {
+        presence->gateway_replied_ms = daemon_now_ms();
+        POST_EVENT(presence->context, EV_PRESENCE, .presence.is_gateway = true);
+    }
+}
+
+void presence_handle_vip_claim(struct presence *presence, int vip)
+{
+    /* With `probe: no`, the user has said that other hosts may reply for the address. */
+    if (awaits_replies(presence) && !presence->context->table->vips[vip].settings.no_probe) {
+        report_peer_reply(presence, context_vip_addr(presence->context, vip));
+    }
+}
+
+struct presence_reply presence_get_last_peer_reply(const struct presence *presence)
+{
+    return presence->peer_reply;
+}
+
+bool presence_has_gateway_replied(const struct presence *presence)
+{
+    return presence->gateway_replied_ms != 0 &&
+           presence->gateway_replied_ms + REPLY_TIMEOUT_MS > presence->solicited_ms;
+}

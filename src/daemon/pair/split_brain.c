@@ -1,0 +1,71 @@
+#include "daemon/pair/split_brain.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "api/document/document.h"
+#include "base/file.h"
+
+#define FILE_NAME_SIZE 64
+
+/* Writes the table as a cluster document, with its secrets. Returns 0 or a negative errno. */
+static int save_document(const struct table *table, const char *directory, const char *name)
+{
+    AUTO_CLOSE int directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory_fd < 0) {
+        return -errno;
+    }
+    AUTO_CLOSE int fd = openat(directory_fd, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    struct buffer document = api_write_document(table, false);
+    if (document.bytes == NULL) {
+        return -ENOMEM;
+    }
+    int err = file_write(fd, document.bytes, document.used);
+    free(document.bytes);
+    if (err != 0) {
+        return err;
+    }
+    if (fsync(fd) < 0 || fsync(directory_fd) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+void split_brain_yield(const struct context *context, struct storage *storage, const struct raft_node *raft)
+{
+    const char *directory = context->config->data;
+    uint64_t takeover_index = context->table->takeover.index;
+    char name[FILE_NAME_SIZE];
+
+    TEXT_PRINT(name, "split-brain-%jd.yaml", daemon_wall_ms() / 1000);
+    int err = save_document(context->table, directory, name);
+    if (err != 0) {
+        log_write(LOG_FATAL,
+                  "what=\"both nodes took over, and this one cannot save its configuration in %s: %s\"",
+                  directory, strerror(-err));
+        context_stop(context, DAEMON_UNWANTED);
+        return;
+    }
+    /* A snapshot cannot be taken apart, so the log of before the takeover is lost. */
+    if (consensus_snapshot_index(raft_node_consensus(raft)) >= takeover_index) {
+        log_write(
+            LOG_FATAL,
+            "what=\"both nodes took over, and this one yields\" saved=%s/%s advice=\"on the other node, run "
+            "vipctl node remove %s and vipctl invite; here, run its line with --replace\"",
+            directory, name, context->name);
+        context_stop(context, DAEMON_UNWANTED);
+        return;
+    }
+    log_write(LOG_FATAL,
+              "what=\"both nodes took over, and this one yields; it rejoins at its next start\" saved=%s/%s",
+              directory, name);
+    storage_truncate_log_at_close(storage, takeover_index);
+    context_stop(context, EXIT_FAILURE);
+}

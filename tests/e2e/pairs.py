@@ -1,0 +1,98 @@
+"""A cluster of two nodes, with the arbiters that vipd ships and a gateway."""
+
+import contextlib
+import shutil
+import subprocess
+
+from cluster import TOP, Cluster, ip_batch, run, wait_until
+from witness import spawn
+
+WAIT_S = 30
+GATEWAY = "10.77.0.250"  # The client's address serves as the nodes' gateway, and etcd listens on it.
+ETCD_URL = f"http://{GATEWAY}:2379"
+PROGRAMS = TOP / "src" / "packages" / "arbiters"
+ARBITERS = ["shared-folder", "etcd", "gateway"]
+
+
+class Pair(Cluster):
+    """Two nodes, of which the second joins as after `vipctl init` and `vipctl join`. `arbiter` is a value of that setting."""
+
+    def __init__(self, arbiter="none", **options):
+        self.arbiter = arbiter
+        self.etcd = None
+        super().__init__(2, founders=1, **options)
+        self.shared_folder = self.folder / "shared"
+
+    def form(self):
+        """Starts both nodes and the arbiter, and waits until either node may take over."""
+        a, b = self
+        for node in self:
+            (node.folder / "hooks.d").mkdir(mode=0o755)
+            node.extra["hooks-dir"] = node.folder / "hooks.d"
+            ip_batch([f"route add default via {GATEWAY}"], node.netns)
+        if self.arbiter == "shared-folder":
+            self.shared_folder.mkdir()
+            (self.shared_folder / "vipd-arbiter").touch()
+            self.install_program("shared-folder", (PROGRAMS / "shared-folder").read_text(), f"folder={self.shared_folder}\n")
+        elif self.arbiter == "etcd":
+            self.start_etcd()
+            self.install_program("etcd", (PROGRAMS / "etcd").read_text(), f"ETCDCTL_ENDPOINTS={ETCD_URL}\n")
+        self.start("a").wait_formed()
+        a.vipctl("node", "add", "b", b.endpoint)
+        b.extra["join"] = f'["{a.endpoint}"]'
+        b.write_config()
+        b.start()
+        a.vipctl("settings", "set", f"arbiter={self.arbiter}")
+        return self.wait_paired()
+
+    def install_program(self, name, text, settings=""):
+        for node in self:
+            path = node.folder / "hooks.d" / name
+            path.write_text(text)
+            path.chmod(0o755)
+            path.with_name(f"{name}.conf").write_text(settings)
+
+    def start_etcd(self):
+        assert shutil.which("etcd"), "etcd is not installed: tests/install installs it"
+        command = ["ip", "netns", "exec", self.client, "etcd", "--data-dir", self.folder / "etcd", "--listen-client-urls", ETCD_URL,
+                   "--advertise-client-urls", ETCD_URL, "--heartbeat-interval", "10", "--election-timeout", "100"]  # fmt: skip
+        self.etcd = spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        health = ["ip", "netns", "exec", self.client, "etcdctl", "--endpoints", ETCD_URL, "endpoint", "health"]
+        wait_until(lambda: run(*health, check=False).returncode == 0, WAIT_S, "etcd answers", every=0.1)
+
+    def stop_etcd(self):
+        if self.etcd is not None:
+            self.etcd.kill()
+            self.etcd.wait()
+            self.etcd = None
+
+    def close(self):
+        with contextlib.suppress(Exception):
+            self.stop_etcd()
+        super().close()
+
+    def wait_paired(self):
+        """Waits until both nodes are up, and terms with the arbiter are committed. Both nodes then have them on their disks."""
+        wanted = "" if self.arbiter == "none" else self.arbiter
+
+        def is_paired():
+            terms = self.any().vipctl("status").get("pair", {})
+            return terms.get("arbiter") == wanted and (wanted != "gateway" or "gateway" in terms)
+
+        self.wait_formed()
+        wait_until(is_paired, WAIT_S, f"a pair with the arbiter {self.arbiter}", every=0.05)
+        return self
+
+    def other(self, node):
+        return next(each for each in self if each is not node)
+
+    @staticmethod
+    def power_off(node):
+        """From now on the node's kernel answers nothing, and its daemon is gone."""
+        node.carry(False)
+        node.kill()
+
+    @staticmethod
+    def power_on(node):
+        node.carry(True)
+        node.start()

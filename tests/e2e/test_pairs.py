@@ -1,0 +1,328 @@
+"""Tests a cluster of two nodes: what each keeps when the other one fails, takeovers by a person and by each arbiter, and the return."""
+
+import time
+
+import pytest
+
+from cluster import CALM, DONE, NOT_FOUND, UNSAFE, Cluster, wait_until
+from pairs import ARBITERS, GATEWAY, WAIT_S, Pair
+
+LEASES_S = 2  # four leases of the timing `default`
+
+
+def get_voters(node):
+    return {row["name"] for row in node.rows("node", "list") if row["role"] == "voter"}
+
+
+def get_event_kinds(node):
+    return [row["kind"] for row in node.rows("history")]
+
+
+def get_problem_texts(node):
+    """Returns everything that `status` prints at the node, as one line."""
+    return " ".join(node.vipctl_raw("status").stdout.split())
+
+
+def wait_for_status(node, words):
+    wait_until(lambda: words in get_problem_texts(node), WAIT_S, f"status says '{words}'", every=0.1)
+
+
+def add_vip_on(pair, number, node):
+    vip = pair.vip4(number)
+    pair.add_vip(vip)
+    pair.move(vip, node)
+    return vip
+
+
+def assert_stays_answered(witness, vip, names, seconds=LEASES_S):
+    """Watches for a time that is longer than a lease, because the absence of a change is what is tested."""
+    time.sleep(seconds)
+    wait_until(lambda: witness.answering(vip) == names, 5, f"{names} answer for {vip}")
+
+
+# ---------------------------------------------------------------- Without an arbiter
+
+
+@pytest.mark.parametrize("survivor_leads", [True, False])
+def test_a_node_keeps_its_vips_while_the_other_one_is_down(survivor_leads):
+    with Pair(profile=CALM) as pair:
+        pair.form()
+        survivor = pair.leader() if survivor_leads else pair.other(pair.leader())
+        failed = pair.other(survivor)
+        vip = add_vip_on(pair, 0, survivor)
+        with pair.witness(vip) as witness:
+            pair.wait_served(witness, vip)
+            pair.power_off(failed)
+            wait_for_status(survivor, "This node keeps its VIPs")
+            assert f"vipctl takeover {failed.name}" in get_problem_texts(survivor)
+            assert_stays_answered(witness, vip, [survivor.name], seconds=4)
+            pair.power_on(failed)
+            pair.wait_paired()
+            witness.assert_single()
+        assert "lease-lost" not in survivor.log_text()
+
+
+def test_a_person_takes_over_and_the_other_node_returns():
+    with Pair() as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, a)
+        with pair.witness(vip) as witness:
+            pair.wait_served(witness, vip)
+            pair.power_off(a)
+            assert b.vipctl("takeover", "a", "--dry-run") == {"changed": True, "node": "b", "peer": "a", "dry_run": True}
+            assert get_voters(b) == {"a", "b"}
+            assert b.vipctl("takeover", "a") == {"changed": True, "node": "b", "peer": "a"}
+            assert pair.wait_served(witness, vip) is b
+            assert b.vipctl("takeover", "a")["changed"] is False
+            later = pair.vip4(1)
+            pair.add_vip(later)
+
+            pair.power_on(a)
+            pair.wait_paired()
+            assert get_voters(a) == {"a", "b"}
+            assert "takeover" in get_event_kinds(a)
+            pair.move(later, a)
+            witness.assert_single()
+
+
+def test_takeover_is_refused_while_the_other_node_answers_in_any_way():
+    def refusal(*words):
+        done = b.vipctl_raw("takeover", *words)
+        return done.returncode, " ".join(done.stderr.split())
+
+    with Pair() as pair:
+        a, b = pair.form()
+        code, message = refusal("a", "--force")
+        assert code == UNSAFE and "its vipd sends messages" in message
+        assert refusal("b")[0] == NOT_FOUND
+
+        a.kill()
+        code, message = refusal("a")
+        assert code == UNSAFE and "node a is not off" in message
+
+        pair.block(["a"], ["b"], everything=True)
+        code, message = refusal("a")
+        assert code == UNSAFE and "answers" in message and "TCP" not in message
+        assert "takeover" not in b.log_text()
+        assert refusal("a", "--force")[0] == DONE
+
+
+def test_a_restarted_node_waits_for_the_other_one_or_a_person():
+    with Pair() as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, b)
+        pair.power_off(a)
+        b.kill()
+        b.start()
+        wait_for_status(b, "if a is off, run vipctl takeover a")
+        with pair.witness(vip) as witness:
+            assert_stays_answered(witness, vip, [])
+            b.vipctl("takeover", "a")
+            assert pair.wait_served(witness, vip) is b
+
+
+def test_a_node_that_has_handed_its_vote_over_cannot_take_over():
+    with Pair() as pair:
+        a, b = pair.form()
+        assert b.terminate() == 0
+        pair.add_vip(pair.vip4(0))
+        pair.power_off(a)
+        b.start()
+        wait_until(lambda: b.control.exists() and b.vipctl_raw("takeover", "a").returncode == UNSAFE, WAIT_S, "a refusal")
+        assert "may lack acknowledged changes" in " ".join(b.vipctl_raw("takeover", "a").stderr.split())
+
+
+def test_three_voters_refuse_a_takeover():
+    with Cluster(3) as cluster:
+        a, _, c = cluster.start().wait_formed()
+        c.kill()
+        assert a.vipctl_raw("takeover", "c").returncode == UNSAFE
+
+
+def test_a_third_node_ends_the_terms():
+    with Cluster(3, founders=2) as cluster:
+        a, _, c = cluster
+        cluster.start("a", "b").wait_formed()
+        wait_until(lambda: "pair" in a.vipctl("status"), WAIT_S, "terms are in force")
+        a.vipctl("node", "add", "c", c.endpoint)
+        c.extra["join"] = f'["{a.endpoint}"]'
+        c.write_config()
+        c.start()
+        wait_until(lambda: len(get_voters(a)) == 3, WAIT_S, "three voters")
+        assert "pair" not in a.vipctl("status")
+
+
+# ---------------------------------------------------------------- With an arbiter
+
+
+@pytest.mark.parametrize("arbiter", ARBITERS)
+def test_each_node_takes_over_when_the_other_one_loses_power(arbiter, say):
+    with Pair(arbiter) as pair:
+        pair.form()
+        vip = pair.vip4(0)
+        pair.add_vip(vip)
+        wait_until(lambda: pair["a"].vipctl("status")["survives"] is True, WAIT_S, "status says survived")
+        with pair.witness(vip) as witness:
+            for number in (1, 2):
+                owner = pair.wait_served(witness, vip)
+                acknowledged = pair.vip4(number)
+                owner.vipctl("vip", "add", acknowledged)
+                pair.power_off(owner)
+                assert pair.wait_served(witness, vip) is pair.other(owner)
+                pair.wait_held(acknowledged)
+                pair.power_on(owner)
+                pair.wait_paired()
+            witness.assert_single()
+            say(f"longest outage {witness.of(vip).outage_ms():.0f} ms")
+
+
+@pytest.mark.parametrize("arbiter", ARBITERS)
+def test_the_owner_keeps_its_vip_when_the_other_node_loses_power(arbiter):
+    with Pair(arbiter, profile=CALM) as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, a)
+        pair.power_off(b)
+        wait_until(lambda: "takeover" in get_event_kinds(a), WAIT_S, "a takes over", every=0.1)
+        assert pair.wait_held(vip) == [a]
+        assert "lease-lost" not in a.log_text()
+
+
+@pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
+def test_one_node_holds_the_vip_when_the_nodes_cannot_reach_each_other(arbiter):
+    with Pair(arbiter, profile=CALM) as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, b)
+        with pair.witness(vip) as witness:
+            pair.wait_served(witness, vip)
+            pair.block(["a"], ["b"], everything=True)
+            wait_for_status(a, {"none": "has no arbiter", "gateway": "still answers on the link"}.get(arbiter, "says no: b has taken over"))
+            assert_stays_answered(witness, vip, ["b"], seconds=4)
+            pair.heal()
+            pair.wait_paired()
+            witness.assert_single()
+
+
+def test_a_restarted_node_goes_on_alone_only_if_its_table_is_current():
+    with Pair("shared-folder") as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, a)
+        with pair.witness(vip) as witness:
+            for node in pair:
+                node.stop()
+            for node in pair:
+                pair.power_off(node)
+            pair.power_on(b)
+            assert pair.wait_served(witness, vip) is b
+            later = pair.vip4(1)
+            pair.add_vip(later)
+
+            pair.power_off(b)
+            pair.power_on(a)
+            wait_for_status(a, "the arbiter shared-folder says no")
+            assert a.vipctl_raw("takeover", "b").returncode == UNSAFE
+            assert witness.answering(vip) == []
+
+            pair.power_on(b)
+            pair.wait_paired()
+            pair.wait_held(vip, later)
+            witness.assert_single()
+
+
+def test_a_node_that_has_lost_the_gateway_never_takes_over():
+    with Pair("gateway") as pair:
+        a, b = pair.form()
+        assert f"the gateway {GATEWAY} This assumes" in get_problem_texts(a)
+        vip = add_vip_on(pair, 0, a)
+        with pair.witness(vip) as witness:
+            a.carry(False)
+            assert pair.wait_served(witness, vip, but=["a"]) is b
+            pair.power_off(b)
+            a.carry(True)
+            wait_for_status(a, "so b may have taken over")
+            assert_stays_answered(witness, vip, [])
+            witness.assert_single()
+
+
+@pytest.mark.parametrize(
+    ("program", "words"),
+    [
+        (None, "cannot be run here"),
+        ("echo the disk is full; exit 7", "gives no answer, which means no: exit 7: the disk is full"),
+        ("exec sleep 60", "gives no answer, which means no"),
+    ],
+    ids=["missing", "fails", "hangs"],
+)
+def test_an_arbiter_without_an_answer_means_no(program, words):
+    with Pair("broken") as pair:
+        a, b = pair.form()
+        if program is not None:
+            pair.install_program("broken", f"#!/bin/sh\n{program}\n")
+        else:
+            wait_until(lambda: a.vipctl("status")["survives"] is False, WAIT_S, "status says not survived")
+        vip = add_vip_on(pair, 0, a)
+        pair.power_off(a)
+        wait_for_status(b, words)
+        assert get_voters(b) == {"a", "b"} and not b.has(vip)
+
+        b.vipctl("takeover", "a")
+        assert pair.wait_held(vip) == [b]
+
+
+def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
+    with Pair("shared-folder") as pair:
+        a, b = pair.form()
+        marker = pair.shared_folder / "vipd-arbiter"
+        marker.unlink()
+        pair.power_off(a)
+        wait_for_status(b, "is the folder mounted?")
+        b.vipctl("takeover", "a")
+        marker.touch()
+        wait_until(lambda: any(path.is_symlink() for path in pair.shared_folder.iterdir()), WAIT_S, "b claims the number")
+
+
+def test_the_gateway_arbiter_needs_a_common_gateway():
+    with Pair("gateway") as pair:
+        a, b = pair.form()
+        b.exec("ip", "route", "del", "default")
+        wait_for_status(a, "have no gateway in common")
+        assert a.vipctl("status")["survives"] is False
+
+
+def test_the_setting_is_part_of_the_document():
+    with Pair("gateway") as pair:
+        a, _ = pair.form()
+        assert "arbiter: gateway" in a.vipctl_raw("export").stdout
+        assert a.vipctl_raw("settings", "set", "arbiter=/bin/true").returncode != DONE
+        a.vipctl("settings", "set", "arbiter=none")
+        assert a.vipctl("settings")["arbiter"] == ""
+        assert "arbiter" not in a.vipctl_raw("export").stdout
+
+
+# ---------------------------------------------------------------- A wrong word
+
+
+def test_after_a_split_brain_one_node_yields_and_saves_its_changes():
+    with Pair() as pair:
+        a, b = pair.form()
+        shared, of_a, of_b = (pair.vip4(number) for number in range(3))
+        pair.add_vip(shared)
+        pair.block(["a"], ["b"], everything=True)
+        for node, vip in ((a, of_a), (b, of_b)):
+            wait_for_status(node, "has no quorum")
+            node.vipctl("takeover", pair.other(node).name, "--force")
+            node.vipctl("vip", "add", vip)
+
+        pair.heal()
+        wait_until(lambda: not b.running, WAIT_S, "b ends")
+        assert b.process.returncode == 1
+        (saved,) = b.data.glob("split-brain-*.yaml")
+        assert of_b.split("/")[0] in saved.read_text()
+        assert of_b.split("/")[0] in a.vipctl_raw("diff", "-f", saved).stdout
+
+        b.start()
+        pair.wait_paired()
+        assert {row["address"] for row in b.rows("vip", "list")} == {shared, of_a}
+        assert get_event_kinds(b).count("split-brain") == 1
+        with pair.witness(shared) as witness:
+            pair.move(shared, b)
+            assert pair.wait_served(witness, shared) is b
