@@ -14,10 +14,13 @@
 #include "base/base.h"
 
 #define IMPORT_FILE_MAX (4u << 20) /* maximum size of one input file, in bytes */
-#define IMPORT_FILES_MAX 256       /* maximum number of included files */
+#define IMPORT_FILES_MAX 65536     /* maximum number of included files */
 #ifndef IMPORT_LINES_MAX
 #define IMPORT_LINES_MAX 300000 /* maximum lines of a keepalived.conf, counting those of every include */
 #endif
+
+/* This limits the approximate size of the expanded keepalived.conf files of all nodes together. */
+#define IMPORT_EXPANDED_BYTES_MAX ((size_t)IMPORT_LINES_MAX * 1024)
 
 /* Callbacks through which the importer reads the files that a configuration includes. */
 struct import_access

@@ -5,6 +5,7 @@
 
 #include "import/draft.h"
 #include "import/import.h"
+#include "import/name_index.h"
 #include "import/text.h"
 
 /* Appends an element to an array in the import's arena, and increments `n`. A new array is NULL with `n` 0.
@@ -47,6 +48,7 @@ struct import
     struct arena arena;
     struct import_access access;
     unsigned n_included_files;
+    size_t expanded_bytes;       /* see keepalived_count_expanded_bytes() */
     unsigned n_unknown_keywords; /* lines of keepalived.conf that begin with an unknown word */
     struct import_source *sources;
     size_t n_sources;

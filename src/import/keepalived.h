@@ -1,9 +1,10 @@
 #ifndef VIPD_IMPORT_KEEPALIVED_H
 #define VIPD_IMPORT_KEEPALIVED_H
 
-/* The syntax tree and the keywords of keepalived.conf(5). The import of such files has four steps:
+/* The syntax tree and the keywords of keepalived.conf(5). The import of such files has five steps:
  *
- *     keepalived_read.c       parses each file into a tree of statements
+ *     keepalived_expand.c     expands the variables, conditions and includes of a file for one node
+ *     keepalived_read.c       parses the result into a tree of statements
  *     keepalived_keywords.c   validates the keywords against a table, which is also printed in vipctl(1)
  *     keepalived_config.c     extracts the VRRP instances of one node from the tree
  *     keepalived_merge.c      merges the instances of all nodes into the draft
@@ -15,6 +16,8 @@
 #define BLANKS " \t\f\v"
 
 /* ------------------------------------------------------------------ statements */
+
+struct ka_file_index;
 
 /* A keyword with its arguments. The statements of its block, if it has one, are its children. */
 struct ka_statement
@@ -28,11 +31,14 @@ struct ka_statement
     struct ka_statement *first_child;
     struct ka_statement *last_child;
     struct ka_statement *next;
+    const struct ka_file_index *index; /* set only in the root of the tree */
 };
 
-/* Parses a keepalived.conf and the files that it includes. Returns the root of the tree, whose children are
- * the top-level statements. A syntax error adds a note and sets import->failed. */
-struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source);
+/* Parses a keepalived.conf and the files that it includes, for the node that has this id in conditions.
+ * Returns the root of the tree, whose children are the top-level statements. A syntax error adds a note and
+ * sets import->failed. */
+struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source,
+                                           const char *id);
 
 /* Searches the children of `block` for a keyword, starting after the child `after`, or at the first child if
  * `after` is NULL. Returns the first match, or NULL. */
@@ -43,8 +49,8 @@ const struct ka_statement *statement_find(const struct ka_statement *block, cons
  * there is none, or if `block` is NULL. */
 const struct ka_statement *statement_find_last(const struct ka_statement *block, const char *keyword);
 
-/* Returns the first child of `block` that begins with "KEYWORD NAME", or NULL if there is none. */
-const struct ka_statement *statement_find_named(const struct ka_statement *block, const char *keyword,
+/* Returns the first top-level statement that begins with "KEYWORD NAME", or NULL if there is none. */
+const struct ka_statement *statement_find_named(const struct ka_statement *root, const char *keyword,
                                                 const char *name);
 
 /* Returns the last statement with this keyword in any global_defs block, or NULL. */

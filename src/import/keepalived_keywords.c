@@ -10,6 +10,9 @@
 #define KEYWORDS_PER_BLOCK_MAX 200
 #define UNKNOWN_KEYWORDS_MAX 1000 /* A file with more unknown keywords is probably not a keepalived.conf. */
 
+#define EFFECT_OF_UNKNOWN_BLOCK                                                                              \
+    "keepalived ends the enclosing block at their '}' and ignores the rest of it, which the import reads"
+
 #define BLOCK_INSTANCE_OR_SYNC (BLOCK_INSTANCE | BLOCK_SYNC)
 
 /* Several rows of the table share each of these descriptions. */
@@ -240,6 +243,10 @@ static void report_unknown_keyword(struct import *import, const struct ka_statem
 {
     const char *similar = suggest_similar_keyword(import, block_kind, statement->words[0]);
 
+    if (statement->has_block && block_kind != BLOCK_TOP) {
+        import_add_note(import, IMPORT_WARNING, statement->at, "{",
+                        "the lines in these braces are left out; " EFFECT_OF_UNKNOWN_BLOCK);
+    }
     if (similar != NULL) {
         NOTE_STATEMENT(import, IMPORT_WARNING, statement,
                        "no keyword of this block, and left out: '%s' was probably meant", similar);
@@ -263,16 +270,18 @@ static void report_keywords_on_same_line(struct import *import, const struct ka_
 
 /* Reports a block that is missing or unexpected after a keyword, and validates the keywords in the block. */
 static void validate_nested_block(struct import *import, const struct ka_statement *statement,
-                                  const struct keyword_row *row, enum ka_block outer_kind)
+                                  const struct keyword_row *row)
 {
     bool needs_block = row->opens != BLOCK_NONE;
 
     if (statement->has_block && !needs_block) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
-                       "has no block: what stands in braces behind it is left out");
+        NOTE_STATEMENT(
+            import, IMPORT_WARNING, statement,
+            "this keyword has no block, so the lines in braces are left out; " EFFECT_OF_UNKNOWN_BLOCK);
     } else if (!statement->has_block && needs_block) {
-        NOTE_STATEMENT(import, outer_kind == BLOCK_TOP ? IMPORT_ERROR : IMPORT_WARNING, statement,
-                       "a '{' is missing behind it");
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "a '{' is missing after it, so it is left out; keepalived reads the following lines "
+                       "as its block");
     }
     /*
      * If the keyword takes no block but has one, that block has the kind BLOCK_NONE. This kind allows no
@@ -305,7 +314,7 @@ void keywords_validate_block(struct import *import, const struct ka_statement *b
         }
         switch (row->use) {
         case KEYWORD_IMPORTED:
-            validate_nested_block(import, statement, row, block_kind);
+            validate_nested_block(import, statement, row);
             break;
         case KEYWORD_NEEDLESS:
             break;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "import/keepalived_expand.h"
 #include "import/keepalived_unit.h"
 #include "table/route.h"
 #include "table/zone.h"
@@ -658,14 +659,15 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
     }
 }
 
-/* Parses one keepalived.conf, and adds its node to the draft. The node's name is the one that the user gave
- * (NODE=FILE), or else it is guessed from router_id and from the file's path. */
-static void read_node_config_file(struct ka_merge *merge, const struct import_source *source)
+/* Parses one keepalived.conf for the node with this id in conditions, and adds that node to the draft. If
+ * `name` is NULL, the node's name is guessed from router_id and from the file's path. */
+static void read_node_config(struct ka_merge *merge, const struct import_source *source, const char *id,
+                             const char *name)
 {
     struct import *import = merge->import;
-    const struct ka_statement *root = keepalived_parse_file(import, source);
+    const struct ka_statement *root = keepalived_parse_file(import, source, id);
     struct place at = {source->path, 0};
-    const char *name = source->node;
+    bool has_explicit_name = name != NULL;
 
     if (import->failed) {
         return;
@@ -680,7 +682,7 @@ static void read_node_config_file(struct ka_merge *merge, const struct import_so
                         "two files are of node %s: each node has one, which includes its others", name);
         return;
     }
-    struct ka_config config = {.node = draft_find_or_add_node(import, name, source->node != NULL, at)};
+    struct ka_config config = {.node = draft_find_or_add_node(import, name, has_explicit_name, at)};
     if (config.node == DRAFT_NO_NODE) {
         return;
     }
@@ -688,14 +690,61 @@ static void read_node_config_file(struct ka_merge *merge, const struct import_so
     APPEND(import, merge->configs, merge->n_configs, config);
 }
 
+/* Returns whether the user has given one of `ids` as the node name of this file, or of a copy of it. */
+static bool user_names_node_by_id(const struct import *import, const struct import_source *source,
+                                  const char *const *ids, size_t n_ids)
+{
+    FOR_FIRST(other, import->sources, import->n_sources) {
+        if (other->node != NULL && array_contains_string(ids, n_ids, other->node) &&
+            streq(other->bytes, source->bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reads one keepalived.conf. If it has conditions and the user named no node, it is read once for each id. */
+static void read_config_file(struct ka_merge *merge, const struct import_source *source)
+{
+    struct import *import = merge->import;
+    struct place at = {source->path, 0};
+    size_t n_ids;
+    const char **ids = keepalived_list_condition_ids(import, source, &n_ids);
+
+    if (source->node != NULL && n_ids > 0 && !user_names_node_by_id(import, source, ids, n_ids)) {
+        import_add_note(import, IMPORT_WARNING, at, "",
+                        "no condition (@id) names node %s, so the lines for single nodes are left out: name "
+                        "the nodes as the conditions do (%s=FILE), or name none",
+                        source->node, ids[0]);
+    }
+    if (source->node != NULL || n_ids == 0) {
+        read_node_config(merge, source, source->node != NULL ? source->node : "", source->node);
+        return;
+    }
+    int first_node = import->draft.n_nodes;
+    for (size_t i = 0; i < n_ids && !import->failed; i++) {
+        read_node_config(merge, source, ids[i], draft_sanitize_name(import, ids[i]));
+    }
+    if (n_ids == 1 && !import->failed) {
+        read_node_config(merge, source, "",
+                         draft_sanitize_name(import, IMPORT_PRINT(import, "not-%s", ids[0])));
+    }
+    struct text names = {.arena = &import->arena};
+    for (int node = first_node; node < import->draft.n_nodes; node++) {
+        text_append_format(&names, "%s%s", names.len > 0 ? ", " : "", import->draft.nodes[node].name);
+    }
+    import_add_note(import, IMPORT_NOTE, at, "", "the ids in its conditions (@id) become the nodes: %s",
+                    text_get_string(&names));
+}
+
 void keepalived_read_sources(struct import *import)
 {
     struct ka_merge merge = {.import = import};
 
     FOR_FIRST(source, import->sources, import->n_sources) {
-        if (source->kind == SOURCE_KEEPALIVED) {
+        if (source->kind == SOURCE_KEEPALIVED && !import->failed) {
             import->draft.origin = "keepalived";
-            read_node_config_file(&merge, source);
+            read_config_file(&merge, source);
         }
     }
     if (import->failed) {

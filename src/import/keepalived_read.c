@@ -1,23 +1,37 @@
-/* Parses keepalived.conf and the files that it includes into a tree of statements. A statement ends with its
- * line or at a brace, and the statements between two braces are the children of the statement before them. */
+/* Parses the tokens of keepalived.conf into a tree of statements. The statements between two braces are the
+ * children of the statement before them.
+ *
+ * keepalived tolerates a missing or a surplus '{', because only its keywords open blocks. So if the braces of
+ * a file do not match, the file is parsed a second time by that rule. */
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "import/keepalived.h"
+#include "import/keepalived_expand.h"
 
 #define BLOCK_DEPTH_MAX 16
 #define DURATION_MAX_S 1000000
-#define KEEPALIVED_CONFIG_DIR "/etc/keepalived/"
+#define WORD_OVERHEAD_BYTES 64 /* approximate memory for a word, besides its text */
+#define GLOBAL_SCOPE ""        /* scope of the keywords of global_defs in a file's index */
+
+/* Finds the named top-level statements and the global settings of a file without a search. */
+struct ka_file_index
+{
+    struct name_index positions; /* position in `statements`, by keyword and name */
+    const struct ka_statement **statements;
+    size_t n_statements;
+};
 
 struct ka_parser
 {
     struct import *import;
+    bool follows_keywords;         /* Keywords open the blocks, whether or not a '{' follows them. */
     struct ka_statement *block;    /* innermost block that is still open */
     struct ka_statement *previous; /* statement whose block a '{' would open now, or NULL */
-    unsigned n_lines;
     unsigned depth;
-    const char *top_folder; /* folder of the file that the user named, with a trailing '/', or "" */
+    enum ka_block kinds[BLOCK_DEPTH_MAX + 1]; /* kind of the open block at each depth */
+    bool lacks_opening_brace;
+    bool has_irregular_brace; /* A brace is in quotes, or has no block to end. */
 };
 
 /* ------------------------------------------------------------------ finding statements and values */
@@ -51,29 +65,17 @@ const struct ka_statement *statement_find_last(const struct ka_statement *block,
     return last;
 }
 
-const struct ka_statement *statement_find_named(const struct ka_statement *block, const char *keyword,
+const struct ka_statement *statement_find_named(const struct ka_statement *root, const char *keyword,
                                                 const char *name)
 {
-    FOR_STATEMENTS(child, block, keyword) {
-        if (streq(statement_get_word(child, 1), name)) {
-            return child;
-        }
-    }
-    return NULL;
+    size_t position = name_index_find(&root->index->positions, keyword, name);
+
+    return position != NAME_INDEX_NONE ? root->index->statements[position] : NULL;
 }
 
 const struct ka_statement *statement_find_global(const struct ka_statement *root, const char *keyword)
 {
-    const struct ka_statement *last = NULL;
-
-    FOR_STATEMENTS(global_defs, root, "global_defs") {
-        const struct ka_statement *found = statement_find_last(global_defs, keyword);
-
-        if (found != NULL) {
-            last = found;
-        }
-    }
-    return last;
+    return statement_find_named(root, GLOBAL_SCOPE, keyword);
 }
 
 const char *statement_get_word(const struct ka_statement *statement, int i)
@@ -182,131 +184,7 @@ const char *statement_parse_command(struct import *import, const struct ka_state
     return IMPORT_COPY(import, command, (size_t)(strchrnul(command, quote) - command));
 }
 
-/* ------------------------------------------------------------------ includes */
-
-static void parse_file_content(struct ka_parser *parser, const char *path, const char *content);
-
-static void parse_included_file(struct ka_parser *parser, const char *path, struct place at)
-{
-    struct import *import = parser->import;
-    char *bytes = NULL;
-    size_t size;
-
-    import->n_included_files++;
-    if (import->n_included_files > IMPORT_FILES_MAX) {
-        import_add_note(import, IMPORT_ERROR, at, "include", "more than %d files: does one include itself?",
-                        IMPORT_FILES_MAX);
-        return;
-    }
-    int err = import->access.read(import->access.user, path, &bytes, &size);
-    if (err < 0) {
-        import_add_note(import, IMPORT_ERROR, at, "include", "cannot read %s: %s", path,
-                        strerrordesc_np(-err));
-        return;
-    }
-    const char *printable_path = source_sanitize_path(import, path);
-    const char *content = source_decode_text(import, printable_path, bytes, size, &size);
-    free(bytes);
-    if (content != NULL) {
-        parse_file_content(parser, printable_path, content);
-    }
-}
-
-/* A relative include pattern is relative to the file that contains it. Users import a copy of a node's
- * /etc/keepalived/, so that prefix is replaced by the folder of the file that the user named. */
-static const char *resolve_include_pattern(const struct ka_parser *parser, const char *pattern,
-                                           const char *including_file)
-{
-    const char *slash = strrchr(including_file, '/');
-
-    if (string_has_prefix(pattern, KEEPALIVED_CONFIG_DIR)) {
-        return IMPORT_PRINT(parser->import, "%s%s", parser->top_folder,
-                            pattern + strlen(KEEPALIVED_CONFIG_DIR));
-    }
-    if (pattern[0] != '/' && slash != NULL) {
-        return IMPORT_PRINT(parser->import, "%.*s%s", (int)(slash - including_file) + 1, including_file,
-                            pattern);
-    }
-    return pattern;
-}
-
-static void expand_include(struct ka_parser *parser, const char *pattern, struct place at)
-{
-    struct import *import = parser->import;
-    const char *resolved = resolve_include_pattern(parser, pattern, at.file);
-    char **paths = NULL;
-    size_t n_paths = 0;
-    int err = import->access.match(import->access.user, resolved, &paths, &n_paths);
-
-    if (err < 0 || n_paths == 0) {
-        bool is_unmatched_glob = err == 0 && strpbrk(pattern, "*?[{") != NULL;
-
-        import_add_note(
-            import, is_unmatched_glob ? IMPORT_NOTE : IMPORT_ERROR, at, "include",
-            "there is no file %s: copy the node's whole folder, and import the keepalived.conf in it",
-            resolved);
-    }
-    for (size_t i = 0; i < n_paths; i++) {
-        if (!import->failed) {
-            parse_included_file(parser, paths[i], at);
-        }
-        free(paths[i]);
-    }
-    free(paths);
-}
-
-/* ------------------------------------------------------------------ lines */
-
-/* Works like strcspn(), but ignores the `terminators` that are inside double quotes. */
-static size_t strcspn_outside_quotes(const char *text, const char *terminators)
-{
-    bool is_in_quotes = false;
-    size_t len = 0;
-
-    for (; text[len] != '\0'; len++) {
-        if (!is_in_quotes && strchr(terminators, text[len]) != NULL) {
-            break;
-        }
-        if (text[len] == '"') {
-            is_in_quotes = !is_in_quotes;
-        }
-    }
-    return len;
-}
-
-/*
- * Returns whether a line contains placeholders that have not been expanded. These are either for a template
- * engine, such as {{ vip }} or ${VIP}, or for keepalived's own preprocessor, when the line begins with
- * `$NAME`, `@id` or `~SEQ`. Such text in quotes belongs to a script, and a lone '$' within a line may be
- * part of a password, so neither counts as a placeholder.
- */
-static bool line_has_placeholders(const char *line)
-{
-    static const char *const TEMPLATE_MARKERS[] = {"{{", "{%", "<%", "${"};
-    char open_quote = '\0';
-
-    if (line[0] == '@' || line[0] == '~' || line[0] == '$') {
-        return true;
-    }
-    for (const char *c = line; *c != '\0'; c++) {
-        if (open_quote != '\0') {
-            if (*c == open_quote) {
-                open_quote = '\0';
-            }
-            continue;
-        }
-        if (*c == '"' || *c == '\'') {
-            open_quote = *c;
-            continue;
-        }
-        FOR_ALL(marker, TEMPLATE_MARKERS) {
-            if (string_has_prefix(c, *marker)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
+/* ------------------------------------------------------------------ statements and blocks */
 
 /* Splits statement->raw at blanks into statement->words. Text in double quotes is one word. */
 static void split_statement_into_words(struct import *import, struct ka_statement *statement)
@@ -331,24 +209,90 @@ static void split_statement_into_words(struct import *import, struct ka_statemen
     statement->n_words = (int)n_words;
 }
 
-/* Adds `len` bytes of a line, which contain no unquoted brace, as a statement to the open block. An `include`
- * is replaced by the statements of the included files. */
-static void parse_statement(struct ka_parser *parser, const char *text, size_t len, struct place at)
+/* Returns the row of the keyword table for the statement before the current token, or NULL. */
+static const struct keyword_row *find_previous_keyword(const struct ka_parser *parser)
 {
-    struct import *import = parser->import;
-    struct ka_statement *block = parser->block;
-    struct ka_statement *statement = arena_alloc(&import->arena, sizeof *statement);
+    if (parser->previous == NULL) {
+        return NULL;
+    }
+    return keyword_find(parser->kinds[parser->depth], parser->previous->words[0]);
+}
 
-    *statement = (struct ka_statement){.at = at, .raw = IMPORT_COPY(import, text, len), .parent = block};
-    split_statement_into_words(import, statement);
-    if (statement->n_words == 0) {
+static void open_block(struct ka_parser *parser, struct place at)
+{
+    const struct keyword_row *row = find_previous_keyword(parser);
+
+    if (parser->depth == BLOCK_DEPTH_MAX) {
+        import_add_note(parser->import, IMPORT_ERROR, at, "{", "blocks within blocks without an end");
         return;
     }
-    if (statement->n_words > 1 &&
-        word_list_contains("include includer includem includew includeb includea", statement->words[0])) {
-        expand_include(parser, statement->words[1], at);
+    parser->depth++;
+    parser->kinds[parser->depth] = row != NULL ? row->opens : BLOCK_NONE;
+    parser->block = parser->previous;
+    parser->block->has_block = true;
+    parser->previous = NULL;
+}
+
+/* Handles a statement that needs a block, but is not followed by a '{'. */
+static void handle_missing_brace(struct ka_parser *parser)
+{
+    const struct keyword_row *row = find_previous_keyword(parser);
+
+    if (row == NULL || row->opens == BLOCK_NONE ||
+        streq(parser->previous->words[0], "linkbeat_use_polling")) {
         return;
     }
+    parser->lacks_opening_brace = true;
+    if (parser->follows_keywords) {
+        NOTE_STATEMENT(parser->import, IMPORT_WARNING, parser->previous,
+                       "a '{' is missing after it; keepalived goes on as if it were there");
+        open_block(parser, parser->previous->at);
+    }
+}
+
+static void parse_opening_brace(struct ka_parser *parser, struct place at)
+{
+    const struct keyword_row *row = find_previous_keyword(parser);
+    bool is_expected = row != NULL && row->opens != BLOCK_NONE;
+
+    /* The keyword table does not describe the block `host` within a checker. */
+    if (parser->previous != NULL && streq(parser->previous->words[0], "host")) {
+        is_expected = true;
+    }
+    if (parser->follows_keywords && !is_expected) {
+        import_add_note(parser->import, IMPORT_WARNING, at, "{",
+                        "no keyword opens a block here, so the import skips this brace; keepalived skips it "
+                        "too, and may then ignore the rest of the file");
+        parser->previous = NULL;
+        return;
+    }
+    if (parser->previous == NULL) {
+        import_add_note(parser->import, IMPORT_ERROR, at, "{", "no keyword stands before it");
+        return;
+    }
+    open_block(parser, at);
+}
+
+static void parse_closing_brace(struct ka_parser *parser, struct place at)
+{
+    handle_missing_brace(parser);
+    parser->previous = NULL;
+    if (parser->block->parent == NULL) {
+        parser->has_irregular_brace = true;
+        import_add_note(parser->import, IMPORT_WARNING, at, "}",
+                        "there is no block for it to end: is there one above that ends its block too early?");
+        return;
+    }
+    parser->block = parser->block->parent;
+    parser->depth--;
+}
+
+static void append_statement(struct ka_parser *parser, struct ka_statement *statement)
+{
+    handle_missing_brace(parser);
+
+    struct ka_statement *block = parser->block;
+    statement->parent = block;
     if (block->last_child == NULL) {
         block->first_child = statement;
     } else {
@@ -358,91 +302,97 @@ static void parse_statement(struct ka_parser *parser, const char *text, size_t l
     parser->previous = statement;
 }
 
-static void open_block_at_brace(struct ka_parser *parser, struct place at)
-{
-    if (parser->previous == NULL) {
-        import_add_note(parser->import, IMPORT_ERROR, at, "{", "no keyword stands before it");
-        return;
-    }
-    parser->depth++;
-    if (parser->depth > BLOCK_DEPTH_MAX) {
-        import_add_note(parser->import, IMPORT_ERROR, at, "{", "blocks within blocks without an end");
-        return;
-    }
-    parser->block = parser->previous;
-    parser->block->has_block = true;
-}
-
-static void close_block_at_brace(struct ka_parser *parser, struct place at)
-{
-    if (parser->block->parent == NULL) {
-        import_add_note(parser->import, IMPORT_WARNING, at, "}",
-                        "there is no block for it to end: is there one above that ends its block too early?");
-        return;
-    }
-    parser->block = parser->block->parent;
-    parser->depth--;
-}
-
-/* Parses the statements and braces of one line, whose comment has been removed. */
-static void parse_config_line(struct ka_parser *parser, const char *line, struct place at)
-{
-    while (*line != '\0' && !parser->import->failed) {
-        size_t len = strcspn_outside_quotes(line, "{}");
-
-        if (len > 0) {
-            parse_statement(parser, line, len, at);
-            line += len;
-            continue;
-        }
-        if (*line == '{') {
-            open_block_at_brace(parser, at);
-        } else {
-            close_block_at_brace(parser, at);
-        }
-        parser->previous = NULL;
-        line++;
-    }
-}
-
-static void parse_file_content(struct ka_parser *parser, const char *path, const char *content)
+static void parse_token(struct ka_parser *parser, const struct ka_token *token)
 {
     struct import *import = parser->import;
-    struct place at = {path, 0};
+    struct ka_statement *statement = arena_alloc(&import->arena, sizeof *statement);
 
-    for (const char *cursor = content; *cursor != '\0' && !import->failed;
-         cursor = string_skip_past(cursor, '\n')) {
-        const char *start = cursor + strspn(cursor, BLANKS);
-        char *line = IMPORT_COPY(import, start, strcspn(start, "\n"));
-
-        at.line++;
-        line[strcspn_outside_quotes(line, "#!")] = '\0'; /* Both characters begin a comment. */
-        if (line_has_placeholders(line)) {
-            import_add_note(import, IMPORT_ERROR, at, "",
-                            "a template, or one of keepalived's variables ($), conditions (@) and sequences "
-                            "(~): import the file with the values written out");
-            return;
-        }
-        parser->n_lines++;
-        if (parser->n_lines > IMPORT_LINES_MAX) {
-            import_add_note(import, IMPORT_ERROR, at, "", "more than %d lines", IMPORT_LINES_MAX);
-            return;
-        }
-        parse_config_line(parser, line, at);
+    *statement = (struct ka_statement){.at = token->at, .raw = token->text};
+    split_statement_into_words(import, statement);
+    if (statement->n_words == 0) {
+        return;
+    }
+    if (!keepalived_count_expanded_bytes(import, (size_t)(statement->n_words - 1) * WORD_OVERHEAD_BYTES,
+                                         token->at)) {
+        return;
+    }
+    /* keepalived also counts a brace in quotes, if that is the last word of a statement. */
+    const char *last_word = statement->words[statement->n_words - 1];
+    bool is_brace = streq(last_word, "{") || streq(last_word, "}");
+    bool is_quoted_brace = is_brace && statement->n_words > 1;
+    if (is_quoted_brace) {
+        parser->has_irregular_brace = true;
+    }
+    if (!is_brace || (is_quoted_brace && !parser->follows_keywords)) {
+        append_statement(parser, statement);
+        return;
+    }
+    statement->n_words--;
+    if (statement->n_words > 0) {
+        append_statement(parser, statement);
+    }
+    if (last_word[0] == '{') {
+        parse_opening_brace(parser, token->at);
+    } else {
+        parse_closing_brace(parser, token->at);
     }
 }
 
-struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source)
+/* Parses all tokens with a new parser. Returns the root of the tree. */
+static struct ka_statement *parse_tokens(struct ka_parser *parser, const struct ka_token *tokens,
+                                         size_t n_tokens)
 {
+    struct import *import = parser->import;
     struct ka_statement *root = arena_alloc(&import->arena, sizeof *root);
-    size_t folder_len = (size_t)(path_skip_directory(source->path) - source->path);
-    struct ka_parser parser = {
-        .import = import, .block = root, .top_folder = IMPORT_COPY(import, source->path, folder_len)};
 
-    parse_file_content(&parser, source->path, source->bytes);
-    if (parser.block != root && !import->failed) {
-        NOTE_STATEMENT(import, IMPORT_ERROR, parser.block,
+    parser->block = root;
+    parser->kinds[0] = BLOCK_TOP;
+    for (size_t i = 0; i < n_tokens && !import->failed; i++) {
+        parse_token(parser, &tokens[i]);
+    }
+    if (parser->block != root && !import->failed) {
+        NOTE_STATEMENT(import, IMPORT_ERROR, parser->block,
                        "the block that begins here has no end: the file is cut short, or a '}' is missing");
     }
+    return root;
+}
+
+static const struct ka_file_index *build_file_index(struct import *import, const struct ka_statement *root)
+{
+    struct ka_file_index *index = arena_alloc(&import->arena, sizeof *index);
+
+    FOR_LINES(statement, root) {
+        name_index_add(&import->arena, &index->positions, statement->words[0],
+                       statement_get_word(statement, 1), index->n_statements);
+        APPEND(import, index->statements, index->n_statements, statement);
+    }
+    FOR_STATEMENTS(global_defs, root, "global_defs") {
+        FOR_LINES(setting, global_defs) {
+            name_index_set(&import->arena, &index->positions, GLOBAL_SCOPE, setting->words[0],
+                           index->n_statements);
+            APPEND(import, index->statements, index->n_statements, setting);
+        }
+    }
+    return index;
+}
+
+struct ka_statement *keepalived_parse_file(struct import *import, const struct import_source *source,
+                                           const char *id)
+{
+    size_t n_tokens;
+    const struct ka_token *tokens = keepalived_expand_file(import, source, id, &n_tokens);
+    bool has_tokens = !import->failed;
+    size_t n_earlier_notes = import->n_notes;
+    struct ka_parser parser = {.import = import};
+    struct ka_statement *root = parse_tokens(&parser, tokens, n_tokens);
+    bool braces_mismatch = import->failed || (parser.lacks_opening_brace && parser.has_irregular_brace);
+
+    if (has_tokens && braces_mismatch) {
+        import->n_notes = n_earlier_notes;
+        import->failed = false;
+        parser = (struct ka_parser){.import = import, .follows_keywords = true};
+        root = parse_tokens(&parser, tokens, n_tokens);
+    }
+    root->index = build_file_index(import, root);
     return root;
 }

@@ -131,6 +131,23 @@ static bool any_line_begins_with(const char *text, const char *keywords)
     return false;
 }
 
+/* Returns whether a line begins with a variable, a condition or a repetition of keepalived. */
+static bool has_keepalived_directive(const char *text)
+{
+    for (const char *line = text; *line != '\0'; line = string_skip_past(line, '\n')) {
+        const char *start = line + strspn(line, BLANKS);
+
+        if (string_has_prefix(start, "~SEQ") || string_has_prefix(start, "~LST")) {
+            return true;
+        }
+        if ((start[0] == '$' || start[0] == '@') && start[1] != '\0' &&
+            strchr(BLANKS "\n(", start[1]) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /*
  * Detects CTDB's files, in which most lines begin with an IP address. If one of these addresses has a prefix
  * length, the file is CTDB's `public_addresses`; otherwise it is CTDB's list of nodes.
@@ -183,7 +200,9 @@ static enum source_kind detect_file_kind(const char *text)
         return SOURCE_PACEMAKER_TEXT;
     }
     if (any_line_begins_with(text, "global_defs vrrp_instance vrrp_sync_group vrrp_script vrrp_track_process "
-                                   "virtual_server virtual_server_group static_ipaddress include")) {
+                                   "virtual_server virtual_server_group static_ipaddress include includer "
+                                   "includem includew includeb includea") ||
+        has_keepalived_directive(text)) {
         return SOURCE_KEEPALIVED;
     }
     /* Every manifest of kube-vip sets at least one of these variables. */
