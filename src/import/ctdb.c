@@ -48,7 +48,7 @@ static void read_nodes_file(struct import *import, const struct import_source *s
             import_add_note(import, IMPORT_WARNING, line.at, line.address, "this is no address of a node");
             continue;
         }
-        APPEND(import, import->draft.peers, import->draft.n_peers, addr);
+        draft_add_peer(import, &addr);
     }
 }
 
@@ -92,7 +92,7 @@ static void add_public_address(struct import *import, const struct ctdb_line *li
                         "subnet contains the address");
     }
     struct draft_vip vip = {
-        .name = UNIQUE_NAME(import, vips, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))),
+        .name = draft_make_vip_name(import, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))),
         .address = prefix,
         .dev = is_single_interface_name(line->interfaces) ? line->interfaces : NULL,
         .group = DRAFT_NO_GROUP,

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/buffer.h"
 #include "import/import_private.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
@@ -10,6 +11,9 @@
 /* A name is shortened by this many characters to make space for a suffix such as "-2". */
 #define NAME_SUFFIX_LEN 8
 #define PROGRAM_SUFFIX_LEN 6
+
+/* The scope of an address in draft.vip_positions is its zone, which is a number. */
+#define VIP_NAME_SCOPE "name"
 
 static bool is_valid_name(const char *text)
 {
@@ -50,8 +54,8 @@ const char *draft_sanitize_name(struct import *import, const char *text)
     return n > 0 ? name : "x";
 }
 
-_Static_assert(offsetof(struct draft_vip, name) == 0 && offsetof(struct draft_group, name) == 0 &&
-                   offsetof(struct draft_check, name) == 0 && offsetof(struct draft_service, name) == 0,
+_Static_assert(offsetof(struct draft_group, name) == 0 && offsetof(struct draft_check, name) == 0 &&
+                   offsetof(struct draft_service, name) == 0,
                "is_name_in_use() reads the name from the start of a row");
 
 static bool is_name_in_use(const char *name, const void *rows, size_t n, size_t size)
@@ -74,6 +78,28 @@ const char *draft_make_unique_name(struct import *import, const char *text, cons
 
     for (int number = 2; is_name_in_use(name, rows, n, size); number++) {
         name = IMPORT_PRINT(import, "%.*s-%d", NAME_MAX_LEN - NAME_SUFFIX_LEN, base_name, number);
+    }
+    return name;
+}
+
+/* Returns the first `len` bytes of a name, followed by the next unused suffix of "-2", "-3" and so on. */
+static const char *append_next_suffix(struct import *import, const char *scope, const char *name, int len)
+{
+    const char *stem = IMPORT_PRINT(import, "%.*s", len, name);
+    size_t last = name_index_find(&import->name_suffixes, scope, stem);
+    size_t number = last != NAME_INDEX_NONE ? last + 1 : 2;
+
+    name_index_set(&import->arena, &import->name_suffixes, scope, stem, number);
+    return IMPORT_PRINT(import, "%s-%zu", stem, number);
+}
+
+const char *draft_make_vip_name(struct import *import, const char *text)
+{
+    const char *base_name = draft_sanitize_name(import, text);
+    const char *name = base_name;
+
+    while (draft_find_vip_by_name(&import->draft, name) != NULL) {
+        name = append_next_suffix(import, "vips", base_name, NAME_MAX_LEN - NAME_SUFFIX_LEN);
     }
     return name;
 }
@@ -121,18 +147,34 @@ struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *v
                         "more than %d addresses: a cluster has no room for them", VIPS_MAX);
         return NULL;
     }
+    name_index_add(&import->arena, &draft->vip_positions, VIP_NAME_SCOPE, vip->name, draft->n_vips);
+    name_index_add(&import->arena, &draft->vip_positions,
+                   IMPORT_PRINT(import, "%u", addr_zone(&vip->address.addr)), ADDR_TEXT(&vip->address.addr),
+                   draft->n_vips);
     APPEND(import, draft->vips, draft->n_vips, *vip);
     return &draft->vips[draft->n_vips - 1];
 }
 
 struct draft_vip *draft_find_vip(const struct draft *draft, const struct addr *addr)
 {
-    FOR_FIRST(vip, draft->vips, draft->n_vips) {
-        if (addr_equal(&vip->address.addr, addr)) {
-            return vip;
-        }
+    size_t position =
+        name_index_find(&draft->vip_positions, FORMAT_TEMP("%u", addr_zone(addr)), ADDR_TEXT(addr));
+
+    return position != NAME_INDEX_NONE ? &draft->vips[position] : NULL;
+}
+
+struct draft_vip *draft_find_vip_by_name(const struct draft *draft, const char *name)
+{
+    size_t position = name_index_find(&draft->vip_positions, VIP_NAME_SCOPE, name);
+
+    return position != NAME_INDEX_NONE ? &draft->vips[position] : NULL;
+}
+
+void draft_add_peer(struct import *import, const struct addr *addr)
+{
+    if (name_index_add(&import->arena, &import->seen, "peer", ADDR_TEXT(addr), 0)) {
+        APPEND(import, import->draft.peers, import->draft.n_peers, *addr);
     }
-    return NULL;
 }
 
 const char *draft_add_check(struct import *import, const struct draft_check *check)
@@ -152,17 +194,15 @@ void draft_add_output_file(struct import *import, const char *path, bool is_prog
 {
     struct import_output_file file = {.path = path, .is_program = is_program, .text = text};
 
+    name_index_add(&import->arena, &import->product_positions, "", path, import->n_products);
     APPEND(import, import->products, import->n_products, file);
 }
 
 static const struct import_output_file *find_output_file(const struct import *import, const char *path)
 {
-    FOR_FIRST(file, import->products, import->n_products) {
-        if (streq(file->path, path)) {
-            return file;
-        }
-    }
-    return NULL;
+    size_t position = name_index_find(&import->product_positions, "", path);
+
+    return position != NAME_INDEX_NONE ? &import->products[position] : NULL;
 }
 
 /* Returns whether a script uses syntax of bash that Debian's sh lacks. With sh, most of this syntax makes the
@@ -189,7 +229,7 @@ const char *draft_add_program(struct import *import, const char *folder, const c
     if (string_has_prefix(text, SH_SHEBANG) && script_needs_bash(text)) {
         text = IMPORT_PRINT(import, "#!/bin/bash\n%s", text + strlen(SH_SHEBANG));
     }
-    for (int number = 2;; number++) {
+    for (;;) {
         const char *path = IMPORT_PRINT(import, "%s/%s", folder, file_name);
         const struct import_output_file *existing = find_output_file(import, path);
 
@@ -200,7 +240,6 @@ const char *draft_add_program(struct import *import, const char *folder, const c
         if (streq(existing->text, text)) {
             return file_name;
         }
-        file_name =
-            IMPORT_PRINT(import, "%.*s-%d", HOOK_PROGRAM_MAX_LEN - PROGRAM_SUFFIX_LEN, base_name, number);
+        file_name = append_next_suffix(import, folder, base_name, HOOK_PROGRAM_MAX_LEN - PROGRAM_SUFFIX_LEN);
     }
 }

@@ -7,6 +7,7 @@
  * A node is identified by its index in draft.nodes, and a set of nodes is a 64-bit mask of these indexes. All
  * strings and arrays are in the import's arena, and the arrays grow by APPEND(). */
 
+#include "import/name_index.h"
 #include "table/target.h"
 
 struct import;
@@ -148,6 +149,7 @@ struct draft
     size_t n_groups;
     struct draft_vip *vips;
     size_t n_vips;
+    struct name_index vip_positions; /* position of each VIP in `vips`, by its name and by its address */
     struct draft_service *services;
     size_t n_services;
 
@@ -184,10 +186,19 @@ const char *draft_sanitize_name(struct import *import, const char *text);
 const char *draft_make_unique_name(struct import *import, const char *text, const void *rows, size_t n,
                                    size_t size);
 
-/* Makes a name for a new element of the draft's array `rows`: vips, groups, checks or services. */
+/* Makes a name for a new element of the draft's array `rows`: groups, checks or services. */
 #define UNIQUE_NAME(import, rows, text)                                                                      \
     draft_make_unique_name(import, text, (import)->draft.rows, (import)->draft.n_##rows,                     \
                            sizeof *(import)->draft.rows)
+
+/* Converts a string to a valid name that no VIP has, like draft_make_unique_name(). Returns the name. */
+const char *draft_make_vip_name(struct import *import, const char *text);
+
+/* Returns the draft's VIP that has this name, or NULL if there is none. */
+struct draft_vip *draft_find_vip_by_name(const struct draft *draft, const char *name);
+
+/* Adds an address to draft.peers, unless it is there already. */
+void draft_add_peer(struct import *import, const struct addr *addr);
 
 /* Adds a copy of `vip` to the draft. Returns the copy, which is valid until the next VIP is added, or NULL
  * after an error note if there are too many VIPs. */

@@ -16,12 +16,9 @@
 /* Returns the address family of the VIP with this name, or 0 if the draft has no such VIP. */
 static uint8_t get_vip_family(const struct draft *draft, const char *vip_name)
 {
-    FOR_FIRST(vip, draft->vips, draft->n_vips) {
-        if (streq(vip->name, vip_name)) {
-            return vip->address.addr.family;
-        }
-    }
-    return 0;
+    const struct draft_vip *vip = draft_find_vip_by_name(draft, vip_name);
+
+    return vip != NULL ? vip->address.addr.family : 0;
 }
 
 static bool service_has_port(const struct draft_service *service, unsigned port)

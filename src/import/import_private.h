@@ -60,6 +60,9 @@ struct import
     struct text document;
     struct import_output_file *products;
     size_t n_products;
+    struct name_index product_positions; /* position of each output file in `products`, by its path */
+    struct name_index name_suffixes;     /* last number that was appended to make a name unique */
+    struct name_index seen; /* strings that must not be handled twice, in a scope for each purpose */
 };
 
 /* ------------------------------------------------------------------ notes.c */

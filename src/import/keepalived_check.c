@@ -34,7 +34,7 @@ static const char *merge_script_commands(const struct failover_unit *unit,
     const struct ka_config *config = NULL;
     bool commands_differ = false;
 
-    FOR_FIRST(member, unit->members, unit->n_members) {
+    FOR_MEMBERS(unit, member) {
         /* The VRRP instances of one node are consecutive in unit->members, so this visits each node once. */
         if (member->config == config) {
             continue;

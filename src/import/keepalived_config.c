@@ -2,6 +2,7 @@
 
 #include "import/keepalived_config.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -74,11 +75,9 @@ static void read_virtual_address(struct import *import, const struct ka_statemen
             "a VIP cannot be on lo, where nobody would learn of it: it is on the interface of its instance");
         address.dev = NULL;
     }
-    FOR_FIRST(earlier, instance->addresses, instance->n_addresses) {
-        if (addr_equal(&earlier->prefix.addr, &address.prefix.addr)) {
-            NOTE_STATEMENT(import, IMPORT_WARNING, line, "this address is there twice: the first one counts");
-            return;
-        }
+    if (!name_index_add(&import->arena, &instance->address_set, "", ADDR_TEXT(&address.prefix.addr), 0)) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line, "this address is there twice: the first one counts");
+        return;
     }
     APPEND(import, instance->addresses, instance->n_addresses, address);
 }
@@ -104,6 +103,9 @@ static void read_instance_addresses(struct import *import, struct ka_instance *i
                                "is of another family than the first address, and left out by keepalived: "
                                "virtual_ipaddress_excluded takes both");
                 instance->n_addresses--;
+                const struct addr *removed = &instance->addresses[instance->n_addresses].prefix.addr;
+                name_index_set(&import->arena, &instance->address_set, "", ADDR_TEXT(removed),
+                               NAME_INDEX_NONE);
             }
         }
     }
@@ -291,39 +293,46 @@ static void read_priority_and_preemption(struct import *import, struct ka_instan
     }
 }
 
-static bool sync_group_lists_instance(const struct ka_statement *sync_group, const char *instance_name)
+/* Returns whether keepalived reads a vrrp_instance or vrrp_sync_group. If it does not, adds a warning. */
+static bool validate_block_name(struct import *import, const struct ka_statement *root,
+                                const struct ka_statement *block)
 {
-    const struct ka_statement *list = statement_find_last(sync_group, "group");
+    if (block->n_words != 2) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, block,
+                       "the name must be one word: keepalived skips this block, and so does the import");
+        return false;
+    }
+    if (statement_find_named(root, block->words[0], block->words[1]) != block) {
+        NOTE_STATEMENT(
+            import, IMPORT_WARNING, block,
+            "an earlier block has the name %.60s: keepalived skips this one, and so does the import",
+            block->words[1]);
+        return false;
+    }
+    return true;
+}
+
+/* Adds a vrrp_sync_group to `config`. An instance belongs to the first group that lists it. */
+static void read_sync_group(struct import *import, const struct ka_statement *block, struct ka_config *config)
+{
+    const struct ka_statement *list = statement_find(block, "group", NULL);
+    struct ka_sync_group sync = {
+        .block = block,
+        .name = statement_get_word(block, 1),
+        .has_weights = statement_find_last(block, "sync_group_tracking_weight") != NULL ||
+                       statement_find_last(block, "global_tracking") != NULL,
+    };
 
     if (list == NULL) {
-        return false;
+        return;
     }
     FOR_LINES(line, list) {
         FOR_FIRST(word, line->words, line->n_words) {
-            if (streq(*word, instance_name)) {
-                return true;
-            }
+            name_index_add(&import->arena, &config->sync_positions, "", *word, config->n_sync_groups);
         }
     }
-    return false;
-}
-
-/* Reads the first vrrp_sync_group that contains an instance. Returns the group, or NULL if there is none. */
-static const struct ka_sync_group *
-read_sync_group_of_instance(struct import *import, const struct ka_statement *root, const char *instance_name)
-{
-    FOR_STATEMENTS(block, root, "vrrp_sync_group") {
-        if (!sync_group_lists_instance(block, instance_name)) {
-            continue;
-        }
-        struct ka_sync_group *sync = arena_alloc(&import->arena, sizeof *sync);
-        sync->block = block;
-        sync->name = statement_get_word(block, 1);
-        sync->has_weights = statement_find_last(block, "sync_group_tracking_weight") != NULL;
-        read_tracking_and_notify_scripts(import, root, block, NULL, &sync->tracks);
-        return sync;
-    }
-    return NULL;
+    read_tracking_and_notify_scripts(import, config->root, block, NULL, &sync.tracks);
+    APPEND(import, config->sync_groups, config->n_sync_groups, sync);
 }
 
 static void read_vrrp_instance(struct import *import, const struct ka_statement *block,
@@ -345,13 +354,27 @@ static void read_vrrp_instance(struct import *import, const struct ka_statement 
     }
     instance.virtual_router_id = statement_parse_number(
         import, statement_find_last(block, "virtual_router_id"), 1, VIRTUAL_ROUTER_ID_MAX, 0);
-    instance.sync = read_sync_group_of_instance(import, config->root, instance.name);
+    size_t sync_position = name_index_find(&config->sync_positions, "", instance.name);
+    if (sync_position != NAME_INDEX_NONE) {
+        instance.sync = &config->sync_groups[sync_position];
+    }
     read_priority_and_preemption(import, &instance);
     read_tracking_and_notify_scripts(import, config->root, block, instance.interface, &instance.tracks);
     read_instance_addresses(import, &instance);
     if (instance.n_addresses > 0) {
         APPEND(import, config->instances, config->n_instances, instance);
     }
+}
+
+const char *virtual_server_format_key(struct import *import, const struct ka_statement *server)
+{
+    char *key = IMPORT_PRINT(import, "%s %s %s", statement_get_word(server, 1), statement_get_word(server, 2),
+                             statement_get_value(server, "protocol"));
+
+    for (char *c = strrchr(key, ' '); *c != '\0'; c++) {
+        *c = (char)toupper((unsigned char)*c);
+    }
+    return key;
 }
 
 void keepalived_read_config(struct import *import, const struct ka_statement *root, struct ka_config *config)
@@ -368,10 +391,19 @@ void keepalived_read_config(struct import *import, const struct ka_statement *ro
             return;
         }
     }
-    FOR_STATEMENTS(block, root, "vrrp_instance") {
-        if (import->failed) {
-            return;
+    FOR_STATEMENTS(server, root, "virtual_server") {
+        name_index_add(&import->arena, &config->server_positions, "",
+                       virtual_server_format_key(import, server), config->n_servers);
+        APPEND(import, config->servers, config->n_servers, server);
+    }
+    FOR_STATEMENTS(block, root, "vrrp_sync_group") {
+        if (validate_block_name(import, root, block)) {
+            read_sync_group(import, block, config);
         }
-        read_vrrp_instance(import, block, config);
+    }
+    FOR_STATEMENTS(block, root, "vrrp_instance") {
+        if (!import->failed && validate_block_name(import, root, block)) {
+            read_vrrp_instance(import, block, config);
+        }
     }
 }

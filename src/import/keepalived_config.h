@@ -67,6 +67,7 @@ struct ka_instance
     uint32_t preempt_delay_ms;
     struct ka_address *addresses;
     size_t n_addresses;
+    struct name_index address_set; /* the text of each address */
     struct ka_tracks tracks;
     const struct ka_sync_group *sync; /* sync group that contains the instance, or NULL */
 };
@@ -77,12 +78,21 @@ struct ka_config
     const struct ka_statement *root;
     struct ka_instance *instances;
     size_t n_instances;
+    struct ka_sync_group *sync_groups;
+    size_t n_sync_groups;
+    struct name_index sync_positions;    /* position in sync_groups, by the name of an instance */
+    const struct ka_statement **servers; /* the virtual_server blocks */
+    size_t n_servers;
+    struct name_index server_positions; /* position in `servers`, by virtual_server_format_key() */
 };
 
 /* ------------------------------------------------------------------ keepalived_config.c */
 
 /* Validates the keywords of a parsed file, and adds its VRRP instances to `config`. */
 void keepalived_read_config(struct import *import, const struct ka_statement *root, struct ka_config *config);
+
+/* Returns the address, port and protocol of a virtual_server, which identify it in the files of all nodes. */
+const char *virtual_server_format_key(struct import *import, const struct ka_statement *server);
 
 /* ------------------------------------------------------------------ keepalived_script.c */
 

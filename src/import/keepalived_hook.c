@@ -75,7 +75,7 @@ static const struct notify_calls *collect_notify_calls(const struct failover_uni
 
     FOR_MEMBERS(unit, member) {
         const struct ka_instance *instance = member->instance;
-        /* The VRRP instances of one node are consecutive in unit->members. */
+        /* The VRRP instances of one node are consecutive in a unit. */
         bool is_new_node = n == 0 || calls[n - 1].node != member->config->node;
 
         if (is_new_node) {

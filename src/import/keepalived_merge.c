@@ -9,12 +9,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "import/disjoint_sets.h"
 #include "import/keepalived_expand.h"
 #include "import/keepalived_unit.h"
 #include "table/route.h"
 #include "table/zone.h"
 
 #define VMAC_NUMBER_MAX 255
+
+/* These scopes of ka_merge.vmacs cannot be the name of an interface. */
+#define VMAC_SCOPE_ALL "/all"
+#define VMAC_SCOPE_NO_INTERFACE "/none"
 
 /* One address of one node's VRRP instance. All entries with the same `identity` become one VIP. */
 struct address_entry
@@ -31,6 +36,13 @@ struct vip_entries
     size_t n;
 };
 
+/* The distinct addresses of one failover unit. */
+struct unit_addresses
+{
+    struct vip_entries *vips;
+    size_t n;
+};
+
 struct ka_merge
 {
     struct import *import;
@@ -40,6 +52,8 @@ struct ka_merge
     size_t n_members;
     struct address_entry *entries; /* all addresses; merge_units_by_address() sorts them by identity */
     size_t n_entries;
+    struct disjoint_sets units; /* the failover units, as sets of indexes in `members` */
+    struct name_index vmacs; /* the virtual MAC addresses that are in use, in the scope of their interface */
 };
 
 static const struct ka_config *get_entry_node_config(const struct ka_merge *merge,
@@ -68,25 +82,6 @@ static const char *get_entry_interface(const struct ka_merge *merge, const struc
 
 /* ------------------------------------------------------------------ failover units */
 
-/*
- * Merges the failover units of the VRRP instances with the indexes `a` and `b` in merge->members. Each unit
- * is identified by the index of its first instance, so the merged unit gets the lower one.
- */
-static void merge_failover_units(struct ka_merge *merge, size_t a, size_t b)
-{
-    size_t kept = MIN(merge->members[a].unit, merge->members[b].unit);
-    size_t dissolved = MAX(merge->members[a].unit, merge->members[b].unit);
-
-    if (kept == dissolved) {
-        return;
-    }
-    FOR_FIRST(member, merge->members, merge->n_members) {
-        if (member->unit == dissolved) {
-            member->unit = kept;
-        }
-    }
-}
-
 static int compare_entries_by_identity(const void *left, const void *right)
 {
     const struct address_entry *a = left;
@@ -107,7 +102,7 @@ static void collect_instances_and_addresses(struct ka_merge *merge)
 {
     FOR_FIRST(config, merge->configs, merge->n_configs) {
         FOR_FIRST(instance, config->instances, config->n_instances) {
-            struct unit_member member = {.config = config, .instance = instance, .unit = merge->n_members};
+            struct unit_member member = {.config = config, .instance = instance};
 
             FOR_FIRST(address, instance->addresses, instance->n_addresses) {
                 const char *dev = get_address_interface(instance, address);
@@ -123,6 +118,7 @@ static void collect_instances_and_addresses(struct ka_merge *merge)
             APPEND(merge->import, merge->members, merge->n_members, member);
         }
     }
+    merge->units = disjoint_sets_new(&merge->import->arena, merge->n_members);
 }
 
 static bool entries_are_same_vip(const struct address_entry *a, const struct address_entry *b)
@@ -130,60 +126,84 @@ static bool entries_are_same_vip(const struct address_entry *a, const struct add
     return addr_equal(&a->identity, &b->identity);
 }
 
-static bool other_node_has_same_vip(const struct ka_merge *merge, const struct address_entry *entry)
+static const char *format_entry_identity(struct import *import, const struct address_entry *entry)
 {
-    FOR_FIRST(other, merge->entries, merge->n_entries) {
-        if (entries_are_same_vip(entry, other) &&
-            get_entry_node_config(merge, other) != get_entry_node_config(merge, entry)) {
-            return true;
-        }
-    }
-    return false;
+    return IMPORT_PRINT(import, "%s%%%u", ADDR_TEXT(&entry->identity), addr_zone(&entry->identity));
 }
 
-static bool config_has_same_vip(const struct ka_merge *merge, const struct ka_config *config,
-                                const struct address_entry *entry)
+/* Returns the nodes of each link-local identity, as a bit set in an array. `positions` is the array's index.
+ */
+static uint64_t *collect_link_local_nodes(const struct ka_merge *merge, struct name_index *positions)
 {
-    FOR_FIRST(other, merge->entries, merge->n_entries) {
-        if (entries_are_same_vip(entry, other) && get_entry_node_config(merge, other) == config) {
-            return true;
+    struct import *import = merge->import;
+    uint64_t *nodes = arena_alloc(&import->arena, merge->n_entries * sizeof *nodes);
+
+    for (size_t i = 0; i < merge->n_entries; i++) {
+        const struct address_entry *entry = &merge->entries[i];
+
+        if (addr_zone(&entry->identity) != 0) {
+            const char *identity = format_entry_identity(import, entry);
+
+            name_index_add(&import->arena, positions, "", identity, i);
+            nodes[name_index_find(positions, "", identity)] |= 1ull
+                                                               << get_entry_node_config(merge, entry)->node;
         }
     }
-    return false;
+    return nodes;
+}
+
+/* Returns how often this function was called with the same key before. */
+static size_t count_earlier_calls(struct import *import, struct name_index *counts, const char *key)
+{
+    size_t last = name_index_find(counts, "", key);
+    size_t count = last != NAME_INDEX_NONE ? last + 1 : 0;
+
+    name_index_set(&import->arena, counts, "", key, count);
+    return count;
 }
 
 /*
  * Makes a link-local address the same VIP on all nodes. Its `identity` includes the interface, so it differs
- * between nodes that have different names for that interface. If no other node has the identity of `entry`,
- * this looks in the earlier files for the same address with the same virtual_router_id, and copies that
- * entry's identity. merge->entries must still be in the order of the files.
+ * between nodes that have different names for that interface. If no other node has the identity of an entry,
+ * the entry gets that of its counterpart in an earlier file: the n-th entry with the same address and
+ * virtual_router_id. merge->entries must still be in the order of the files.
  */
-static void unify_link_local_identity(struct ka_merge *merge, struct address_entry *entry)
+static void unify_link_local_identities(struct ka_merge *merge)
 {
-    const struct ka_config *config = get_entry_node_config(merge, entry);
-    unsigned virtual_router_id = get_entry_instance(merge, entry)->virtual_router_id;
+    struct import *import = merge->import;
+    struct name_index positions = {0};
+    struct name_index counts = {0};
+    uint64_t *nodes = collect_link_local_nodes(merge, &positions);
 
-    if (addr_zone(&entry->identity) == 0 || config == merge->configs ||
-        other_node_has_same_vip(merge, entry)) {
-        return;
-    }
-    for (const struct address_entry *earlier = merge->entries;
-         get_entry_node_config(merge, earlier) != config; earlier++) {
-        bool is_same_router = get_entry_instance(merge, earlier)->virtual_router_id == virtual_router_id;
+    for (size_t i = 0; i < merge->n_entries; i++) {
+        struct address_entry *entry = &merge->entries[i];
+        int node = get_entry_node_config(merge, entry)->node;
 
-        if (is_same_router && addr_equal(&earlier->address->prefix.addr, &entry->address->prefix.addr) &&
-            !config_has_same_vip(merge, config, earlier)) {
-            entry->identity = earlier->identity;
-            return;
+        if (addr_zone(&entry->identity) == 0) {
+            continue;
+        }
+        const char *key = IMPORT_PRINT(import, "%s %u", ADDR_TEXT(&entry->identity),
+                                       get_entry_instance(merge, entry)->virtual_router_id);
+        size_t n_earlier = count_earlier_calls(import, &counts, IMPORT_PRINT(import, "%s %d", key, node));
+        const char *ordinal = IMPORT_PRINT(import, "%zu", n_earlier);
+        if (name_index_add(&import->arena, &positions, ordinal, key, i)) {
+            continue;
+        }
+        const struct address_entry *counterpart = &merge->entries[name_index_find(&positions, ordinal, key)];
+        uint64_t own_nodes = nodes[name_index_find(&positions, "", format_entry_identity(import, entry))];
+        uint64_t *counterpart_nodes =
+            &nodes[name_index_find(&positions, "", format_entry_identity(import, counterpart))];
+
+        if (own_nodes == 1ull << node && !has_bit(*counterpart_nodes, node)) {
+            entry->identity = counterpart->identity;
+            *counterpart_nodes |= 1ull << node;
         }
     }
 }
 
 static void merge_units_by_address(struct ka_merge *merge)
 {
-    FOR_FIRST(entry, merge->entries, merge->n_entries) {
-        unify_link_local_identity(merge, entry);
-    }
+    unify_link_local_identities(merge);
     if (merge->n_entries > 0) {
         qsort(merge->entries, merge->n_entries, sizeof *merge->entries, compare_entries_by_identity);
     }
@@ -199,31 +219,50 @@ static void merge_units_by_address(struct ka_merge *merge)
                             "this is an address of two instances, which do not know of each other: here it "
                             "is one VIP, and they move together");
         }
-        merge_failover_units(merge, previous->member, entry->member);
+        disjoint_sets_merge(&merge->units, previous->member, entry->member);
     }
+}
+
+/* Merges the failover unit of a member with that of the first member that has the same key. */
+static void merge_units_by_key(struct ka_merge *merge, struct name_index *firsts, const char *scope,
+                               const char *key, size_t member)
+{
+    name_index_add(&merge->import->arena, firsts, scope, key, member);
+    disjoint_sets_merge(&merge->units, name_index_find(firsts, scope, key), member);
 }
 
 /* Two instances of one node move together if they are in the same sync group. Instances of different nodes
  * move together if they have the same name and virtual_router_id. */
-static bool instances_move_together(const struct unit_member *left, const struct unit_member *right)
-{
-    const struct ka_instance *a = left->instance;
-    const struct ka_instance *b = right->instance;
-
-    if (left->config == right->config) {
-        return a->sync != NULL && b->sync != NULL && a->sync->block == b->sync->block;
-    }
-    return a->virtual_router_id != 0 && a->virtual_router_id == b->virtual_router_id &&
-           streq(a->name, b->name);
-}
-
 static void merge_units_by_sync_group_or_name(struct ka_merge *merge)
 {
+    struct import *import = merge->import;
+    struct name_index firsts = {0};
+
     for (size_t i = 0; i < merge->n_members; i++) {
-        for (size_t j = i + 1; j < merge->n_members; j++) {
-            if (instances_move_together(&merge->members[i], &merge->members[j])) {
-                merge_failover_units(merge, i, j);
-            }
+        const struct ka_instance *instance = merge->members[i].instance;
+
+        if (instance->sync != NULL) {
+            merge_units_by_key(merge, &firsts,
+                               IMPORT_PRINT(import, "node %d", merge->members[i].config->node),
+                               instance->sync->name, i);
+        }
+        if (instance->virtual_router_id != 0) {
+            merge_units_by_key(merge, &firsts, IMPORT_PRINT(import, "router %u", instance->virtual_router_id),
+                               instance->name, i);
+        }
+    }
+}
+
+/* Links the members of each failover unit by their field `next`. */
+static void link_unit_members(struct ka_merge *merge)
+{
+    for (size_t i = merge->n_members; i > 0; i--) {
+        struct unit_member *member = &merge->members[i - 1];
+        struct unit_member *first = &merge->members[disjoint_sets_find(&merge->units, i - 1)];
+
+        if (member != first) {
+            member->next = first->next;
+            first->next = member;
         }
     }
 }
@@ -342,27 +381,45 @@ static void add_tracked_interfaces(const struct ka_merge *merge, const struct vi
     }
 }
 
+/* Reserves a virtual MAC address for a VIP. Returns false if another VIP on the same interface has it. */
+static bool reserve_vmac_number(struct ka_merge *merge, const struct draft_vip *vip, unsigned number)
+{
+    struct arena *arena = &merge->import->arena;
+    char key[sizeof "6 255"];
+
+    TEXT_PRINT(key, "%c %hhu", vip->address.addr.family == 4 ? '4' : '6', (unsigned char)number);
+    if (number == 0 || name_index_find(&merge->vmacs, VMAC_SCOPE_NO_INTERFACE, key) != NAME_INDEX_NONE) {
+        return false;
+    }
+    if (name_index_find(&merge->vmacs, vip->dev != NULL ? vip->dev : VMAC_SCOPE_ALL, key) !=
+        NAME_INDEX_NONE) {
+        return false;
+    }
+    name_index_add(arena, &merge->vmacs, vip->dev != NULL ? vip->dev : VMAC_SCOPE_NO_INTERFACE, key, 0);
+    name_index_add(arena, &merge->vmacs, VMAC_SCOPE_ALL, key, 0);
+    return true;
+}
+
 /* Returns the last byte for a VIP's virtual MAC address, or 0 if none is free. In keepalived all addresses of
  * an instance share one MAC address, but in vipd each VIP has its own. The first VIP keeps the
  * virtual_router_id, because clients know that MAC address, and the others get the highest free number. */
-static unsigned choose_vmac_number(struct import *import, const struct draft_vip *vip,
+static unsigned choose_vmac_number(struct ka_merge *merge, const struct draft_vip *vip,
                                    unsigned virtual_router_id)
 {
-    bool is_in_use[VMAC_NUMBER_MAX + 1] = {[0] = true};
+    struct import *import = merge->import;
 
-    FOR_FIRST(other, import->draft.vips, import->draft.n_vips) {
-        bool is_on_other_interface = vip->dev != NULL && other->dev != NULL && !streq(vip->dev, other->dev);
-
-        if (!is_on_other_interface && other->address.addr.family == vip->address.addr.family) {
-            is_in_use[other->vmac] = true;
-        }
-    }
-    if (!is_in_use[virtual_router_id]) {
+    if (reserve_vmac_number(merge, vip, virtual_router_id)) {
         return virtual_router_id;
     }
     unsigned number = VMAC_NUMBER_MAX;
-    while (number > 0 && is_in_use[number]) {
+    while (number > 0 && !reserve_vmac_number(merge, vip, number)) {
         number--;
+    }
+    if (number == 0) {
+        import_add_note(import, IMPORT_LOST, vip->at, "use_vmac",
+                        "all %d virtual MAC addresses of the interface are in use, so this VIP has none",
+                        VMAC_NUMBER_MAX);
+        return 0;
     }
     import_add_note(import, IMPORT_NOTE, vip->at, "use_vmac",
                     "each VIP has a virtual MAC address of its own: clients with a fixed entry for this one "
@@ -389,7 +446,7 @@ static const char *make_vip_name(struct import *import, const struct ka_instance
     if (instance->n_addresses > 1) {
         name = IMPORT_PRINT(import, "%s-%zu", name, (size_t)(address - instance->addresses) + 1);
     }
-    return UNIQUE_NAME(import, vips, name);
+    return draft_make_vip_name(import, name);
 }
 
 /*
@@ -401,15 +458,11 @@ static uint64_t determine_eligible_nodes(const struct ka_merge *merge, const str
                                          const struct vip_entries *same_vip)
 {
     const struct ka_address *address = same_vip->entries[0].address;
-    uint64_t nodes = 0;
+    uint64_t without_address = unit->nodes;
 
     if (!unit->has_preference) {
         return 0;
     }
-    FOR_MEMBERS(unit, member) {
-        nodes |= 1ull << member->config->node;
-    }
-    uint64_t without_address = nodes;
     FOR_FIRST(entry, same_vip->entries, same_vip->n) {
         without_address &= ~(1ull << get_entry_node_config(merge, entry)->node);
     }
@@ -418,7 +471,7 @@ static uint64_t determine_eligible_nodes(const struct ka_merge *merge, const str
                         "%s has this instance without the address: here it moves with the others",
                         merge->import->draft.nodes[__builtin_ctzll(without_address)].name);
     }
-    return nodes;
+    return unit->nodes;
 }
 
 /* Adds the VIP for an address that one or more instances have. `placement` is used if the VIP has no group.
@@ -450,7 +503,7 @@ static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries
     }
     vip.address.addr = first->identity;
     if (address_uses_vmac(instance, address)) {
-        vip.vmac = choose_vmac_number(import, &vip, instance->virtual_router_id);
+        vip.vmac = choose_vmac_number(merge, &vip, instance->virtual_router_id);
     }
     vip.name = make_vip_name(import, instance, address);
     FOR_FIRST(entry, same_vip->entries, same_vip->n) {
@@ -482,11 +535,10 @@ static int compare_vips_by_file_order(const void *left, const void *right)
     return 0;
 }
 
-/* Returns the distinct addresses of a failover unit in the order of the files, and their number in *ret_n. */
-static const struct vip_entries *list_unit_addresses(struct ka_merge *merge, size_t unit, size_t *ret_n)
+/* Returns an array that has the distinct addresses of each failover unit at the index of its first member. */
+static struct unit_addresses *list_addresses_by_unit(struct ka_merge *merge)
 {
-    struct vip_entries *addresses = NULL;
-    size_t n_addresses = 0;
+    struct unit_addresses *units = arena_alloc(&merge->import->arena, merge->n_members * sizeof *units);
     size_t i = 0;
 
     while (i < merge->n_entries) {
@@ -495,15 +547,15 @@ static const struct vip_entries *list_unit_addresses(struct ka_merge *merge, siz
         for (; i < merge->n_entries && entries_are_same_vip(same_vip.entries, &merge->entries[i]); i++) {
             same_vip.n++;
         }
-        if (merge->members[same_vip.entries->member].unit == unit) {
-            APPEND(merge->import, addresses, n_addresses, same_vip);
+        struct unit_addresses *unit = &units[disjoint_sets_find(&merge->units, same_vip.entries->member)];
+        APPEND(merge->import, unit->vips, unit->n, same_vip);
+    }
+    FOR_FIRST(unit, units, merge->n_members) {
+        if (unit->n > 0) {
+            qsort(unit->vips, unit->n, sizeof *unit->vips, compare_vips_by_file_order);
         }
     }
-    if (addresses != NULL) {
-        qsort(addresses, n_addresses, sizeof *addresses, compare_vips_by_file_order);
-    }
-    *ret_n = n_addresses;
-    return addresses;
+    return units;
 }
 
 /* ------------------------------------------------------------------ routes and rules */
@@ -600,7 +652,7 @@ static void convert_unit_routes_and_rules(const struct failover_unit *unit, stru
                                           size_t n_vips)
 {
     FOR_MEMBERS(unit, member) {
-        bool is_first_file = member->config == unit->members[unit->first].config;
+        bool is_first_file = member->config == unit->first->config;
 
         convert_instance_routes_or_rules(unit->import, member->instance, false, is_first_file, vips, n_vips);
         convert_instance_routes_or_rules(unit->import, member->instance, true, is_first_file, vips, n_vips);
@@ -613,27 +665,27 @@ static void convert_unit_routes_and_rules(const struct failover_unit *unit, stru
  * Adds the VIPs of a failover unit to the draft, and a group if there are several VIPs. `first_member` is
  * the index of the unit's first VRRP instance.
  */
-static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
+static void convert_failover_unit(struct ka_merge *merge, size_t first_member,
+                                  const struct unit_addresses *addresses)
 {
     struct import *import = merge->import;
     struct draft *draft = &import->draft;
     const struct ka_instance *instance = merge->members[first_member].instance;
     struct failover_unit unit = {
         .import = import,
-        .members = merge->members,
-        .n_members = merge->n_members,
-        .first = first_member,
+        .first = &merge->members[first_member],
         .name = instance->sync != NULL ? instance->sync->name : instance->name,
         .has_preference = draft->n_nodes > 1,
     };
     size_t first_vip = draft->n_vips;
-    size_t n_addresses;
-    const struct vip_entries *addresses = list_unit_addresses(merge, first_member, &n_addresses);
     struct draft_placement placement;
     int group_index = DRAFT_NO_GROUP;
 
+    FOR_MEMBERS(&unit, member) {
+        unit.nodes |= 1ull << member->config->node;
+    }
     unit_convert_priorities(&unit, &placement);
-    if (n_addresses > 1) {
+    if (addresses->n > 1) {
         if (draft->n_groups == GROUPS_MAX) {
             import_add_note(import, IMPORT_ERROR, instance->at, unit.name,
                             "more than %d instances or sync groups with several addresses: a cluster has no "
@@ -646,8 +698,8 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member)
         group_index = (int)draft->n_groups;
         APPEND(import, draft->groups, draft->n_groups, group);
     }
-    for (size_t i = 0; i < n_addresses && !import->failed; i++) {
-        add_vip_for_address(merge, &addresses[i], &unit, group_index, &placement);
+    for (size_t i = 0; i < addresses->n && !import->failed; i++) {
+        add_vip_for_address(merge, &addresses->vips[i], &unit, group_index, &placement);
     }
     if (draft->n_vips > first_vip) {
         struct draft_vip *vips = &draft->vips[first_vip];
@@ -753,9 +805,12 @@ void keepalived_read_sources(struct import *import)
     collect_instances_and_addresses(&merge);
     merge_units_by_address(&merge);
     merge_units_by_sync_group_or_name(&merge);
+    link_unit_members(&merge);
+
+    const struct unit_addresses *addresses = list_addresses_by_unit(&merge);
     for (size_t i = 0; i < merge.n_members && !import->failed; i++) {
-        if (merge.members[i].unit == i) {
-            convert_failover_unit(&merge, i);
+        if (addresses[i].n > 0) {
+            convert_failover_unit(&merge, i, &addresses[i]);
         }
     }
     if (merge.n_configs > 0 && !import->failed) {

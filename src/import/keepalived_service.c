@@ -10,6 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/fnv.h"
+
+#define FRONTENDS_MAX 1024   /* pairs of a VIP and a port that are read from one virtual_server_group */
+#define REAL_SERVERS_MAX 256 /* real servers that are read from one virtual server */
 #define IPVS_WEIGHT_MAX 65535
 #define IPV4_LOOPBACK_NETWORK 127
 
@@ -39,7 +43,7 @@ static const struct draft_vip *add_vip_for_virtual_server(struct import *import,
                                                           struct place at)
 {
     struct draft_vip vip = {
-        .name = UNIQUE_NAME(import, vips, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(addr))),
+        .name = draft_make_vip_name(import, IMPORT_PRINT(import, "vip-%s", ADDR_TEXT(addr))),
         .address = {.addr = *addr, .len = addr_bits(addr)},
         .group = DRAFT_NO_GROUP,
         .wish.failback_ms = DRAFT_FAILBACK_UNSET,
@@ -83,6 +87,22 @@ static void read_frontend_vip_and_port(struct import *import, const struct ka_st
     APPEND(import, service->ports, service->n_ports, port);
 }
 
+static void read_group_frontends(struct import *import, const struct ka_statement *group,
+                                 struct draft_service *service)
+{
+    unsigned n_lines = 0;
+
+    FOR_LINES(line, group) {
+        n_lines++;
+        if (n_lines > FRONTENDS_MAX) {
+            import_add_note(import, IMPORT_LOST, line->at, "virtual_server_group",
+                            "only the first %d lines of a group are read", FRONTENDS_MAX);
+            return;
+        }
+        read_frontend_vip_and_port(import, line, 0, service);
+    }
+}
+
 /* Reads the VIPs and ports of a virtual_server, from its own line or from its virtual_server_group. */
 static void read_server_frontends(struct import *import, const struct ka_statement *root,
                                   const struct ka_statement *server, struct draft_service *service)
@@ -92,12 +112,9 @@ static void read_server_frontends(struct import *import, const struct ka_stateme
         return;
     }
     const char *group_name = statement_get_word(server, 2);
-    FOR_STATEMENTS(group, root, "virtual_server_group") {
-        if (streq(statement_get_word(group, 1), group_name)) {
-            FOR_LINES(line, group) {
-                read_frontend_vip_and_port(import, line, 0, service);
-            }
-        }
+    const struct ka_statement *group = statement_find_named(root, "virtual_server_group", group_name);
+    if (group != NULL) {
+        read_group_frontends(import, group, service);
     }
     if (service->n_ports == 0) {
         import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
@@ -209,6 +226,7 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
 {
     const struct ka_statement **blocks = NULL;
     size_t n_blocks = 0;
+    unsigned n_read = 0;
 
     /*
      * The service uses direct routing only if all backends do. Otherwise it uses NAT, which works with every
@@ -216,6 +234,13 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
      */
     service->is_direct = true;
     FOR_STATEMENTS(real_server, server, "real_server") {
+        n_read++;
+        if (n_read > REAL_SERVERS_MAX) {
+            NOTE_STATEMENT(import, IMPORT_LOST, real_server,
+                           "a service has at most %d backends, so the remaining real servers are not read",
+                           BACKENDS_MAX);
+            break;
+        }
         const struct ka_statement *weight = statement_find_last(real_server, "weight");
         const char *address = statement_get_word(real_server, 1);
         struct draft_backend backend = {0};
@@ -261,26 +286,20 @@ static bool is_loopback_address(const struct addr *addr)
 }
 
 /* Returns a node's virtual_server that has the address, port and protocol of `server`, or NULL. */
-static const struct ka_statement *find_matching_virtual_server(const struct ka_config *config,
+static const struct ka_statement *find_matching_virtual_server(struct import *import,
+                                                               const struct ka_config *config,
                                                                const struct ka_statement *server)
 {
-    FOR_STATEMENTS(other, config->root, "virtual_server") {
-        bool is_same_address = streq(statement_get_word(other, 1), statement_get_word(server, 1));
-        bool is_same_port = streq(statement_get_word(other, 2), statement_get_word(server, 2));
+    size_t position =
+        name_index_find(&config->server_positions, "", virtual_server_format_key(import, server));
 
-        if (is_same_address && is_same_port &&
-            strcasecmp(statement_get_value(other, "protocol"), statement_get_value(server, "protocol")) ==
-                0) {
-            return other;
-        }
-    }
-    return NULL;
+    return position != NAME_INDEX_NONE ? config->servers[position] : NULL;
 }
 
 /* Returns whether the only real server of a virtual server is the node itself. That is the usual setup for a
  * pair of databases: each node's file names that node, and `notify_down` stops keepalived if the database
  * fails. */
-static bool real_server_is_node_itself(const struct import *import, const struct ka_config *configs,
+static bool real_server_is_node_itself(struct import *import, const struct ka_config *configs,
                                        size_t n_configs, const struct ka_config *config,
                                        const struct ka_statement *server)
 {
@@ -306,7 +325,7 @@ static bool real_server_is_node_itself(const struct import *import, const struct
         if (other_config == config) {
             continue;
         }
-        const struct ka_statement *other = find_matching_virtual_server(other_config, server);
+        const struct ka_statement *other = find_matching_virtual_server(import, other_config, server);
         if (other != NULL &&
             streq(statement_get_word(statement_find(other, "real_server", NULL), 1), address)) {
             return false;
@@ -449,42 +468,20 @@ static void convert_virtual_server_to_services(struct import *import, const stru
     split_frontends_into_services(import, &service);
 }
 
-static size_t count_child_statements(const struct ka_statement *block)
+/* Returns a hash of a statement's words and children. The order of the children is ignored, because each
+ * node's file often lists its own real server first. */
+static uint64_t hash_statement(const struct ka_statement *statement)
 {
-    size_t n = 0;
+    uint64_t children = 0;
 
-    FOR_LINES(child, block) {
-        n++;
+    FOR_LINES(child, statement) {
+        children += hash_statement(child);
     }
-    return n;
-}
-
-/* Returns whether two statements have the same words and equivalent children. The order of the children is
- * ignored, because each node's file often lists its own real server first. */
-static bool statements_are_equivalent(const struct ka_statement *a, const struct ka_statement *b)
-{
-    if (a->n_words != b->n_words) {
-        return false;
+    uint64_t hash = FNV64_OFFSET_BASIS;
+    FOR_FIRST(word, statement->words, statement->n_words) {
+        hash = fnv64_update(hash, *word, strlen(*word) + 1);
     }
-    for (int i = 0; i < a->n_words; i++) {
-        if (!streq(a->words[i], b->words[i])) {
-            return false;
-        }
-    }
-    if (count_child_statements(a) != count_child_statements(b)) {
-        return false;
-    }
-    FOR_LINES(child, a) {
-        const struct ka_statement *match = b->first_child;
-
-        while (match != NULL && !statements_are_equivalent(child, match)) {
-            match = match->next;
-        }
-        if (match == NULL) {
-            return false;
-        }
-    }
-    return true;
+    return fnv64_update(hash, &children, sizeof children);
 }
 
 /* Converts a virtual server of the node configs[index], unless an earlier node's file has the same server. */
@@ -502,10 +499,10 @@ static void import_virtual_server(struct import *import, const struct ka_config 
         vip != NULL && real_server_is_node_itself(import, configs, n_configs, &configs[index], server);
 
     for (size_t i = 0; i < index && earlier == NULL; i++) {
-        earlier = find_matching_virtual_server(&configs[i], server);
+        earlier = find_matching_virtual_server(import, &configs[i], server);
     }
     if (earlier != NULL) {
-        if (!is_local && !statements_are_equivalent(server, earlier)) {
+        if (!is_local && hash_statement(server) != hash_statement(earlier)) {
             import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
                             "is another one in %s, line %d, which counts: a service is the same on all nodes",
                             earlier->at.file, earlier->at.line);

@@ -13,18 +13,6 @@
 
 /* ------------------------------------------------------------------ nodes */
 
-static void add_peer_address(struct import *import, const struct addr *addr)
-{
-    struct draft *draft = &import->draft;
-
-    FOR_FIRST(peer, draft->peers, draft->n_peers) {
-        if (addr_equal(peer, addr)) {
-            return;
-        }
-    }
-    APPEND(import, draft->peers, draft->n_peers, *addr);
-}
-
 /* Reads the node's own address and the addresses of its peers from one vrrp_instance. */
 static void read_node_addresses(struct import *import, const struct ka_config *config,
                                 const struct ka_statement *instance)
@@ -45,7 +33,7 @@ static void read_node_addresses(struct import *import, const struct ka_config *c
     }
     FOR_LINES(line, peers) {
         if (prefix_parse(line->words[0], &prefix, NULL) == 0) {
-            add_peer_address(import, &prefix.addr);
+            draft_add_peer(import, &prefix.addr);
         }
     }
 }
@@ -140,10 +128,8 @@ static void add_mail_recipient(struct import *import, struct place at, const cha
 {
     struct draft *draft = &import->draft;
 
-    FOR_FIRST(mail, draft->mails, draft->n_mails) {
-        if (streq(*mail, word)) {
-            return;
-        }
+    if (!name_index_add(&import->arena, &import->seen, "mail", word, 0)) {
+        return;
     }
     if (!is_mail_address(word)) {
         import_add_note(import, IMPORT_WARNING, at, "notification_email", "'%.60s' is no mail address", word);

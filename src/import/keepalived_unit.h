@@ -11,24 +11,21 @@ struct unit_member
 {
     const struct ka_config *config;
     const struct ka_instance *instance;
-    size_t unit; /* index of the first member of the same failover unit, which identifies the unit */
+    const struct unit_member *next; /* next instance of the same failover unit, in the order of the files */
 };
 
 struct failover_unit
 {
     struct import *import;
-    const struct unit_member *members; /* the instances of all failover units; see FOR_MEMBERS() */
-    size_t n_members;
-    size_t first; /* index of this unit's first member */
+    const struct unit_member *first;
+    uint64_t nodes; /* the nodes that have an instance in the unit */
     const char *name;
     bool has_preference; /* There are files of several nodes, so their priorities can be compared. */
 };
 
 /* Declares `member`, and iterates over the VRRP instances that belong to a failover unit. */
 #define FOR_MEMBERS(unit, member)                                                                            \
-    for (const struct unit_member *member = (unit)->members + (unit)->first;                                 \
-         member < (unit)->members + (unit)->n_members; member++)                                             \
-        if (member->unit == (unit)->first)
+    for (const struct unit_member *member = (unit)->first; member != NULL; member = member->next)
 
 /* ------------------------------------------------------------------ keepalived_weight.c */
 

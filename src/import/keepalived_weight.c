@@ -426,7 +426,7 @@ static void limit_preferred_nodes(const struct failover_unit *unit, struct draft
         }
     }
     if (n_preferred > PREFERS_MAX) {
-        import_add_note(unit->import, IMPORT_NOTE, unit->members[unit->first].instance->at, "priority",
+        import_add_note(unit->import, IMPORT_NOTE, unit->first->instance->at, "priority",
                         "%d nodes have one; the %d highest are preferences, the others come behind them",
                         n_preferred, PREFERS_MAX);
     }

@@ -297,7 +297,7 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
         return;
     }
     struct draft_vip vip = {
-        .name = UNIQUE_NAME(import, vips, "kube-api"),
+        .name = draft_make_vip_name(import, "kube-api"),
         .address = prefix,
         .dev = dev,
         .is_bgp = is_env_variable_true(manifest, "bgp_enable"),

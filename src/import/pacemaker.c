@@ -612,7 +612,7 @@ static void add_vips_for_unit(struct cib *cib, size_t unit)
             continue;
         }
         struct draft_vip vip = {
-            .name = UNIQUE_NAME(import, vips, address->name),
+            .name = draft_make_vip_name(import, address->name),
             .address = address->prefix,
             .dev = find_resource_interface(cib, address->element),
             .group = group,
