@@ -145,7 +145,8 @@ void ctdb_read_sources(struct import *import)
             break;
         case SOURCE_KEEPALIVED:
         case SOURCE_CIB:
-        case SOURCE_PACEMAKER_TEXT:
+        case SOURCE_PCS:
+        case SOURCE_CRM:
         case SOURCE_KUBE_VIP:
         case SOURCE_DOCUMENT:
         case SOURCE_UNKNOWN:

@@ -249,10 +249,51 @@ static void limit_tracked_interfaces(struct import *import, struct draft_vip *vi
     vip->n_track = n_kept;
 }
 
+static void remove_lowest_preference(struct draft_placement *placement)
+{
+    uint32_t *lowest = NULL;
+
+    FOR_ALL(preference, placement->prefer) {
+        if (*preference != 0 && (lowest == NULL || *preference < *lowest)) {
+            lowest = preference;
+        }
+    }
+    if (lowest != NULL) {
+        *lowest = 0;
+    }
+}
+
+/* A VIP or group can prefer at most PREFERS_MAX nodes, so this removes the lowest preferences beyond that. */
+static void limit_preferred_nodes(struct import *import, struct draft_placement *placement, struct place at)
+{
+    int n_preferred = 0;
+
+    FOR_ALL(preference, placement->prefer) {
+        if (*preference != 0) {
+            n_preferred++;
+        }
+    }
+    if (n_preferred > PREFERS_MAX) {
+        import_add_note(
+            import, IMPORT_WARNING, at, "prefer",
+            "%d nodes are ranked, but only the %d highest keep their order; the others come after them",
+            n_preferred, PREFERS_MAX);
+    }
+    for (; n_preferred > PREFERS_MAX; n_preferred--) {
+        remove_lowest_preference(placement);
+    }
+}
+
 void draft_enforce_limits(struct import *import)
 {
     FOR_FIRST(vip, import->draft.vips, import->draft.n_vips) {
         limit_tracked_interfaces(import, vip);
+        if (vip->group == DRAFT_NO_GROUP) {
+            limit_preferred_nodes(import, &vip->wish, vip->at);
+        }
+    }
+    FOR_FIRST(group, import->draft.groups, import->draft.n_groups) {
+        limit_preferred_nodes(import, &group->wish, group->at);
     }
     enforce_service_limits(import);
 }

@@ -8,8 +8,8 @@
  * import_get_document(), import_get_notes() and import_get_output_files(), and end with import_free().
  *
  * The kind of a file is detected from its content: keepalived.conf(5), CTDB's nodes and public_addresses,
- * Pacemaker's CIB, or kube-vip's manifest. Each kind has a reader that fills the draft (draft.h), from which
- * draft_write.c makes the document. See docs/design/import.md. */
+ * Pacemaker's configuration, or kube-vip's manifest. Each kind has a reader that fills the draft (draft.h),
+ * from which draft_write.c makes the document. See docs/design/import.md. */
 
 #include "base/base.h"
 

@@ -27,7 +27,8 @@ enum source_kind
     SOURCE_CTDB_NODES,
     SOURCE_CTDB_ADDRESSES,
     SOURCE_CIB,
-    SOURCE_PACEMAKER_TEXT, /* output of `pcs config` or `crm configure show`, which cannot be imported */
+    SOURCE_PCS, /* output of `pcs config` */
+    SOURCE_CRM, /* output of `crm configure show` */
     SOURCE_KUBE_VIP,
     SOURCE_DOCUMENT, /* a cluster document of vipd, which needs no import */
     SOURCE_UNKNOWN,
@@ -48,7 +49,8 @@ struct import
     struct arena arena;
     struct import_access access;
     unsigned n_included_files;
-    size_t expanded_bytes;       /* see keepalived_count_expanded_bytes() */
+    size_t expanded_bytes; /* see keepalived_count_expanded_bytes() */
+    size_t n_xml_elements;
     unsigned n_unknown_keywords; /* lines of keepalived.conf that begin with an unknown word */
     struct import_source *sources;
     size_t n_sources;

@@ -401,40 +401,6 @@ static void set_node_preferences(const struct unit_priorities *priorities, struc
     }
 }
 
-static void remove_lowest_preference(struct draft_placement *placement)
-{
-    uint32_t *lowest = NULL;
-
-    FOR_ALL(preference, placement->prefer) {
-        if (*preference != 0 && (lowest == NULL || *preference < *lowest)) {
-            lowest = preference;
-        }
-    }
-    if (lowest != NULL) {
-        *lowest = 0;
-    }
-}
-
-/* A VIP or group can prefer at most PREFERS_MAX nodes, so this removes the lowest preferences beyond that. */
-static void limit_preferred_nodes(const struct failover_unit *unit, struct draft_placement *placement)
-{
-    int n_preferred = 0;
-
-    FOR_ALL(preference, placement->prefer) {
-        if (*preference != 0) {
-            n_preferred++;
-        }
-    }
-    if (n_preferred > PREFERS_MAX) {
-        import_add_note(unit->import, IMPORT_NOTE, unit->first->instance->at, "priority",
-                        "%d nodes have one; the %d highest are preferences, the others come behind them",
-                        n_preferred, PREFERS_MAX);
-    }
-    for (; n_preferred > PREFERS_MAX; n_preferred--) {
-        remove_lowest_preference(placement);
-    }
-}
-
 static int64_t convert_preemption_to_failback(const struct node_priority *master)
 {
     if (master->nopreempt) {
@@ -460,7 +426,6 @@ void unit_convert_priorities(const struct failover_unit *unit, struct draft_plac
     }
     if (unit->has_preference) {
         set_node_preferences(&priorities, ret_placement);
-        limit_preferred_nodes(unit, ret_placement);
         ret_placement->failback_ms = convert_preemption_to_failback(&priorities.nodes[master]);
     }
 }

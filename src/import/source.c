@@ -29,8 +29,19 @@ const char *source_sanitize_path(struct import *import, const char *path)
     return text;
 }
 
-/* Converts line endings to "\n" and other control characters, except tabs, to blanks, in place. Bytes that
- * are not UTF-8 become '?' and cause only a warning, because they are nearly always in comments. */
+/* Returns the length of the terminal's colour sequence, such as ESC [32m, with which `text` begins, or 0. */
+static size_t measure_colour_sequence(const char *text)
+{
+    if (!string_has_prefix(text, "\033[")) {
+        return 0;
+    }
+    size_t len = 2 + strspn(text + 2, "0123456789;");
+    return text[len] == 'm' ? len + 1 : 0;
+}
+
+/* Converts line endings to "\n" and other control characters, except tabs, to blanks, and removes colours, in
+ * place. Bytes that are not UTF-8 become '?' and cause only a warning, because they are nearly always in
+ * comments. */
 static void normalize_file_content(struct import *import, const char *path, char *text)
 {
     char *out = text;
@@ -41,7 +52,9 @@ static void normalize_file_content(struct import *import, const char *path, char
         uint32_t code;
         size_t width = utf8_decode_char(text, &code);
 
-        if (code == '\r' || code == '\n') {
+        if (measure_colour_sequence(text) > 0) {
+            width = measure_colour_sequence(text);
+        } else if (code == '\r' || code == '\n') {
             if (code == '\r' && text[1] == '\n') {
                 width++;
             }
@@ -196,8 +209,12 @@ static enum source_kind detect_file_kind(const char *text)
 
         return is_cib ? SOURCE_CIB : SOURCE_UNKNOWN;
     }
-    if (any_line_begins_with(text, "Resources: Resource: primitive")) {
-        return SOURCE_PACEMAKER_TEXT;
+    if (any_line_begins_with(text, "Resources:") ||
+        (strstr(text, "Resource:") != NULL && strstr(text, "(class=") != NULL)) {
+        return SOURCE_PCS;
+    }
+    if (any_line_begins_with(text, "primitive")) {
+        return SOURCE_CRM;
     }
     if (any_line_begins_with(text, "global_defs vrrp_instance vrrp_sync_group vrrp_script vrrp_track_process "
                                    "virtual_server virtual_server_group static_ipaddress include includer "
@@ -222,7 +239,8 @@ bool import_recognizes_config(const char *text)
     case SOURCE_KEEPALIVED:
     case SOURCE_CTDB_NODES:
     case SOURCE_CTDB_ADDRESSES:
-    case SOURCE_PACEMAKER_TEXT:
+    case SOURCE_PCS:
+    case SOURCE_CRM:
     case SOURCE_KUBE_VIP:
         return true;
     case SOURCE_CIB:
@@ -246,17 +264,17 @@ static const char *explain_unimportable_file(const struct import_source *source)
     case SOURCE_DOCUMENT:
         return "this is a document of vipd, which needs no import: `vipctl diff -f FILE` shows what it would "
                "change, `vipctl apply -f FILE` changes it";
-    case SOURCE_PACEMAKER_TEXT:
-        return "this is what `pcs config` or `crm configure show` writes. Import what `cibadmin --query` "
-               "writes: `cibadmin --query > cib.xml`, then `vipctl import cib.xml`";
     case SOURCE_UNKNOWN:
         reason = "this is no configuration that is known here: neither keepalived.conf, nor CTDB's nodes or "
-                 "public_addresses, nor Pacemaker's CIB (`cibadmin --query`), nor kube-vip's manifest";
+                 "public_addresses, nor Pacemaker's (`cibadmin --query`, `pcs config`, `crm configure "
+                 "show`), nor kube-vip's manifest";
         break;
     case SOURCE_KEEPALIVED:
     case SOURCE_CTDB_NODES:
     case SOURCE_CTDB_ADDRESSES:
     case SOURCE_CIB:
+    case SOURCE_PCS:
+    case SOURCE_CRM:
     case SOURCE_KUBE_VIP:
         break;
     }

@@ -24,34 +24,55 @@ struct xml_reader
     int depth;
 };
 
+void xml_append_child(struct xml_element *parent, struct xml_element *child)
+{
+    child->parent = parent;
+    if (parent->last_child == NULL) {
+        parent->first_child = child;
+    } else {
+        parent->last_child->next = child;
+    }
+    parent->last_child = child;
+}
+
+struct xml_element *xml_add_element(struct import *import, struct xml_element *parent, const char *name,
+                                    int line)
+{
+    struct xml_element *element = arena_alloc(&import->arena, sizeof *element);
+
+    element->name = name;
+    element->line = line;
+    element->number = import->n_xml_elements++;
+    if (parent != NULL) {
+        xml_append_child(parent, element);
+    }
+    return element;
+}
+
+void xml_add_attribute(struct import *import, struct xml_element *element, const char *name,
+                       const char *value)
+{
+    APPEND(import, element->attributes, element->n_attribute_strings, name);
+    APPEND(import, element->attributes, element->n_attribute_strings, value);
+}
+
 static void open_element_at_start_tag(void *user, const char *name, const char **attributes)
 {
     struct xml_reader *reader = user;
     struct import *import = reader->import;
-    struct xml_element *element = arena_alloc(&import->arena, sizeof *element);
-    struct xml_element *parent = reader->open;
-    size_t n_strings = 0;
+    struct xml_element *element =
+        xml_add_element(import, reader->open, IMPORT_COPY(import, name, strlen(name)),
+                        (int)XML_GetCurrentLineNumber(reader->parser));
 
-    element->name = IMPORT_COPY(import, name, strlen(name));
-    element->line = (int)XML_GetCurrentLineNumber(reader->parser);
-    element->parent = parent;
-    for (const char **attribute = attributes; *attribute != NULL; attribute++) {
-        char *copy = IMPORT_COPY(import, *attribute, strlen(*attribute));
+    for (const char **attribute = attributes; *attribute != NULL; attribute += 2) {
+        char *value = IMPORT_COPY(import, attribute[1], strlen(attribute[1]));
 
         /* A character reference such as &#127; can produce a control character. */
-        utf8_replace_controls(copy, '?');
-        APPEND(import, element->attributes, n_strings, copy);
+        utf8_replace_controls(value, '?');
+        xml_add_attribute(import, element, IMPORT_COPY(import, attribute[0], strlen(attribute[0])), value);
     }
-    element->n_attribute_strings = (int)n_strings;
-
-    if (parent == NULL) {
+    if (reader->open == NULL) {
         reader->root = element;
-    } else if (parent->first_child == NULL) {
-        parent->first_child = element;
-        parent->last_child = element;
-    } else {
-        parent->last_child->next = element;
-        parent->last_child = element;
     }
     reader->open = element;
     reader->depth++;
@@ -90,12 +111,24 @@ struct xml_element *xml_parse_source(struct import *import, const struct import_
 
 const char *xml_find_attribute(const struct xml_element *element, const char *name)
 {
-    for (int i = 0; i < element->n_attribute_strings; i += 2) {
-        if (streq(element->attributes[i], name)) {
-            return element->attributes[i + 1];
+    for (size_t end = element->n_attribute_strings; end > 0; end -= 2) {
+        if (streq(element->attributes[end - 2], name)) {
+            return element->attributes[end - 1];
         }
     }
     return NULL;
+}
+
+const char *xml_get_attribute(const struct xml_element *element, const char *name)
+{
+    const char *value = xml_find_attribute(element, name);
+
+    return value != NULL ? value : "";
+}
+
+bool xml_has_tag(const struct xml_element *element, const char *tag)
+{
+    return element != NULL && streq(element->name, tag);
 }
 
 const struct xml_element *xml_next_element(const struct xml_element *top, const struct xml_element *after)

@@ -44,6 +44,15 @@ def format_ctdb_files(n):
     return ["".join(f"{format_address(i)}/16 eth0\n" for i in range(n))] * 2
 
 
+def format_crm_file(n):
+    lines = ["node 1: a", "node 2: b"]
+    for i in range(n):
+        lines.append(f"primitive ip{i} IPaddr2 params ip={format_address(i)} cidr_netmask=16")
+        lines.append(f"location l{i} ip{i} 100: a")
+        lines.append(f"colocation c{i} -inf: ip{i} ip{(i + 1) % n}")
+    return ["\n".join(lines) + "\n"]
+
+
 def run_import(folder, texts):
     """Imports one file for each node. Returns the exit code, the output, and the processor time in seconds."""
     for node, text in zip("ab", texts):
@@ -56,7 +65,7 @@ def run_import(folder, texts):
     return process.returncode, (folder / "output").read_text(), usage.ru_utime
 
 
-@pytest.mark.parametrize("format_files", [format_keepalived_files, format_ctdb_files])
+@pytest.mark.parametrize("format_files", [format_keepalived_files, format_ctdb_files, format_crm_file])
 def test_import_time_grows_linearly(tmp_path, format_files):
     seconds = {}
     for n in (SMALL, LARGE):

@@ -1,0 +1,537 @@
+/* Reads the nodes, the cluster's options and the resources of a CIB, and reports what vipd does differently.
+ */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buffer.h"
+#include "import/pacemaker.h"
+#include "table/zone.h"
+
+#define IPV4_BITS 32
+#define ID_SCOPE "" /* scope of the ids in cib.element_positions */
+#define PARAMETERS "instance_attributes"
+#define META_ATTRIBUTES "meta_attributes"
+#define CLUSTER_OPTIONS "cluster_property_set"
+
+/* The import reads these parameters of an address, or they concern only how the agent does its work. */
+#define HARMLESS_PARAMETERS                                                                                  \
+    "ip ipv6addr nic cidr_netmask netmask broadcast arp_interval arp_count arp_count_refresh arp_bg "        \
+    "arp_sender "                                                                                            \
+    "ARP_INTERVAL_MS ARP_REPEAT ARP_BACKGROUND send_arp_opts flush_routes run_arping nodad monitor_retries"
+
+/* ------------------------------------------------------------------ values */
+
+int cib_parse_score(const char *text)
+{
+    bool is_negative = text[0] == '-';
+    long magnitude = SCORE_INFINITY;
+
+    if (text[0] == '-' || text[0] == '+') {
+        text++;
+    }
+    if (strncasecmp(text, "inf", strlen("inf")) != 0 && strcasecmp(text, "mandatory") != 0) {
+        magnitude = strtol(text, NULL, 10);
+    }
+    if (magnitude < 0) {
+        return 0;
+    }
+    magnitude = MIN(magnitude, SCORE_INFINITY);
+    return (int)(is_negative ? -magnitude : magnitude);
+}
+
+bool cib_is_false(const char *text)
+{
+    static const char *const WORDS[] = {"false", "no", "n", "off", "0"};
+
+    FOR_ALL(word, WORDS) {
+        if (strcasecmp(text, *word) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_switched_on(const char *text)
+{
+    return text[0] != '\0' && !cib_is_false(text);
+}
+
+struct place cib_locate_element(const struct cib *cib, const struct xml_element *element)
+{
+    return (struct place){cib->file, element->line};
+}
+
+/* ------------------------------------------------------------------ name-value pairs */
+
+static const struct xml_element *find_indexed_element(const struct cib *cib, const char *scope,
+                                                      const char *name)
+{
+    size_t position = name_index_find(&cib->element_positions, scope, name);
+
+    return position != NAME_INDEX_NONE ? cib->elements[position] : NULL;
+}
+
+static void index_element(struct cib *cib, const char *scope, const char *name,
+                          const struct xml_element *element)
+{
+    name_index_set(&cib->import->arena, &cib->element_positions, scope, name, cib->n_elements);
+    APPEND(cib->import, cib->elements, cib->n_elements, element);
+}
+
+const struct xml_element *cib_find_element(const struct cib *cib, const char *id)
+{
+    return find_indexed_element(cib, ID_SCOPE, id);
+}
+
+/* Returns the element that `element` refers to by its id-ref, or else `element` itself. */
+static const struct xml_element *resolve_reference(const struct cib *cib, const struct xml_element *element)
+{
+    const struct xml_element *target = cib_find_element(cib, xml_get_attribute(element, "id-ref"));
+
+    return target != NULL ? target : element;
+}
+
+/* Returns the first element in a set of attributes. Before Pacemaker 1.0, another element enclosed them. */
+static const struct xml_element *find_first_pair(const struct xml_element *set)
+{
+    for (const struct xml_element *child = set->first_child; child != NULL; child = child->next) {
+        if (xml_has_tag(child, "attributes")) {
+            return child->first_child;
+        }
+    }
+    return set->first_child;
+}
+
+static bool set_has_rule(const struct xml_element *set)
+{
+    for (const struct xml_element *child = set->first_child; child != NULL; child = child->next) {
+        if (xml_has_tag(child, "rule")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Indexes the pairs of a set under the set's owner. Of two pairs with one name, Pacemaker uses the one in the
+ * set with the higher score, or else the first. A set that depends on a rule is skipped. */
+static void index_attribute_set(struct cib *cib, const struct xml_element *set)
+{
+    const struct xml_element *definition = resolve_reference(cib, set);
+    const char *scope = IMPORT_PRINT(cib->import, "%zu %s", set->parent->number, set->name);
+    int score = cib_parse_score(xml_get_attribute(definition, "score"));
+
+    if (set_has_rule(definition)) {
+        return;
+    }
+    for (const struct xml_element *child = find_first_pair(definition); child != NULL; child = child->next) {
+        const struct xml_element *pair = resolve_reference(cib, child);
+        const char *name = xml_find_attribute(child, "name");
+
+        if (name == NULL) {
+            name = xml_get_attribute(pair, "name");
+        }
+        const struct xml_element *earlier = find_indexed_element(cib, scope, name);
+        if (earlier == NULL || score > cib_parse_score(xml_get_attribute(earlier->parent, "score"))) {
+            index_element(cib, scope, name, pair);
+        }
+    }
+}
+
+static void index_tree(struct cib *cib)
+{
+    const struct xml_element *root = cib->root;
+
+    for (const struct xml_element *element = root; element != NULL;
+         element = xml_next_element(root, element)) {
+        const char *id = xml_get_attribute(element, "id");
+
+        if (id[0] != '\0' &&
+            word_list_contains("tag rule nvpair " PARAMETERS " " META_ATTRIBUTES, element->name)) {
+            index_element(cib, ID_SCOPE, id, element);
+        }
+        if (xml_has_tag(element, "crm_config") || xml_has_tag(element, "rsc_defaults")) {
+            index_element(cib, "section", element->name, element);
+        }
+    }
+    for (const struct xml_element *element = xml_next_element(root, NULL); element != NULL;
+         element = xml_next_element(root, element)) {
+        if (word_list_contains(PARAMETERS " " META_ATTRIBUTES " " CLUSTER_OPTIONS, element->name)) {
+            index_attribute_set(cib, element);
+        }
+    }
+}
+
+/* Returns the nvpair element that `owner` has in its sets with the tag `set_tag`, or NULL. `owner` may be
+ * NULL. */
+static const struct xml_element *find_pair(const struct cib *cib, const struct xml_element *owner,
+                                           const char *set_tag, const char *name)
+{
+    if (owner == NULL) {
+        return NULL;
+    }
+    return find_indexed_element(cib, FORMAT_TEMP("%zu %s", owner->number, set_tag), name);
+}
+
+static const char *get_pair_value(const struct xml_element *pair)
+{
+    return pair != NULL ? xml_get_attribute(pair, "value") : "";
+}
+
+static const struct xml_element *find_cluster_option(const struct cib *cib, const char *name)
+{
+    return find_pair(cib, find_indexed_element(cib, "section", "crm_config"), CLUSTER_OPTIONS, name);
+}
+
+struct cib_resource *cib_find_resource(const struct cib *cib, const char *id)
+{
+    size_t position = name_index_find(&cib->resource_positions, "", id);
+
+    return position != NAME_INDEX_NONE ? &cib->resources[position] : NULL;
+}
+
+/* Returns the element of a resource's template, or NULL if the resource has none. */
+static const struct xml_element *find_template(const struct cib *cib, const struct cib_resource *resource)
+{
+    const char *id = xml_find_attribute(resource->element, "template");
+    const struct cib_resource *template = id != NULL ? cib_find_resource(cib, id) : NULL;
+
+    return template != NULL ? template->element : NULL;
+}
+
+static const struct xml_element *find_resource_pair(const struct cib *cib,
+                                                    const struct cib_resource *resource, const char *set_tag,
+                                                    const char *name)
+{
+    const struct xml_element *pair = find_pair(cib, resource->element, set_tag, name);
+
+    if (pair != NULL) {
+        return pair;
+    }
+    return find_pair(cib, find_template(cib, resource), set_tag, name);
+}
+
+const char *cib_get_agent_type(const struct cib *cib, const struct cib_resource *resource)
+{
+    const struct xml_element *template = find_template(cib, resource);
+
+    return xml_get_attribute(template != NULL ? template : resource->element, "type");
+}
+
+const char *cib_get_parameter(const struct cib *cib, const struct cib_resource *resource, const char *name)
+{
+    const struct xml_element *pair = find_resource_pair(cib, resource, PARAMETERS, name);
+
+    if (pair == NULL && resource->parent != NAME_INDEX_NONE) {
+        return cib_get_parameter(cib, &cib->resources[resource->parent], name);
+    }
+    return get_pair_value(pair);
+}
+
+const char *cib_get_meta_attribute(const struct cib *cib, const struct cib_resource *resource,
+                                   const char *name)
+{
+    const struct xml_element *pair = find_resource_pair(cib, resource, META_ATTRIBUTES, name);
+
+    if (pair == NULL && resource->parent != NAME_INDEX_NONE) {
+        return cib_get_meta_attribute(cib, &cib->resources[resource->parent], name);
+    }
+    if (pair == NULL) {
+        pair = find_pair(cib, find_indexed_element(cib, "section", "rsc_defaults"), META_ATTRIBUTES, name);
+    }
+    if (pair == NULL) {
+        /* Before Pacemaker 2.0, defaults were cluster options, such as default-resource-stickiness. */
+        pair = find_cluster_option(cib, FORMAT_TEMP("default-%s", name));
+    }
+    return get_pair_value(pair);
+}
+
+/* Reports the sets of attributes of `owner` that depend on a rule. `owner` may be NULL. */
+static void report_conditional_sets(const struct cib *cib, const struct xml_element *owner)
+{
+    if (owner == NULL) {
+        return;
+    }
+    for (const struct xml_element *set = owner->first_child; set != NULL; set = set->next) {
+        if (set_has_rule(resolve_reference(cib, set))) {
+            import_add_note(
+                cib->import, IMPORT_LOST, cib_locate_element(cib, set), "rule",
+                "these attributes depend on a rule, and a VIP is the same on all nodes at all times");
+        }
+    }
+}
+
+/* ------------------------------------------------------------------ addresses */
+
+/* Parses a prefix length of at most `max_bits`, or a netmask such as 255.255.255.0.
+ * Returns false if the text is neither. */
+static bool parse_prefix_length(const char *text, uint8_t max_bits, uint8_t *ret_len)
+{
+    char *end;
+    unsigned long len = strtoul(text, &end, 10);
+    bool is_number = end != text && *end == '\0';
+    struct addr mask;
+
+    if (is_number && len <= max_bits) {
+        *ret_len = (uint8_t)len;
+        return true;
+    }
+    if (addr_parse(text, &mask) != 0 || mask.family != 4) {
+        return false;
+    }
+    for (len = 0; len < IPV4_BITS; len++) {
+        if (!has_bit(mask.bytes[len / 8], (int)(7 - len % 8))) {
+            break;
+        }
+    }
+    *ret_len = (uint8_t)len;
+    return true;
+}
+
+static void report_unsupported_parameters(const struct cib *cib, const struct xml_element *owner)
+{
+    if (owner == NULL) {
+        return;
+    }
+    report_conditional_sets(cib, owner);
+    for (const struct xml_element *set = owner->first_child; set != NULL; set = set->next) {
+        if (!xml_has_tag(set, PARAMETERS)) {
+            continue;
+        }
+        for (const struct xml_element *pair = find_first_pair(set); pair != NULL; pair = pair->next) {
+            const char *name = xml_get_attribute(pair, "name");
+            const char *advice = "a VIP has no such attribute";
+
+            if (word_list_contains(HARMLESS_PARAMETERS, name) || !is_switched_on(get_pair_value(pair))) {
+                continue;
+            }
+            if (streq(name, "iflabel")) {
+                advice =
+                    "VIPs have no label: programs find the address by itself (`ip address show to ADDRESS`)";
+            } else if (streq(name, "lvs_support")) {
+                advice = "the address is not put on `lo` of the other nodes: a service of the VIP (`vipctl "
+                         "service`) does not need that";
+            }
+            import_add_note(cib->import, IMPORT_LOST, cib_locate_element(cib, pair), name, "%s", advice);
+        }
+    }
+}
+
+/* Returns the interface in the parameter `nic` of an address, or NULL if it names no valid one. */
+static const char *read_address_interface(const struct cib *cib, const struct cib_resource *address)
+{
+    const char *nic = cib_get_parameter(cib, address, "nic");
+    const char *dev = IMPORT_COPY(cib->import, nic, strcspn(nic, ":"));
+    struct place at = cib_locate_element(cib, address->element);
+
+    if (nic[0] == '\0') {
+        return NULL;
+    }
+    if (dev[0] == '\0' || strlen(dev) >= DEV_SIZE || streq(dev, "lo")) {
+        import_add_note(
+            cib->import, IMPORT_WARNING, at, address->name,
+            "a VIP cannot be on '%.40s': each node takes the interface whose subnet contains the address",
+            nic);
+        return NULL;
+    }
+    if (!streq(dev, nic)) {
+        import_add_note(cib->import, IMPORT_LOST, at, address->name,
+                        "VIPs have no label such as %.40s: the address is on %s", nic, dev);
+    }
+    return dev;
+}
+
+/* Sets the prefix length of an address from its netmask parameter. */
+static void read_address_netmask(const struct cib *cib, struct cib_resource *address, bool has_length)
+{
+    struct place at = cib_locate_element(cib, address->element);
+    const char *netmask = cib_get_parameter(cib, address, "cidr_netmask");
+    struct prefix *prefix = &address->prefix;
+
+    if (netmask[0] == '\0') {
+        netmask = cib_get_parameter(cib, address, "netmask");
+    }
+    if (netmask[0] == '\0' && !has_length) {
+        import_add_note(cib->import, IMPORT_WARNING, at, address->name,
+                        "without cidr_netmask, Pacemaker uses the prefix length of the interface; the VIP "
+                        "has /%u until you write another one",
+                        prefix->len);
+    } else if (netmask[0] != '\0' && !parse_prefix_length(netmask, addr_bits(&prefix->addr), &prefix->len)) {
+        import_add_note(cib->import, IMPORT_WARNING, at, address->name,
+                        "'%s' is no length of a subnet: /%u is taken", netmask, prefix->len);
+    }
+}
+
+/* Reads an IPaddr2, IPaddr or IPv6addr resource. Returns false, after a note, if it cannot become a VIP. */
+static bool read_address_resource(const struct cib *cib, struct cib_resource *address)
+{
+    struct import *import = cib->import;
+    struct place at = cib_locate_element(cib, address->element);
+    const char *ip = cib_get_parameter(cib, address, "ip");
+    bool has_length;
+
+    if (ip[0] == '\0') {
+        ip = cib_get_parameter(cib, address, "ipv6addr");
+    }
+    report_unsupported_parameters(cib, address->element);
+    report_unsupported_parameters(cib, find_template(cib, address));
+    if (prefix_parse(ip, &address->prefix, &has_length) < 0) {
+        import_add_note(import, IMPORT_LOST, at, address->name, "'%s' is no address", ip);
+        return false;
+    }
+    read_address_netmask(cib, address, has_length);
+    address->dev = read_address_interface(cib, address);
+    if (zone_is_valid_link_local_vip(&address->prefix) && address->dev != NULL) {
+        address->prefix.addr = addr_with_zone(&address->prefix.addr, zone_of_interface(address->dev));
+    } else if (!prefix_is_host(&address->prefix)) {
+        import_add_note(import, IMPORT_LOST, at, address->name,
+                        "%s cannot be a VIP: it is a network, broadcast, multicast or loopback address, or a "
+                        "link-local one without `nic`",
+                        ip);
+        return false;
+    }
+    const char *scope = IMPORT_PRINT(import, "address in zone %u", addr_zone(&address->prefix.addr));
+    if (!name_index_add(&import->arena, &import->seen, scope, ADDR_TEXT(&address->prefix.addr), 0)) {
+        import_add_note(import, IMPORT_LOST, at, address->name,
+                        "an earlier resource has the address %s, and becomes the VIP", ip);
+        return false;
+    }
+    if (cib_is_false(cib_get_meta_attribute(cib, address, "is-managed")) ||
+        is_switched_on(cib_get_meta_attribute(cib, address, "maintenance"))) {
+        import_add_note(import, IMPORT_WARNING, at, address->name,
+                        "Pacemaker does not manage this resource now, but vipd will place and move the VIP");
+    }
+    return true;
+}
+
+static void read_primitive(struct cib *cib, struct cib_resource *resource)
+{
+    const char *type = cib_get_agent_type(cib, resource);
+    struct place at = cib_locate_element(cib, resource->element);
+    bool has_address_agent = word_list_contains("IPaddr2 IPaddr IPv6addr", type);
+
+    if (!has_address_agent && !streq(type, "IPsrcaddr")) {
+        import_add_note(cib->import, IMPORT_LOST, at, resource->name,
+                        "%s stays with Pacemaker, or systemd starts it on every node; a check that the "
+                        "VIP requires takes it away where the service is not well",
+                        type);
+        return;
+    }
+    if (resource->is_multiple) {
+        import_add_note(cib->import, IMPORT_LOST, at, resource->name,
+                        "an address that several nodes have at a time (clusterip_hash) cannot be a VIP");
+        return;
+    }
+    if (!has_address_agent || !read_address_resource(cib, resource)) {
+        return;
+    }
+    resource->is_address = true;
+    resource->has_address = true;
+    if (resource->parent != NAME_INDEX_NONE) {
+        cib->resources[resource->parent].has_address = true;
+    }
+}
+
+/* ------------------------------------------------------------------ the whole tree */
+
+/* Adds the resources among the descendants of `container` to cib->resources. */
+static void collect_resources(struct cib *cib, const struct xml_element *container, size_t parent)
+{
+    for (const struct xml_element *element = container->first_child; element != NULL;
+         element = element->next) {
+        if (!word_list_contains("primitive template group clone master bundle", element->name)) {
+            collect_resources(cib, element, parent);
+            continue;
+        }
+        size_t index = cib->n_resources;
+        struct cib_resource resource = {
+            .element = element,
+            .name = xml_get_attribute(element, "id"),
+            .parent = parent,
+            .is_multiple = word_list_contains("clone master bundle", element->name) ||
+                           (parent != NAME_INDEX_NONE && cib->resources[parent].is_multiple),
+        };
+        name_index_add(&cib->import->arena, &cib->resource_positions, "", resource.name, index);
+        APPEND(cib->import, cib->resources, cib->n_resources, resource);
+        collect_resources(cib, element, index);
+        cib->resources[index].end = cib->n_resources;
+    }
+}
+
+static void read_node(struct cib *cib, const struct xml_element *node)
+{
+    struct import *import = cib->import;
+    const char *uname = xml_get_attribute(node, "uname");
+    struct place at = cib_locate_element(cib, node);
+
+    if (uname[0] == '\0') {
+        return;
+    }
+    const char *name = draft_sanitize_name(import, uname);
+    cib->lists_nodes = true;
+    draft_find_or_add_node(import, name, true, at);
+    if (is_switched_on(get_pair_value(find_pair(cib, node, PARAMETERS, "standby")))) {
+        import_add_note(import, IMPORT_WARNING, at, "standby",
+                        "the document lets node %s hold VIPs: run `vipctl drain %s` before you apply it",
+                        name, name);
+    }
+}
+
+static void read_cluster_options(struct cib *cib)
+{
+    static const struct
+    {
+        const char *name;
+        const char *harmless_values;
+        const char *difference;
+    } OPTIONS[] = {
+        {"no-quorum-policy", "stop suicide fence demote",
+         "a node without a majority releases its VIPs; docs/two-machines.md describes the choices for a "
+         "pair"},
+        {"maintenance-mode", "", "Pacemaker manages no resource now, but vipd will place and move the VIPs"},
+        {"stop-all-resources", "", "Pacemaker runs no resource now, but the VIPs are enabled"},
+        {"placement-strategy", "default",
+         "vipd knows no capacities of nodes: it evens out the number of VIPs"},
+        {"node-health-strategy", "none", "vipd reads no health attributes: add a check with `scope: node`"},
+    };
+
+    FOR_ALL(option, OPTIONS) {
+        const struct xml_element *pair = find_cluster_option(cib, option->name);
+        const char *value = get_pair_value(pair);
+
+        if (is_switched_on(value) && !word_list_contains(option->harmless_values, value)) {
+            import_add_note(cib->import, IMPORT_WARNING, cib_locate_element(cib, pair), option->name, "%s",
+                            option->difference);
+        }
+    }
+    cib->is_opt_in = cib_is_false(get_pair_value(find_cluster_option(cib, "symmetric-cluster")));
+    report_conditional_sets(cib, find_indexed_element(cib, "section", "crm_config"));
+    report_conditional_sets(cib, find_indexed_element(cib, "section", "rsc_defaults"));
+}
+
+void cib_read_resources(struct cib *cib)
+{
+    /* The file may consist of a single resource, so the search begins above the root. */
+    const struct xml_element document = {.first_child = (struct xml_element *)cib->root};
+
+    index_tree(cib);
+    collect_resources(cib, &document, NAME_INDEX_NONE);
+    read_cluster_options(cib);
+    for (const struct xml_element *element = cib->root; element != NULL;
+         element = xml_next_element(cib->root, element)) {
+        if (xml_has_tag(element, "node") && xml_has_tag(element->parent, "nodes")) {
+            read_node(cib, element);
+        } else if (string_has_prefix(element->name, "rsc_") && xml_has_tag(element->parent, "constraints")) {
+            APPEND(cib->import, cib->constraints, cib->n_constraints, element);
+        }
+    }
+    for (size_t i = 0; i < cib->n_resources; i++) {
+        struct cib_resource *resource = &cib->resources[i];
+
+        if (xml_has_tag(resource->element, "primitive")) {
+            read_primitive(cib, resource);
+        } else if (xml_has_tag(resource->element, "group")) {
+            report_conditional_sets(cib, resource->element);
+        }
+    }
+}
