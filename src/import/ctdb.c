@@ -63,6 +63,7 @@ static bool is_single_interface_name(const char *word)
 /* Adds the VIP for one line of public_addresses. `node` is DRAFT_NO_NODE if the file applies to all nodes. */
 static void add_public_address(struct import *import, const struct ctdb_line *line, int node)
 {
+    const char *dev = is_single_interface_name(line->interfaces) ? line->interfaces : NULL;
     uint64_t nodes = node >= 0 ? 1ull << node : 0;
     struct prefix prefix;
     bool has_length;
@@ -82,8 +83,11 @@ static void add_public_address(struct import *import, const struct ctdb_line *li
         if ((existing->nodes & nodes) != 0 || nodes == 0) {
             import_add_note(import, IMPORT_WARNING, line->at, line->address,
                             "this address is there twice: the first one counts");
+            return;
         }
-        existing->nodes |= nodes;
+        draft_add_node_to_vip(
+            import, existing,
+            &(struct draft_vip){.address = prefix, .dev = dev, .nodes = nodes, .at = line->at});
         return;
     }
     if (strchr(line->interfaces, ',') != NULL) {
@@ -94,7 +98,7 @@ static void add_public_address(struct import *import, const struct ctdb_line *li
     struct draft_vip vip = {
         .name = draft_make_vip_name(import, IMPORT_PRINT(import, "ip-%s", ADDR_TEXT(&prefix.addr))),
         .address = prefix,
-        .dev = is_single_interface_name(line->interfaces) ? line->interfaces : NULL,
+        .dev = dev,
         .group = DRAFT_NO_GROUP,
         .nodes = nodes,
         .wish.failback_ms = DRAFT_FAILBACK_UNSET,
@@ -113,6 +117,12 @@ static void read_public_addresses_file(struct import *import, const struct impor
     int node = DRAFT_NO_NODE;
 
     import->draft.origin = "CTDB";
+    if (name_index_add(&import->arena, &import->seen, "note", "CTDB", 0)) {
+        import_add_note(import, IMPORT_NOTE, line.at, "",
+                        "CTDB takes addresses from a node whose event scripts fail, and spreads them again "
+                        "when a node returns. For the same, add a check with `scope: node`, and run `vipctl "
+                        "settings set rebalance=auto`");
+    }
     if (source->node != NULL) {
         node = draft_find_or_add_node(import, source->node, true, line.at);
     } else if (!is_only_file) {

@@ -155,6 +155,22 @@ struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *v
     return &draft->vips[draft->n_vips - 1];
 }
 
+void draft_add_node_to_vip(struct import *import, struct draft_vip *vip, const struct draft_vip *other)
+{
+    vip->nodes |= other->nodes;
+    if (other->address.len != vip->address.len) {
+        import_add_note(import, IMPORT_WARNING, other->at, vip->name,
+                        "a VIP has one prefix length on all nodes: /%u of %s counts", vip->address.len,
+                        vip->at.file);
+    }
+    if (vip->dev != NULL && (other->dev == NULL || !streq(vip->dev, other->dev))) {
+        vip->dev = NULL;
+        import_add_note(import, IMPORT_NOTE, other->at, vip->name,
+                        "the nodes have different interfaces for this address: the document names none, and "
+                        "each node takes the interface whose subnet contains the address");
+    }
+}
+
 struct draft_vip *draft_find_vip(const struct draft *draft, const struct addr *addr)
 {
     size_t position =

@@ -35,14 +35,6 @@ struct draft_node
     struct place at;
 };
 
-/* The kind of keepalived definition that a health check was made from. */
-enum draft_check_origin
-{
-    DRAFT_ORIGIN_OTHER = 0,
-    DRAFT_ORIGIN_VRRP_SCRIPT,
-    DRAFT_ORIGIN_VRRP_TRACK_PROCESS,
-};
-
 struct draft_check
 {
     const char *name;
@@ -54,8 +46,6 @@ struct draft_check
     unsigned rise;
     unsigned weight;
     struct place at;
-    const char *origin_name; /* name of the check in the imported configuration */
-    enum draft_check_origin origin_kind;
 };
 
 /* The placement attributes that both VIPs and groups have. */
@@ -91,6 +81,7 @@ struct draft_vip
     struct draft_placement wish; /* placement attributes; used only if the VIP has no group */
     const char *after_take;      /* program of the user hook `after-take`, or NULL */
     const char *after_release;   /* program of the user hook `after-release`, or NULL */
+    uint32_t hook_timeout_ms;    /* timeout of both user hooks */
     const char **track;          /* other interfaces that must be up on the node that holds the VIP */
     size_t n_track;
     struct draft_route_list routes;
@@ -203,6 +194,10 @@ void draft_add_peer(struct import *import, const struct addr *addr);
 /* Adds a copy of `vip` to the draft. Returns the copy, which is valid until the next VIP is added, or NULL
  * after an error note if there are too many VIPs. */
 struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *vip);
+
+/* Lets the nodes of `other`, which is the same address in another file, hold `vip`. Reports the attributes in
+ * which the two differ. */
+void draft_add_node_to_vip(struct import *import, struct draft_vip *vip, const struct draft_vip *other);
 
 /* Returns the draft's VIP that has this address, or NULL if there is none. */
 struct draft_vip *draft_find_vip(const struct draft *draft, const struct addr *addr);

@@ -214,6 +214,16 @@ static const char *format_node_list(struct import *import, uint64_t nodes)
     return format_string_list(import, names, n);
 }
 
+/* Returns one user hook as a YAML map, or NULL if `program` is NULL. */
+static const char *format_hook(struct import *import, const char *program, uint32_t timeout_ms)
+{
+    if (program == NULL) {
+        return NULL;
+    }
+    return IMPORT_PRINT(import, "{run: %s, timeout: %s}", draft_format_yaml_scalar(import, program),
+                        format_duration(import, timeout_ms));
+}
+
 /* Returns the user hooks of a VIP as a YAML map, or NULL if it has none. */
 static const char *format_vip_hooks(struct import *import, const struct draft_vip *vip)
 {
@@ -223,8 +233,8 @@ static const char *format_vip_hooks(struct import *import, const struct draft_vi
         return NULL;
     }
     text_append_format(&map, "{");
-    add_attribute(&map, "after-take", vip->after_take);
-    add_attribute(&map, "after-release", vip->after_release);
+    add_attribute(&map, "after-take", format_hook(import, vip->after_take, vip->hook_timeout_ms));
+    add_attribute(&map, "after-release", format_hook(import, vip->after_release, vip->hook_timeout_ms));
     text_append_format(&map, "}");
     return text_get_string(&map);
 }

@@ -108,7 +108,7 @@ void draft_write_node_files(struct import *import)
                         "the nodes' own addresses are not in these files (unicast_src_ip would say them): "
                         "fill in ADDRESS, the one that the other nodes reach");
     }
-    if (draft->n_nodes + (int)draft->n_peers <= 2) {
+    if (draft->n_nodes + (int)draft->n_peers <= 2 && !import->has_pair_note) {
         import_add_note(import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "--nodes",
                         "a cluster needs three nodes, or two and a witness, to survive the loss of one: add "
                         "it to `peers` of every file");

@@ -58,6 +58,7 @@ struct import
     size_t n_notes;
     bool failed;           /* A note of severity IMPORT_ERROR was added. */
     bool has_scripts_note; /* The general advice on keepalived's check scripts was added to the notes. */
+    bool has_pair_note;    /* A note has proposed an arbiter for two machines. */
     struct draft draft;
     struct text document;
     struct import_output_file *products;

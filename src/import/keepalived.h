@@ -91,9 +91,17 @@ unsigned statement_parse_number(struct import *import, const struct ka_statement
 uint32_t statement_parse_duration_ms(struct import *import, const struct ka_statement *statement,
                                      uint32_t fallback_ms);
 
-/* Extracts the shell command from a statement such as `script "/path/x arg" root`. Returns the text between
- * the quotes, or everything after the keyword if the command is not quoted. */
+/* ------------------------------------------------------------------ keepalived_command.c */
+
+/* Reads the command of a statement such as `notify "/path/x arg" root`, and warns if keepalived's versions
+ * run it differently. Returns a line with which a shell runs the command. */
 const char *statement_parse_command(struct import *import, const struct ka_statement *statement);
+
+/* Returns the word after the command of such a statement, which names a user, or NULL if there is none. */
+const char *statement_parse_command_user(struct import *import, const struct ka_statement *statement);
+
+/* Returns whether a command begins with a word that only a shell can execute, such as "exit" or "A=1". */
+bool command_is_shell_builtin(struct import *import, const char *command);
 
 /* ------------------------------------------------------------------ keywords */
 

@@ -95,7 +95,7 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
         statement_parse_duration_ms(import, timeout, is_misc ? loop_ms : CONNECT_TIMEOUT_DEFAULT_MS);
     unsigned retries = statement_parse_number(import, retry, 0, RETRIES_MAX, is_misc ? 0 : 1);
 
-    check->timeout_ms = timeout_ms > 0 && timeout_ms < loop_ms ? timeout_ms : loop_ms;
+    check->timeout_ms = timeout_ms > 0 ? timeout_ms : loop_ms;
     check->fall = 1 + retries;
 
     /*
@@ -107,7 +107,15 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
     if (check->every_ms > 1000) {
         check->every_ms -= check->every_ms % INTERVAL_STEP_MS;
     }
-    check->every_ms = MAX(check->every_ms, check->timeout_ms);
+    if (check->timeout_ms <= check->every_ms) {
+        return;
+    }
+    check->fall = check_scale_run_count(check->fall, check->every_ms, check->timeout_ms);
+    check->every_ms = check->timeout_ms;
+    NOTE_STATEMENT(import, IMPORT_WARNING, checker,
+                   "a check's interval is at least its timeout, so this one runs every %u ms, with `fall: "
+                   "%u`: lower the timeout to notice a dead server sooner",
+                   check->every_ms, check->fall);
 }
 
 /*
@@ -268,6 +276,9 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
         }
     }
     if (first == NULL) {
+        import_add_note(import, IMPORT_NOTE, service->at, "virtual_server",
+                        "none of its servers has a checker that is converted, so the service has the default "
+                        "check: it avoids a backend whose port does not answer");
         return;
     }
     for (size_t i = 0; i < service->n_backends; i++) {

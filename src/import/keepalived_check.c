@@ -1,7 +1,12 @@
 /*
  * Converts each vrrp_script and vrrp_track_process that keepalived tracks to a vipd health check. A
  * definition that is tracked with several different weights becomes one check for each weight.
+ *
+ * A check is the same on all nodes. If the nodes run different commands, or only some of them track the
+ * definition, the check is a program that branches on $VIPD_NODE.
  */
+
+#include <string.h>
 
 #include "import/keepalived_unit.h"
 
@@ -9,175 +14,268 @@
  * when a process exits, and polling once a second detects that nearly as well. */
 #define DEFAULT_INTERVAL_MS 1000
 
-/* Returns the `rise` or `fall` of a vrrp_script, limited to vipd's maximum. The default is 1. */
-static unsigned read_rise_or_fall(struct import *import, const struct ka_statement *definition,
-                                  const char *keyword)
+/* What the nodes of a failover unit test for one tracked name. */
+struct merged_test
 {
-    unsigned count =
-        statement_parse_number(import, statement_find_last(definition, keyword), 1, INT32_MAX, 1);
+    const struct ka_config *config;        /* first node that performs a test, or NULL if none does */
+    const struct ka_statement *definition; /* that node's definition */
+    const char *command;                   /* shell code for all nodes */
+    bool differs_by_node;
+};
 
-    return MIN(count, TARGET_COUNT_MAX);
+static bool is_vrrp_script(const struct ka_statement *definition)
+{
+    return streq(definition->words[0], "vrrp_script");
 }
 
-/*
- * Compares a tracked script with the vrrp_script of the same name on every node. Returns `command` if all
- * nodes run the same command, and otherwise shell code that branches on $VIPD_NODE. Other differences
- * between the nodes are only reported in a note, because a vipd check has the same attributes on all nodes.
- */
-static const char *merge_script_commands(const struct failover_unit *unit,
-                                         const struct ka_config *first_config,
-                                         const struct ka_tracked *tracked, const char *command)
+/* Returns the statement of a definition that names its script or its process, or NULL if it has none. */
+static const struct ka_statement *find_test_statement(const struct ka_statement *definition)
 {
-    struct import *import = unit->import;
-    const struct draft_node *nodes = import->draft.nodes;
-    struct text cases = {.arena = &import->arena};
-    const struct ka_config *config = NULL;
-    bool commands_differ = false;
+    const struct ka_statement *test =
+        statement_find_last(definition, is_vrrp_script(definition) ? "script" : "process");
 
-    FOR_MEMBERS(unit, member) {
-        /* The VRRP instances of one node are consecutive in unit->members, so this visits each node once. */
-        if (member->config == config) {
-            continue;
-        }
-        config = member->config;
-        const struct ka_statement *definition =
-            statement_find_named(config->root, tracked->definition->words[0], tracked->name);
-        if (definition == NULL) {
-            continue;
-        }
-        FOR_LINES(line, definition) {
-            const char *keyword = line->words[0];
+    return test != NULL && test->n_words > 1 ? test : NULL;
+}
 
-            if (streq(keyword, "script")) {
-                const char *node_command = statement_parse_command(import, line);
+static const char *get_process_name(struct import *import, const struct ka_statement *process)
+{
+    return IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, path_skip_directory(process->words[1]));
+}
 
-                if (!streq(command, node_command)) {
-                    commands_differ = true;
-                }
-                text_append_format(&cases, "%s) %s\n;;\n", nodes[config->node].name, node_command);
-            } else if (!streq(keyword, "weight") && !streq(statement_get_value(tracked->definition, keyword),
-                                                           statement_get_word(line, 1))) {
-                NOTE_STATEMENT(import, IMPORT_LOST, line,
-                               "node %s has another one, which counts: a check is the same on all nodes",
-                               nodes[first_config->node].name);
-            }
+/* Returns the shell command that performs the test of a definition, or NULL, after a note, if there is none.
+ */
+static const char *read_test_command(struct import *import, const struct ka_statement *definition)
+{
+    const struct ka_statement *test = find_test_statement(definition);
+    const char *command;
+
+    if (test == NULL) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, definition, "%s has no %s, so it is left out",
+                       statement_get_word(definition, 1), is_vrrp_script(definition) ? "script" : "process");
+        return NULL;
+    }
+    if (is_vrrp_script(definition)) {
+        command = statement_parse_command(import, test);
+    } else {
+        command = script_format_process_test(import, get_process_name(import, test));
+        if (test->n_words > 2) {
+            NOTE_STATEMENT(import, IMPORT_LOST, test,
+                           "the arguments are not looked at: any process '%s' will do",
+                           get_process_name(import, test));
         }
     }
-    if (commands_differ) {
-        return IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get_string(&cases));
+    if (script_tests_keepalived(import, command)) {
+        NOTE_STATEMENT(import, IMPORT_LOST, test,
+                       "it tests whether keepalived runs, and would fail on every node after the switch; the "
+                       "cluster itself notices when vipd ends");
+        return NULL;
     }
     return command;
 }
 
-/* Sets the interval and timeout of a check from a vrrp_script, within the limits for the check's kind. */
-static void read_interval_and_timeout(struct import *import, const struct ka_statement *definition,
-                                      struct draft_check *check)
+/* Reports the settings in which a node's definition differs from `first`, from which the check is made. */
+static void report_differing_settings(struct import *import, const struct ka_statement *definition,
+                                      const struct ka_statement *first)
 {
-    const struct ka_statement *timeout = statement_find_last(definition, "timeout");
-    uint32_t interval_ms =
-        statement_parse_duration_ms(import, statement_find_last(definition, "interval"), DEFAULT_INTERVAL_MS);
-    uint32_t interval_min_ms = target_least_ms(check->kind);
+    static const char *const KEYWORDS[] = {"interval", "timeout",         "rise",      "fall", "user",
+                                           "delay",    "terminate_delay", "fork_delay"};
 
-    interval_ms = MIN(interval_ms, TARGET_EVERY_MAX_MS);
-    check->every_ms = MAX(interval_ms, interval_min_ms);
-    if (timeout == NULL) {
-        check->timeout_ms = check->kind == CHECK_EXEC ? check->every_ms : 0;
-        return;
-    }
-    check->timeout_ms = statement_parse_duration_ms(import, timeout, check->every_ms);
-    if (check->timeout_ms > check->every_ms || check->timeout_ms < TARGET_TIMEOUT_MIN_MS) {
-        check->timeout_ms = check->every_ms;
+    FOR_ALL(keyword, KEYWORDS) {
+        const struct ka_statement *own = statement_find_last(definition, *keyword);
+
+        if (!streq(statement_get_word(own, 1), statement_get_value(first, *keyword))) {
+            import_add_note(import, IMPORT_LOST, own != NULL ? own->at : definition->at, *keyword,
+                            "a check is the same on all nodes, so this setting is taken from %s, line %d",
+                            first->at.file, first->at.line);
+        }
     }
 }
 
-/* Fills in a check from a vrrp_script. Returns false if the definition has no command. */
-static bool convert_vrrp_script(const struct failover_unit *unit, const struct ka_config *config,
-                                const struct ka_tracked *tracked, struct draft_check *check)
+/* Merges the tests of `tracking_nodes`. On the unit's other nodes, the resulting command always succeeds. */
+static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
+                                               const struct ka_tracked *tracked, uint64_t tracking_nodes)
 {
     struct import *import = unit->import;
-    const struct ka_statement *script = statement_find_last(tracked->definition, "script");
+    struct merged_test merged = {.differs_by_node = tracking_nodes != unit->nodes};
+    struct text cases = {.arena = &import->arena};
+    uint64_t unread_nodes = tracking_nodes;
 
-    if (script == NULL || script->n_words < 2) {
-        return false;
+    FOR_MEMBERS(unit, member) {
+        const struct ka_config *config = member->config;
+
+        if (!has_bit(unread_nodes, config->node)) {
+            continue;
+        }
+        unread_nodes &= ~(1ull << config->node);
+        const struct ka_statement *definition =
+            statement_find_named(config->root, tracked->definition->words[0], tracked->name);
+        const char *command = read_test_command(import, definition);
+        if (command == NULL) {
+            merged.differs_by_node = true;
+            continue;
+        }
+        if (merged.config == NULL) {
+            merged.config = config;
+            merged.definition = definition;
+            merged.command = command;
+        } else if (!streq(command, merged.command)) {
+            merged.differs_by_node = true;
+        }
+        report_differing_settings(import, definition, merged.definition);
+        text_append_format(&cases, "%s) %s\n;;\n", import->draft.nodes[config->node].name,
+                           script_remove_need_for_root(import, command));
     }
-    const char *command =
-        merge_script_commands(unit, config, tracked, statement_parse_command(import, script));
-    const char *user = script_find_user(config->root, tracked->definition);
+    if (merged.differs_by_node) {
+        merged.command = IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get_string(&cases));
+    }
+    return merged;
+}
 
-    check->fall = read_rise_or_fall(import, tracked->definition, "fall");
-    check->rise = read_rise_or_fall(import, tracked->definition, "rise");
-    script_convert_to_check(import, command, user, script->at, check);
-    read_interval_and_timeout(import, tracked->definition, check);
+/* ------------------------------------------------------------------ times */
+
+/* Returns the `rise` or `fall` of a vrrp_script, limited to vipd's maximum. The default is 1. */
+static unsigned read_rise_or_fall(struct import *import, const struct ka_statement *definition,
+                                  const char *keyword)
+{
+    const struct ka_statement *statement = statement_find_last(definition, keyword);
+    unsigned count = statement_parse_number(import, statement, 1, INT32_MAX, 1);
+
+    if (count > TARGET_COUNT_MAX) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "a check counts at most %u runs", TARGET_COUNT_MAX);
+    }
+    return MIN(count, TARGET_COUNT_MAX);
+}
+
+unsigned check_scale_run_count(unsigned count, uint32_t old_ms, uint32_t new_ms)
+{
+    unsigned scaled = (unsigned)(((uint64_t)count * old_ms + new_ms - 1) / new_ms);
+
+    return MAX(scaled, MIN(count, 2));
+}
+
+/* Reads the interval or the timeout of a vrrp_script. Like keepalived, it takes 0 for one second. */
+static uint32_t read_script_duration_ms(struct import *import, const struct ka_statement *statement,
+                                        uint32_t default_ms)
+{
+    uint32_t ms = statement_parse_duration_ms(import, statement, default_ms);
+
+    if (ms > TARGET_EVERY_MAX_MS) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "this time is reduced to one hour, the limit for a check");
+        return TARGET_EVERY_MAX_MS;
+    }
+    return ms > 0 ? ms : DEFAULT_INTERVAL_MS;
+}
+
+/* Sets the times and counts of a check from a vrrp_script. The check must have its kind already. */
+static void read_script_times(struct import *import, const struct ka_statement *definition,
+                              struct draft_check *check)
+{
+    const struct ka_statement *timeout = statement_find_last(definition, "timeout");
+    uint32_t interval_ms =
+        read_script_duration_ms(import, statement_find_last(definition, "interval"), DEFAULT_INTERVAL_MS);
+    uint32_t timeout_ms = read_script_duration_ms(import, timeout, interval_ms);
+    bool can_be_slow = check->kind != CHECK_PROCESS && check->kind != CHECK_FILE;
+
+    check->fall = read_rise_or_fall(import, definition, "fall");
+    check->rise = read_rise_or_fall(import, definition, "rise");
+    check->every_ms = MAX(interval_ms, target_least_ms(check->kind));
+    if (can_be_slow) {
+        check->every_ms = MAX(check->every_ms, timeout_ms);
+    }
+    if (can_be_slow || timeout != NULL) {
+        timeout_ms = MAX(timeout_ms, TARGET_TIMEOUT_MIN_MS);
+        check->timeout_ms = MIN(timeout_ms, check->every_ms);
+    }
+    if (check->every_ms == interval_ms) {
+        return;
+    }
+    check->fall = check_scale_run_count(check->fall, interval_ms, check->every_ms);
+    check->rise = check_scale_run_count(check->rise, interval_ms, check->every_ms);
+    import_add_note(
+        import, IMPORT_WARNING, timeout != NULL ? timeout->at : definition->at, "interval",
+        "a check's interval is at least its timeout, and 1 s for a program: this one runs every %u ms "
+        "instead of %u ms, with `fall: %u` and `rise: %u`",
+        check->every_ms, interval_ms, check->fall, check->rise);
+}
+
+/* Returns the number of runs that covers a delay of a vrrp_track_process. `delay` sets both delays. */
+static unsigned count_runs_in_delay(struct import *import, const struct ka_statement *definition,
+                                    const char *keyword)
+{
+    const struct ka_statement *delay = statement_find_last(definition, keyword);
+
+    if (delay == NULL) {
+        delay = statement_find_last(definition, "delay");
+    }
+    unsigned n_runs = 1 + statement_parse_duration_ms(import, delay, 0) / DEFAULT_INTERVAL_MS;
+    if (n_runs > TARGET_COUNT_MAX) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, delay,
+                       "this delay is reduced to %u runs of the check, one in each second", TARGET_COUNT_MAX);
+    }
+    return MIN(n_runs, TARGET_COUNT_MAX);
+}
+
+/* ------------------------------------------------------------------ checks */
+
+static void convert_vrrp_script(struct import *import, const struct merged_test *test,
+                                struct draft_check *check)
+{
+    struct place at = find_test_statement(test->definition)->at;
+    const char *user = script_find_user(test->config->root, test->definition);
+
+    script_convert_to_check(import, test->command, user, at, check);
+    read_script_times(import, test->definition, check);
     if (check->kind == CHECK_EXEC && user != NULL) {
         /* systemd kills the script at least one second after vipd's own timeout. */
         struct user_program program = {
             .name = check->name, .user = user, .timeout_s = (check->timeout_ms + 999) / 1000 + 1};
 
-        user_program_add_units(import, &program, check->target, script->at);
+        user_program_add_units(import, &program, check->target, at);
     }
-    return true;
 }
 
-/* Fills in a check from a vrrp_track_process. Returns false if the definition has no valid process name. */
-static bool convert_vrrp_track_process(struct import *import, const struct ka_statement *definition,
+static void convert_vrrp_track_process(struct import *import, const struct merged_test *test,
                                        struct draft_check *check)
 {
-    const struct ka_statement *process = statement_find_last(definition, "process");
-    const struct ka_statement *delay = statement_find_last(definition, "terminate_delay");
+    const struct ka_statement *process = find_test_statement(test->definition);
     struct target target;
 
-    if (process == NULL || process->n_words < 2) {
-        return false;
-    }
-    if (delay == NULL) {
-        delay = statement_find_last(definition, "delay");
-    }
-    uint32_t delay_ms = statement_parse_duration_ms(import, delay, 0);
-
     check->kind = CHECK_PROCESS;
+    check->target = get_process_name(import, process);
     check->every_ms = DEFAULT_INTERVAL_MS;
-    check->fall = MIN(1 + delay_ms / DEFAULT_INTERVAL_MS, TARGET_COUNT_MAX);
-    check->target = IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, path_skip_directory(process->words[1]));
-    if (process->n_words > 2) {
-        import_add_note(import, IMPORT_LOST, process->at, "process",
-                        "the arguments are not looked at: any process '%s' will do", check->target);
+    check->fall = count_runs_in_delay(import, test->definition, "terminate_delay");
+    check->rise = count_runs_in_delay(import, test->definition, "fork_delay");
+    if (test->differs_by_node || target_parse(CHECK_PROCESS, check->target, &target) != NULL) {
+        script_convert_to_check(import, test->command, NULL, process->at, check);
     }
-    return target_parse(CHECK_PROCESS, check->target, &target) == NULL;
 }
 
-const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_config *config,
-                                   const struct ka_tracked *tracked, unsigned weight)
+const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_tracked *tracked,
+                                   uint64_t tracking_nodes, unsigned weight)
 {
     struct import *import = unit->import;
-    const struct ka_statement *definition = tracked->definition;
-    bool is_script = streq(definition->words[0], "vrrp_script");
-    struct draft_check check = {
-        .name = UNIQUE_NAME(import, checks, tracked->name),
-        .fall = 1,
-        .rise = 1,
-        .weight = weight,
-        .at = definition->at,
-        .origin_name = tracked->name,
-        .origin_kind = is_script ? DRAFT_ORIGIN_VRRP_SCRIPT : DRAFT_ORIGIN_VRRP_TRACK_PROCESS,
-    };
-    bool is_converted;
+    struct merged_test test = merge_tests_of_nodes(unit, tracked, tracking_nodes);
 
-    /* An existing check is reused even if it was made from the file of another node. */
-    FOR_FIRST(existing, import->draft.checks, import->draft.n_checks) {
-        if (existing->weight == weight && existing->origin_kind == check.origin_kind &&
-            streq(existing->origin_name, tracked->name)) {
-            return existing->name;
-        }
-    }
-    if (is_script) {
-        is_converted = convert_vrrp_script(unit, config, tracked, &check);
-    } else {
-        is_converted = convert_vrrp_track_process(import, definition, &check);
-    }
-    if (!is_converted) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, definition, "%s has no %s that can be asked for",
-                       tracked->name, is_script ? "script" : "process");
+    if (test.config == NULL) {
         return NULL;
     }
-    return draft_add_check(import, &check);
+    const char *identity =
+        IMPORT_PRINT(import, "%s %s %u %s", test.definition->words[0], tracked->name, weight, test.command);
+    size_t existing = name_index_find(&import->seen, "check", identity);
+    if (existing != NAME_INDEX_NONE) {
+        return import->draft.checks[existing].name;
+    }
+    struct draft_check check = {
+        .name = UNIQUE_NAME(import, checks, tracked->name), .weight = weight, .at = test.definition->at};
+    if (is_vrrp_script(test.definition)) {
+        convert_vrrp_script(import, &test, &check);
+    } else {
+        convert_vrrp_track_process(import, &test, &check);
+    }
+    const char *name = draft_add_check(import, &check);
+    if (name != NULL) {
+        name_index_add(&import->arena, &import->seen, "check", identity, import->draft.n_checks - 1);
+    }
+    return name;
 }

@@ -43,6 +43,11 @@ static const char *parse_address_options(struct import *import, const struct ka_
             i++; /* These options have an argument. */
             const char *argument = statement_get_word(line, i);
 
+            if (streq(option, "scope") && !word_list_contains("global universe 0", argument) &&
+                !string_has_prefix(line->words[0], "fe80:")) {
+                import_add_note(import, IMPORT_LOST, line->at, option,
+                                "a VIP has the scope global, and not %.20s", argument);
+            }
             if (streq(option, "dev") && !is_vmac_interface(instance, argument)) {
                 dev = argument;
             }
@@ -212,16 +217,33 @@ static void read_notify_script(struct import *import, const struct ka_statement 
     if (statement->n_words < 2) {
         return;
     }
-    struct ka_notify notify = {
-        .at = statement->at, .event = statement->words[0], .command = statement->words[1]};
-
-    if (strpbrk(statement->raw, "\"'") != NULL) {
-        notify.command = statement_parse_command(import, statement);
+    FOR_FIRST(earlier, tracks->notifies, tracks->n_notifies) {
+        if (streq(earlier->event, statement->words[0])) {
+            NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                           "keepalived runs only the first script of this kind, so this one is left out");
+            return;
+        }
     }
-    if (statement->n_words > 2) {
-        notify.user = statement->words[2];
-    } else {
+    struct ka_notify notify = {
+        .at = statement->at,
+        .event = statement->words[0],
+        .command = statement_parse_command(import, statement),
+        .user = statement_parse_command_user(import, statement),
+    };
+
+    if (notify.user == NULL) {
         notify.user = script_find_user(root, statement);
+    } else if (strpbrk(statement->raw, "\"'") == NULL) {
+        NOTE_STATEMENT(import, IMPORT_NOTE, statement,
+                       "keepalived takes '%.40s' for the script's user, and so does the import: put the "
+                       "command in quotes if that is an argument",
+                       notify.user);
+    }
+    if (notify.user != NULL && !is_valid_user_name(notify.user)) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "'%.40s' is no user: keepalived does not run this script, so it is left out",
+                       notify.user);
+        return;
     }
     APPEND(import, tracks->notifies, tracks->n_notifies, notify);
 }
@@ -344,6 +366,7 @@ static void read_vrrp_instance(struct import *import, const struct ka_statement 
         .block = block,
         .name = statement_get_word(block, 1),
         .has_vmac = statement_find_last(block, "use_vmac") != NULL,
+        .ignores_own_interface = statement_find_last(block, "dont_track_primary") != NULL,
     };
 
     if (interface == NULL) {

@@ -64,6 +64,7 @@ struct ka_instance
     unsigned virtual_router_id;
     bool nopreempt;
     bool has_vmac;
+    bool ignores_own_interface; /* The instance has dont_track_primary. */
     uint32_t preempt_delay_ms;
     struct ka_address *addresses;
     size_t n_addresses;
@@ -104,7 +105,20 @@ const char *virtual_server_format_key(struct import *import, const struct ka_sta
 void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
                              struct draft_check *check);
 
+/* Returns a shell command that needs no privileges, and succeeds if a process has this name. */
+const char *script_format_process_test(struct import *import, const char *name);
+
+/* Returns an equivalent of a command such as `killall -0 NAME` that needs no privileges, or else `command`.
+ */
+const char *script_remove_need_for_root(struct import *import, const char *command);
+
+/* Returns whether a command only tests that keepalived itself runs. */
+bool script_tests_keepalived(struct import *import, const char *command);
+
 /* ------------------------------------------------------------------ keepalived_user.c */
+
+/* Returns whether a string can be the name of a user. */
+bool is_valid_user_name(const char *name);
 
 /* Looks up the user that runs a script: the block's `user`, or else the global script_user.
  * Returns the user's name, or NULL if the file names no valid one. */
@@ -118,7 +132,7 @@ struct user_program
     bool is_hook;     /* The program belongs to a user hook, and not to a health check. */
     const char *name; /* name of the check or hook, which becomes a part of the systemd units' names */
     const char *user;
-    unsigned timeout_s; /* time after which systemd kills the program */
+    unsigned timeout_s; /* time after which systemd kills the program of a check */
 };
 
 /*

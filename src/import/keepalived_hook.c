@@ -9,7 +9,21 @@
 
 #include "import/keepalived_unit.h"
 
-#define HOOK_TIMEOUT_S 300 /* time after which systemd kills a notify script that runs as another user */
+/*
+ * keepalived sets no time limit for a notify script, whereas vipd kills a hook's process group at its
+ * timeout. So a generated script runs itself again in a session of its own. It waits for that run for a few
+ * seconds, so that the exit status of a quick script is reported, and the scripts of one VIP start in their
+ * order.
+ */
+#define DETACH_PROLOGUE                                                                                      \
+    "# The scripts run in a session of their own, and go on after this hook has waited for 5 seconds.\n"     \
+    "if [ $# = 0 ]; then\n"                                                                                  \
+    "    timeout --foreground 5 setsid --fork --wait \"$0\" detached </dev/null >/dev/null 2>&1\n"           \
+    "    status=$?\n"                                                                                        \
+    "    [ $status = 124 ] && exit 0\n"                                                                      \
+    "    exit $status\n"                                                                                     \
+    "fi\n"
+#define DETACHED_HOOK_TIMEOUT_MS 10000
 
 /*
  * A note to the user gives this text as the user account of the notify scripts if keepalived.conf names
@@ -28,6 +42,16 @@ struct notify_calls
     bool
         check_causes_fault; /* A script or process is tracked without a weight, so its failure means FAULT. */
 };
+
+static const struct ka_notify *find_notify_script(const struct ka_tracks *tracks, const char *event)
+{
+    FOR_FIRST(notify, tracks->notifies, tracks->n_notifies) {
+        if (streq(notify->event, event)) {
+            return notify;
+        }
+    }
+    return NULL;
+}
 
 /*
  * Appends to `calls` the shell lines that run the notify scripts of an instance or a sync group. A script
@@ -54,14 +78,17 @@ static void add_notify_calls(struct arena *arena, struct notify_calls *calls, co
             calls->check_causes_fault = true;
         }
     }
-    FOR_FIRST(notify, tracks->notifies, tracks->n_notifies) {
-        FOR_ALL(state, states) {
-            if (streq(notify->event, "notify")) {
-                text_append_format(state->lines, "%s %s %s %s %u\n", notify->command, type,
-                                   shell_quote_word(arena, name), state->name, priority);
-            } else if (streq(notify->event, state->keyword)) {
-                text_append_format(state->lines, "%s\n", notify->command);
-            }
+    /* keepalived starts the script of the state first, and then the general one. */
+    FOR_ALL(state, states) {
+        const struct ka_notify *specific = find_notify_script(tracks, state->keyword);
+        const struct ka_notify *general = find_notify_script(tracks, "notify");
+
+        if (specific != NULL) {
+            text_append_format(state->lines, "%s\n", specific->command);
+        }
+        if (general != NULL) {
+            text_append_format(state->lines, "%s %s %s %s %u\n", general->command, type,
+                               shell_quote_word(arena, name), state->name, priority);
         }
     }
 }
@@ -71,6 +98,7 @@ static const struct notify_calls *collect_notify_calls(const struct failover_uni
 {
     struct arena *arena = &unit->import->arena;
     struct notify_calls *calls = NULL;
+    const struct ka_sync_group *last_sync = NULL;
     size_t n = 0;
 
     FOR_MEMBERS(unit, member) {
@@ -90,7 +118,11 @@ static const struct notify_calls *collect_notify_calls(const struct failover_uni
         }
         add_notify_calls(arena, &calls[n - 1], &instance->tracks, "INSTANCE", instance->name,
                          unit_member_get_healthy_priority(member));
-        if (is_new_node && instance->sync != NULL) {
+        if (is_new_node) {
+            last_sync = NULL;
+        }
+        if (instance->sync != NULL && instance->sync != last_sync) {
+            last_sync = instance->sync;
             add_notify_calls(arena, &calls[n - 1], &instance->sync->tracks, "GROUP", instance->sync->name, 0);
         }
     }
@@ -201,8 +233,7 @@ static const char *add_hook_program(const struct failover_unit *unit, const stru
 {
     struct import *import = unit->import;
     const char *name = draft_sanitize_name(import, IMPORT_PRINT(import, "%s-%s", unit->name, suffix));
-    const struct user_program program = {
-        .is_hook = true, .name = name, .user = first->user, .timeout_s = HOOK_TIMEOUT_S};
+    const struct user_program program = {.is_hook = true, .name = name, .user = first->user};
     const char *prologue = "";
 
     if (commands[0] == '\0') {
@@ -211,8 +242,8 @@ static const char *add_hook_program(const struct failover_unit *unit, const stru
     if (program.user != NULL) {
         prologue = user_program_format_prologue(import, &program);
     }
-    const char *script =
-        IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s", first->at.file, first->at.line, prologue, commands);
+    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n" DETACH_PROLOGUE "%s%s", first->at.file,
+                                      first->at.line, prologue, commands);
     const char *file = draft_add_program(import, "hooks.d", name, script);
     if (program.user != NULL) {
         user_program_add_units(import, &program, file, first->at);
@@ -243,9 +274,12 @@ void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_
 
     vip->after_take = take;
     vip->after_release = release;
+    vip->hook_timeout_ms = DETACHED_HOOK_TIMEOUT_MS;
     import_add_note(import, IMPORT_NOTE, first->at, "notify",
                     "is called by programs of each node's hooks-dir, as the user %s, when a VIP is taken or "
-                    "released there (not when a node starts as backup); --nodes DIR writes them: %s%s%s",
-                    first->user != NULL ? first->user : DEFAULT_USER_TEXT, take != NULL ? take : "",
+                    "released there (not when a node starts as backup, or fails a check as backup); it has "
+                    "no time limit%s. --nodes DIR writes them: %s%s%s",
+                    first->user != NULL ? first->user : DEFAULT_USER_TEXT,
+                    first->user != NULL ? "" : ", but ends when vipd.service stops", take != NULL ? take : "",
                     take != NULL && release != NULL ? ", " : "", release != NULL ? release : "");
 }

@@ -12,7 +12,6 @@
 #include "import/disjoint_sets.h"
 #include "import/keepalived_expand.h"
 #include "import/keepalived_unit.h"
-#include "table/route.h"
 #include "table/zone.h"
 
 #define VMAC_NUMBER_MAX 255
@@ -437,6 +436,46 @@ static bool address_uses_vmac(const struct ka_instance *instance, const struct k
     return instance->has_vmac && !is_on_other_interface;
 }
 
+/* keepalived gives up an address when the interface of its instance is down, even if the address is on
+ * another interface. So the VIP tracks the instance's interface. */
+static void track_vrrp_interface(const struct ka_merge *merge, const struct vip_entries *same_vip,
+                                 struct draft_vip *vip)
+{
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        const struct ka_instance *instance = get_entry_instance(merge, entry);
+        const char *interface = instance->interface;
+
+        if (instance->ignores_own_interface || !is_valid_interface_name(interface) ||
+            streq(interface, get_entry_interface(merge, entry))) {
+            continue;
+        }
+        add_tracked_interfaces(merge, same_vip,
+                               &(struct ka_tracks){.interfaces = &interface, .n_interfaces = 1}, vip);
+    }
+}
+
+/* Reports the attributes of an address in which a node differs from the first one. */
+static void report_differences_between_nodes(const struct ka_merge *merge, const struct vip_entries *same_vip)
+{
+    const struct ka_address *first = same_vip->entries[0].address;
+    bool has_vmac = address_uses_vmac(get_entry_instance(merge, &same_vip->entries[0]), first);
+
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        const struct ka_address *address = entry->address;
+
+        if (address->prefix.len != first->prefix.len) {
+            import_add_note(merge->import, IMPORT_WARNING, address->at, address->word,
+                            "a VIP has one prefix length on all nodes: /%u of %s counts", first->prefix.len,
+                            first->at.file);
+        }
+        if (address_uses_vmac(get_entry_instance(merge, entry), address) != has_vmac) {
+            import_add_note(merge->import, IMPORT_WARNING, address->at, "use_vmac",
+                            "a VIP has a virtual MAC address on all nodes or on none: %s counts",
+                            first->at.file);
+        }
+    }
+}
+
 /* A VIP is named after its instance, with the address's position appended if the instance has several. */
 static const char *make_vip_name(struct import *import, const struct ka_instance *instance,
                                  const struct ka_address *address)
@@ -514,6 +553,8 @@ static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries
             add_tracked_interfaces(merge, same_vip, &node_instance->sync->tracks, &vip);
         }
     }
+    track_vrrp_interface(merge, same_vip, &vip);
+    report_differences_between_nodes(merge, same_vip);
     vip.nodes = determine_eligible_nodes(merge, unit, same_vip);
     if (group_index == DRAFT_NO_GROUP) {
         vip.wish = *placement;
@@ -556,107 +597,6 @@ static struct unit_addresses *list_addresses_by_unit(struct ka_merge *merge)
         }
     }
     return units;
-}
-
-/* ------------------------------------------------------------------ routes and rules */
-
-/*
- * Returns whether `list`, which holds a VIP's routes or its policy routing rules, stays valid and within its
- * size limit if the route or rule `text` is added.
- */
-static bool vip_accepts_route_or_rule(struct import *import, const struct draft_vip *vip,
-                                      const struct draft_route_list *list, const char *text, bool is_rule)
-{
-    const char *joined = text;
-
-    for (size_t i = 0; i < list->n; i++) {
-        joined = IMPORT_PRINT(import, "%s,%s", list->of[i], joined);
-    }
-    if (strlen(joined) >= (is_rule ? RULES_SIZE : ROUTES_SIZE)) {
-        return false;
-    }
-    if (is_rule) {
-        return vip_rule_list_is_valid(joined, vip->address.addr.family);
-    }
-    return vip_route_list_is_valid(joined, vip->address.addr.family);
-}
-
-/* Converts a line of virtual_routes or virtual_rules to vipd's syntax. Both programs use the words of ip(8),
- * so this only replaces "gw" by "via", and removes the options protocol and no_track. */
-static const char *convert_route_syntax(struct import *import, const struct ka_statement *line)
-{
-    struct text text = {.arena = &import->arena};
-
-    for (int i = 0; i < line->n_words; i++) {
-        const char *word = line->words[i];
-
-        if (word_list_contains("protocol proto", word)) {
-            i++; /* The option's argument is skipped too. */
-        } else if (!streq(word, "no_track")) {
-            text_append_format(&text, "%s%s", i == 0 ? "" : " ", streq(word, "gw") ? "via" : word);
-        }
-    }
-    return text_get_string(&text);
-}
-
-/*
- * Adds a route or policy routing rule to the first of `vips` for which it is valid and fits. Only the first
- * node's file may add one. For a later file, this only checks that a VIP has the route or rule already.
- * Returns whether one of the VIPs now has it.
- */
-static bool assign_route_or_rule_to_vip(struct import *import, const char *text, bool is_rule,
-                                        bool is_first_file, struct draft_vip *vips, size_t n_vips)
-{
-    FOR_FIRST(vip, vips, n_vips) {
-        struct draft_route_list *list = is_rule ? &vip->rules : &vip->routes;
-
-        if (array_contains_string(list->of, list->n, text)) {
-            return true;
-        }
-        if (is_first_file && vip_accepts_route_or_rule(import, vip, list, text, is_rule)) {
-            APPEND(import, list->of, list->n, text);
-            return true;
-        }
-    }
-    return false;
-}
-
-static void convert_instance_routes_or_rules(struct import *import, const struct ka_instance *instance,
-                                             bool is_rule, bool is_first_file, struct draft_vip *vips,
-                                             size_t n_vips)
-{
-    const char *keyword = is_rule ? "virtual_rules" : "virtual_routes";
-    const struct ka_statement *block = statement_find_last(instance->block, keyword);
-
-    if (block == NULL) {
-        return;
-    }
-    FOR_LINES(line, block) {
-        const char *text = convert_route_syntax(import, line);
-
-        if (assign_route_or_rule_to_vip(import, text, is_rule, is_first_file, vips, n_vips)) {
-            continue;
-        }
-        if (is_first_file) {
-            import_add_note(import, IMPORT_LOST, line->at, keyword,
-                            "'%s' is none that a VIP has: `vipctl vip set --help` shows how they are written",
-                            text);
-        } else {
-            import_add_note(import, IMPORT_LOST, line->at, keyword,
-                            "'%s': a VIP has the same on all nodes, those of the first file", text);
-        }
-    }
-}
-
-static void convert_unit_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips,
-                                          size_t n_vips)
-{
-    FOR_MEMBERS(unit, member) {
-        bool is_first_file = member->config == unit->first->config;
-
-        convert_instance_routes_or_rules(unit->import, member->instance, false, is_first_file, vips, n_vips);
-        convert_instance_routes_or_rules(unit->import, member->instance, true, is_first_file, vips, n_vips);
-    }
 }
 
 /* ------------------------------------------------------------------ units and files */
@@ -707,7 +647,7 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member,
         /* The notify scripts must run once for each move, so only the unit's first VIP gets the user hooks.
          */
         unit_convert_notify_scripts(&unit, &vips[0]);
-        convert_unit_routes_and_rules(&unit, vips, draft->n_vips - first_vip);
+        unit_convert_routes_and_rules(&unit, vips, draft->n_vips - first_vip);
     }
 }
 

@@ -171,19 +171,6 @@ uint32_t statement_parse_duration_ms(struct import *import, const struct ka_stat
     return ms;
 }
 
-const char *statement_parse_command(struct import *import, const struct ka_statement *statement)
-{
-    const char *command = statement->raw + strcspn(statement->raw, BLANKS "\"");
-
-    command += strspn(command, BLANKS);
-    char quote = *command;
-    if (quote != '"' && quote != '\'') {
-        return command;
-    }
-    command++;
-    return IMPORT_COPY(import, command, (size_t)(strchrnul(command, quote) - command));
-}
-
 /* ------------------------------------------------------------------ statements and blocks */
 
 /* Splits statement->raw at blanks into statement->words. Text in double quotes is one word. */
@@ -236,8 +223,10 @@ static void open_block(struct ka_parser *parser, struct place at)
 /* Handles a statement that needs a block, but is not followed by a '{'. */
 static void handle_missing_brace(struct ka_parser *parser)
 {
+    if (parser->previous == NULL) {
+        return;
+    }
     const struct keyword_row *row = find_previous_keyword(parser);
-
     if (row == NULL || row->opens == BLOCK_NONE ||
         streq(parser->previous->words[0], "linkbeat_use_polling")) {
         return;

@@ -26,7 +26,6 @@ enum operand_form
     OPERAND_VERBATIM,      /* The first operand is the target. */
     OPERAND_PROCESS,       /* The operand's last path component is the name of a process. */
     OPERAND_HOST_AND_PORT, /* The two operands are a host and a TCP port. */
-    OPERAND_URL_HOST,      /* The operand is a URL, of which only the host and port are used. */
 };
 
 /*
@@ -50,13 +49,11 @@ static const struct command_pattern COMMAND_PATTERNS[] = {
     {"pidof",   "",   "qsx",  "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
     {"pgrep",   "x",  "",     "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
     {"pkill",   "0x", "",     "",    1, OPERAND_PROCESS,       CHECK_PROCESS},
-    {"test",    "",   "efrs", "",    1, OPERAND_VERBATIM,      CHECK_FILE},
-    {"[",       "",   "efrs", "",    2, OPERAND_VERBATIM,      CHECK_FILE},
+    {"test",    "",   "efr",  "",    1, OPERAND_VERBATIM,      CHECK_FILE},
+    {"[",       "",   "efr",  "",    2, OPERAND_VERBATIM,      CHECK_FILE},
     {"ping",    "",   "nq",   "cWw", 1, OPERAND_VERBATIM,      CHECK_PING},
     {"nc",      "z",  "nv",   "w",   2, OPERAND_HOST_AND_PORT, CHECK_TCP},
-    {"curl",    "f",  "sSI",  "mo",  1, OPERAND_VERBATIM,      CHECK_HTTP},
-    /* Without -f, curl succeeds with any HTTP status, so it tests little more than the connection. */
-    {"curl",    "",   "sSI",  "mo",  1, OPERAND_URL_HOST,      CHECK_TCP},
+    {"curl",    "f",  "sS",   "mo",  1, OPERAND_VERBATIM,      CHECK_HTTP},
 };
 /* clang-format on */
 
@@ -131,21 +128,6 @@ static bool arguments_match_pattern(const struct script_arguments *arguments,
     return true;
 }
 
-/* Returns "HOST:PORT" for an HTTP URL, with port 80 if the URL has none. */
-static const char *extract_url_host_and_port(struct import *import, const char *url)
-{
-    static const char SCHEME[] = "http://";
-
-    if (string_has_prefix(url, SCHEME)) {
-        url += strlen(SCHEME);
-    }
-    const char *host = IMPORT_COPY(import, url, strcspn(url, "/?#"));
-    if (strchr(host, ':') != NULL) {
-        return host;
-    }
-    return IMPORT_PRINT(import, "%s:80", host);
-}
-
 static const char *build_check_target(struct import *import, enum operand_form form,
                                       const char *const *operands)
 {
@@ -154,8 +136,6 @@ static const char *build_check_target(struct import *import, enum operand_form f
         return IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, path_skip_directory(operands[0]));
     case OPERAND_HOST_AND_PORT:
         return IMPORT_PRINT(import, "%s:%s", operands[0], operands[1]);
-    case OPERAND_URL_HOST:
-        return extract_url_host_and_port(import, operands[0]);
     case OPERAND_VERBATIM:
         break;
     }
@@ -235,7 +215,7 @@ static bool convert_dev_tcp_command(struct import *import, const char *command, 
         return false;
     }
     /* The redirection must be in the first command of the line, and only a closing quote may follow it. */
-    if (command + strcspn(command, "&|;") <= redirection) {
+    if (command + strcspn(command, "&|;\n") <= redirection) {
         return false;
     }
     if (sscanf(redirection, "</dev/tcp/%45[0-9a-f.:]/%5[0-9]%n", host, port, &len) != 2) {
@@ -254,7 +234,8 @@ static bool convert_dev_tcp_command(struct import *import, const char *command, 
 static void convert_to_exec_check(struct import *import, const char *command, const char *user,
                                   struct place at, struct draft_check *check)
 {
-    bool is_simple_command = strpbrk(command, SHELL_SPECIAL_CHARS) == NULL;
+    bool is_simple_command =
+        strpbrk(command, SHELL_SPECIAL_CHARS) == NULL && !command_is_shell_builtin(import, command);
     const char *prologue = "";
 
     if (user != NULL) {
@@ -278,10 +259,78 @@ static void convert_to_exec_check(struct import *import, const char *command, co
     }
 }
 
+const char *script_format_process_test(struct import *import, const char *name)
+{
+    return IMPORT_PRINT(import, "grep -qsxF -e %s /proc/[0-9]*/comm", shell_quote_word(&import->arena, name));
+}
+
+const char *script_remove_need_for_root(struct import *import, const char *command)
+{
+    struct draft_check check = {0};
+
+    if (convert_known_command(import, command, &check) && check.kind == CHECK_PROCESS) {
+        return script_format_process_test(import, check.target);
+    }
+    return command;
+}
+
+bool script_tests_keepalived(struct import *import, const char *command)
+{
+    const char *simplified = remove_ignored_fragments(import, command);
+    const char *program = path_skip_directory(IMPORT_COPY(import, command, strcspn(command, BLANKS)));
+
+    if (streq(command, script_format_process_test(import, "keepalived"))) {
+        return true;
+    }
+    if (strpbrk(simplified, SHELL_SPECIAL_CHARS) != NULL ||
+        !word_list_contains("killall pidof pgrep pkill ps systemctl service", program)) {
+        return false;
+    }
+    return word_list_contains(simplified, "keepalived") ||
+           word_list_contains(simplified, "keepalived.service") ||
+           word_list_contains(simplified, "/usr/sbin/keepalived");
+}
+
+/* Returns the value of a command's option, as in "-c 3" or "-c3", or NULL if the command lacks the option. */
+static const char *find_option_value(struct import *import, const char *command, char letter)
+{
+    for (const char *word = command; *word != '\0'; word = string_skip_past(word, ' ')) {
+        const char *option = memchr(word, letter, strcspn(word, " "));
+
+        if (word[0] == '-' && option != NULL) {
+            const char *value = option + 1 + strspn(option + 1, BLANKS);
+
+            return IMPORT_COPY(import, value, strcspn(value, BLANKS));
+        }
+    }
+    return NULL;
+}
+
+/* Reports the options of a command that its built-in check does not have. */
+static void report_built_in_difference(struct import *import, const char *command, struct place at,
+                                       const struct draft_check *check)
+{
+    const char *count = find_option_value(import, command, 'c');
+
+    if (check->kind == CHECK_PING && count != NULL && !streq(count, "1")) {
+        import_add_note(import, IMPORT_WARNING, at, "script",
+                        "ping succeeds if one of its %.10s echoes is answered, but the check sends one in "
+                        "each run: raise `fall` if single packets get lost",
+                        count);
+    }
+    for (const char *letter = "mwW"; *letter != '\0'; letter++) {
+        if (check->kind != CHECK_PROCESS && find_option_value(import, command, *letter) != NULL) {
+            import_add_note(import, IMPORT_NOTE, at, "script",
+                            "the check's `timeout` takes the place of the command's option -%c", *letter);
+        }
+    }
+}
+
 void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
                              struct draft_check *check)
 {
     if (convert_known_command(import, command, check)) {
+        report_built_in_difference(import, command, at, check);
         return;
     }
     if (convert_dev_tcp_command(import, command, check)) {

@@ -204,19 +204,47 @@ static void split_frontends_into_services(struct import *import, const struct dr
 
 /* ------------------------------------------------------------------ backends */
 
-/* Returns the IPVS forwarding method of a real server, such as "NAT" or "DR", or "" if the file sets none. */
-static const char *get_forwarding_method(const struct ka_statement *server,
-                                         const struct ka_statement *real_server)
+/* Returns the last statement of a block that has either of two synonymous keywords, or NULL. */
+static const struct ka_statement *find_last_synonym(const struct ka_statement *block, const char *keyword,
+                                                    const char *synonym)
 {
-    const struct ka_statement *method = statement_find_last(real_server, "lvs_method");
+    const struct ka_statement *last = NULL;
+
+    FOR_LINES(line, block) {
+        if (streq(line->words[0], keyword) || streq(line->words[0], synonym)) {
+            last = line;
+        }
+    }
+    return last;
+}
+
+/* Returns whether IPVS reaches a real server by direct routing. A tunnel gets a warning. */
+static bool uses_direct_routing(struct import *import, const struct ka_statement *server,
+                                const struct ka_statement *real_server)
+{
+    const struct ka_statement *method = find_last_synonym(real_server, "lvs_method", "lb_kind");
 
     if (method == NULL) {
-        method = statement_find_last(server, "lb_kind");
+        method = find_last_synonym(server, "lvs_method", "lb_kind");
     }
-    if (method == NULL) {
-        method = statement_find_last(server, "lvs_method");
+    if (streq(statement_get_word(method, 1), "TUN")) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, method,
+                       "vipd has no tunnels, so the service has `mode: nat`, which fails while the servers "
+                       "have the VIP: "
+                       "remove it from their tunl0, or write `mode: direct` if they are on the nodes' link");
     }
-    return statement_get_word(method, 1);
+    return streq(statement_get_word(method, 1), "DR");
+}
+
+/* Returns whether the connections of a real server stay with it when it fails. */
+static bool inhibits_on_failure(const struct ka_statement *server, const struct ka_statement *real_server)
+{
+    const struct ka_statement *inhibit = statement_find_last(real_server, "inhibit_on_failure");
+
+    if (inhibit == NULL) {
+        inhibit = statement_find_last(server, "inhibit_on_failure");
+    }
+    return inhibit != NULL && !word_list_contains("off no false", statement_get_word(inhibit, 1));
 }
 
 /* Adds the real servers of a virtual server to `service` as backends.
@@ -228,11 +256,9 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
     size_t n_blocks = 0;
     unsigned n_read = 0;
 
-    /*
-     * The service uses direct routing only if all backends do. Otherwise it uses NAT, which works with every
-     * backend.
-     */
-    service->is_direct = true;
+    size_t n_direct = 0;
+    size_t n_inhibiting = 0;
+
     FOR_STATEMENTS(real_server, server, "real_server") {
         n_read++;
         if (n_read > REAL_SERVERS_MAX) {
@@ -260,15 +286,27 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
             continue;
         }
         /* Direct routing cannot change the port, so a real server's port matters only with other methods. */
-        if (!streq(get_forwarding_method(server, real_server), "DR")) {
+        if (uses_direct_routing(import, server, real_server)) {
+            n_direct++;
+        } else {
             backend.port = parse_port_or_zero(statement_get_word(real_server, 2));
-            service->is_direct = false;
         }
-        if (statement_find_last(real_server, "inhibit_on_failure") != NULL) {
-            service->keeps = true;
+        if (inhibits_on_failure(server, real_server)) {
+            n_inhibiting++;
         }
         APPEND(import, service->backends, service->n_backends, backend);
         APPEND(import, blocks, n_blocks, real_server);
+    }
+    service->is_direct = n_direct == n_blocks;
+    service->keeps = n_inhibiting > 0;
+    if (n_direct > 0 && n_direct < n_blocks) {
+        import_add_note(import, IMPORT_WARNING, server->at, "lvs_method",
+                        "a service has one mode, so this one uses `nat` also for the servers with DR: remove "
+                        "the VIP from those");
+    }
+    if (n_inhibiting > 0 && n_inhibiting < n_blocks) {
+        import_add_note(import, IMPORT_WARNING, server->at, "inhibit_on_failure",
+                        "only some servers have it, but `on-fail: keep` applies to all backends");
     }
     return blocks;
 }
@@ -426,15 +464,50 @@ static bool read_server_protocol(struct import *import, const struct ka_statemen
     return true;
 }
 
+/* Sets service->is_sticky and the weights from the persistence and the scheduler of a virtual server. vipd
+ * always chooses a backend by a hash, so each scheduler that does something else gets a note. */
+static void convert_scheduler(struct import *import, const struct ka_statement *server,
+                              struct draft_service *service)
+{
+    const struct ka_statement *persistence = statement_find_last(server, "persistence_timeout");
+    const struct ka_statement *scheduler = find_last_synonym(server, "lvs_sched", "lb_algo");
+    const struct ka_statement *one_packet = statement_find_last(server, "ops");
+    const char *name = statement_get_word(scheduler, 1);
+
+    service->is_sticky = persistence != NULL && !streq(statement_get_word(persistence, 1), "0");
+    if (one_packet != NULL && service->is_udp) {
+        NOTE_STATEMENT(import, IMPORT_LOST, one_packet,
+                       "all datagrams from one port of a client go to the same backend");
+    }
+    if (word_list_contains("rr lc dh", name)) {
+        /* These schedulers ignore the weights. */
+        FOR_FIRST(backend, service->backends, service->n_backends) {
+            backend->weight = 1;
+        }
+    }
+    if (word_list_contains("sh mh", name)) {
+        bool hashes_port = statement_find_last(server, IMPORT_PRINT(import, "%s-port", name)) != NULL ||
+                           statement_find_last(server, "flag-2") != NULL;
+
+        service->is_sticky = service->is_sticky || !hashes_port;
+    } else if (word_list_contains("fo ovf", name)) {
+        NOTE_STATEMENT(
+            import, IMPORT_LOST, scheduler,
+            "keepalived fills the server with the highest weight first, but the service sends clients to all "
+            "backends, "
+            "also to a standby: remove that from `to`, or give it a check that fails while it stands by");
+    } else if (scheduler != NULL && !word_list_contains("rr wrr", name)) {
+        NOTE_STATEMENT(import, IMPORT_NOTE, scheduler,
+                       "%.20s is replaced by a hash of the client's address and port, by weight: the load of "
+                       "a backend does not count",
+                       name);
+    }
+}
+
 static void convert_virtual_server_to_services(struct import *import, const struct ka_statement *root,
                                                const struct ka_statement *server)
 {
-    const char *persistence = statement_get_value(server, "persistence_timeout");
-    struct draft_service service = {
-        .at = server->at,
-        .is_sticky = persistence[0] != '\0' && !streq(persistence, "0"),
-        .keeps = statement_find_last(server, "inhibit_on_failure") != NULL,
-    };
+    struct draft_service service = {.at = server->at};
 
     read_server_frontends(import, root, server, &service);
     if (service.n_ports == 0) {
@@ -464,6 +537,7 @@ static void convert_virtual_server_to_services(struct import *import, const stru
     }
     service.name =
         UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", service.vips[0], service.ports[0]));
+    convert_scheduler(import, server, &service);
     backend_checks_merge_into_service(import, real_servers, &service);
     split_frontends_into_services(import, &service);
 }

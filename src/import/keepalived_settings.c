@@ -8,6 +8,7 @@
 #define ANNOUNCE_COUNT_MAX 100
 #define ANNOUNCE_TIME_MAX_S 86400
 #define GARP_REPEAT_DEFAULT 5 /* keepalived's default for garp_master_repeat */
+#define LONG_ADVERT_INTERVAL_MS 2000
 #define ANNOUNCE_INTERVAL_MIN_MS 10
 #define ANNOUNCE_INTERVAL_MAX_MS 1000 /* limits the wait of a neighbour that missed a gratuitous ARP */
 
@@ -187,6 +188,80 @@ static void read_mail_settings(struct import *import, const struct ka_statement 
     }
 }
 
+/* ------------------------------------------------------------------ the cluster as a whole */
+
+/* Returns the number of machines that run an instance according to its unicast_peer. */
+static size_t count_unicast_machines(const struct ka_statement *instance)
+{
+    const struct ka_statement *peers = statement_find_last(instance, "unicast_peer");
+    const char *own_address = statement_get_value(instance, "unicast_src_ip");
+    size_t n_machines = 1;
+
+    if (peers == NULL) {
+        return n_machines;
+    }
+    FOR_LINES(line, peers) {
+        if (!streq(line->words[0], own_address)) {
+            n_machines++;
+        }
+    }
+    return n_machines;
+}
+
+/* Reports what follows from the number of machines, and from the number of those whose files were imported.
+ */
+static void report_cluster_size(struct import *import, const struct ka_config *configs, size_t n_configs)
+{
+    struct place at = import->draft.nodes[configs[0].node].at;
+    size_t n_machines = n_configs;
+    bool has_priority = false;
+
+    FOR_FIRST(config, configs, n_configs) {
+        FOR_FIRST(instance, config->instances, config->n_instances) {
+            size_t n_unicast = count_unicast_machines(instance->block);
+
+            n_machines = MAX(n_machines, n_unicast);
+            if (statement_find_last(instance->block, "priority") != NULL) {
+                has_priority = true;
+            }
+        }
+    }
+    if (n_configs == 1 && has_priority) {
+        import_add_note(import, IMPORT_NOTE, at, "priority",
+                        "one file does not show which node is preferred, so the VIPs prefer none and do not "
+                        "fail back: import the files of all nodes (a=FILE b=FILE)");
+    } else if (n_configs > 1 && n_machines > n_configs) {
+        import_add_note(
+            import, IMPORT_WARNING, at, "unicast_peer",
+            "it names %zu machines, but only the %zu whose files were imported may hold the VIPs (`nodes`)",
+            n_machines, n_configs);
+    }
+    if (n_machines == 2) {
+        import->has_pair_note = true;
+        import_add_note(
+            import, IMPORT_NOTE, at, "",
+            "these are two machines, and a pair needs an arbiter to fail over after a crash of either one: "
+            "run `vipctl settings set arbiter=gateway`, or add a witness (docs/two-machines.md)");
+    }
+}
+
+/* vipd's time to detect a dead node does not depend on advert_int, which matters if that was set long. */
+static void report_long_advert_interval(struct import *import, const struct ka_config *config)
+{
+    FOR_FIRST(instance, config->instances, config->n_instances) {
+        const struct ka_statement *interval = statement_find_last(instance->block, "advert_int");
+        uint32_t interval_ms = statement_parse_duration_ms(import, interval, 0);
+
+        if (interval_ms >= LONG_ADVERT_INTERVAL_MS &&
+            name_index_add(&import->arena, &import->seen, "note", "advert_int", 0)) {
+            NOTE_STATEMENT(import, IMPORT_NOTE, interval,
+                           "keepalived waits about %u s for a silent master, but vipd fails over by its "
+                           "setting `timing`, usually sooner",
+                           interval_ms * 3 / 1000);
+        }
+    }
+}
+
 void keepalived_read_settings(struct import *import, const struct ka_config *configs, size_t n_configs)
 {
     bool has_smtp_alert = false;
@@ -202,5 +277,7 @@ void keepalived_read_settings(struct import *import, const struct ka_config *con
     read_gratuitous_arp_settings(import, configs, n_configs);
     FOR_FIRST(config, configs, n_configs) {
         read_mail_settings(import, config->root, has_smtp_alert);
+        report_long_advert_interval(import, config);
     }
+    report_cluster_size(import, configs, n_configs);
 }

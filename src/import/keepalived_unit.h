@@ -42,11 +42,15 @@ unsigned unit_member_get_healthy_priority(const struct unit_member *member);
 
 /*
  * Converts a tracked script or process to a health check with this weight, unless the draft has that check
- * already. `config` is the configuration of the first node that tracks the script or process. Returns the
- * name of the check. On failure, adds a note and returns NULL.
+ * already. The check always passes on the nodes that are not in `tracking_nodes`. Returns the name of the
+ * check. If no check is made, adds a note and returns NULL.
  */
-const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_config *config,
-                                   const struct ka_tracked *tracked, unsigned weight);
+const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_tracked *tracked,
+                                   uint64_t tracking_nodes, unsigned weight);
+
+/* Returns how many runs at intervals of `new_ms` take as long as `count` runs at `old_ms`. If a single run
+ * did not decide before, it does not decide afterwards. */
+unsigned check_scale_run_count(unsigned count, uint32_t old_ms, uint32_t new_ms);
 
 /* ------------------------------------------------------------------ keepalived_hook.c */
 
@@ -55,6 +59,11 @@ const char *unit_add_tracked_check(const struct failover_unit *unit, const struc
  * `after-take` and `after-release` of `vip`.
  */
 void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip);
+
+/* ------------------------------------------------------------------ keepalived_route.c */
+
+/* Distributes the routes and rules of a failover unit over its VIPs. */
+void unit_convert_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips, size_t n_vips);
 
 /* ------------------------------------------------------------------ keepalived_settings.c */
 

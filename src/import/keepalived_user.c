@@ -20,6 +20,11 @@
 #define SHELL_READ_HOOK_VARIABLES                                                                            \
     "read -r VIPD_NODE VIPD_REASON VIPD_STOPPING; export VIPD_NODE VIPD_REASON VIPD_STOPPING; "
 
+bool is_valid_user_name(const char *name)
+{
+    return name[0] != '\0' && name[0] != '-' && name[strspn(name, USER_NAME_CHARS)] == '\0';
+}
+
 const char *script_find_user(const struct ka_statement *root, const struct ka_statement *script)
 {
     const struct ka_statement *user = statement_find_last(script, "user");
@@ -28,10 +33,7 @@ const char *script_find_user(const struct ka_statement *root, const struct ka_st
         user = statement_find_global(root, "script_user");
     }
     const char *name = statement_get_word(user, 1);
-    if (name[0] == '\0' || name[strspn(name, USER_NAME_CHARS)] != '\0') {
-        return NULL;
-    }
-    return name;
+    return is_valid_user_name(name) ? name : NULL;
 }
 
 static const char *get_program_kind_name(const struct user_program *program)
@@ -67,13 +69,18 @@ void user_program_add_units(struct import *import, const struct user_program *pr
                      "[Socket]\nListenStream=/run/%s\nSocketUser=vipd\nSocketMode=0600\nAccept=yes\n\n"
                      "[Install]\nWantedBy=sockets.target\n",
                      description, unit_name);
+    /* As in keepalived, a notify script may take any time, and the processes that it starts outlive it. */
+    const char *lifetime = "KillMode=process";
+    if (!program->is_hook) {
+        lifetime = IMPORT_PRINT(import, "RuntimeMaxSec=%us", program->timeout_s);
+    }
     const char *service_unit = IMPORT_PRINT(
         import,
         "[Unit]\nDescription=%s\nCollectMode=inactive-or-failed\n\n"
         "[Service]\nUser=%s\nExecStart=/bin/sh -c '%s/etc/vipd/%ss.d/%s run 2>&1; r=$$?; echo; echo $$r'\n"
-        "%sStandardOutput=socket\nRuntimeMaxSec=%us\nLogLevelMax=notice\n",
+        "%sStandardOutput=socket\n%s\nLogLevelMax=notice\n",
         description, program->user, program->is_hook ? SHELL_READ_HOOK_VARIABLES : "", kind, file,
-        program->is_hook ? "StandardInput=socket\n" : "", program->timeout_s);
+        program->is_hook ? "StandardInput=socket\n" : "", lifetime);
 
     draft_add_output_file(import, IMPORT_PRINT(import, "systemd.d/%s.socket", unit_name), false, socket_unit);
     draft_add_output_file(import, IMPORT_PRINT(import, "systemd.d/%s@.service", unit_name), false,

@@ -33,10 +33,9 @@ struct node_priority
 /* A vrrp_script or vrrp_track_process that some nodes of a failover unit track under the same name. */
 struct tracked_object
 {
-    const struct ka_config *config; /* configuration of the first node that tracks the object */
-    struct ka_tracked tracked;      /* the reference to the object in `config` */
-    int weight[NODES_MAX];          /* absolute value of the object's weight on each node */
-    uint64_t nodes;                 /* nodes that track the object */
+    struct ka_tracked tracked; /* the reference to the object in the first node that tracks it */
+    int weight[NODES_MAX];     /* absolute value of the object's weight on each node */
+    uint64_t nodes;            /* nodes that track the object */
 };
 
 /* The priorities and tracked objects of all nodes of a failover unit. */
@@ -76,7 +75,6 @@ static int compute_healthy_priority(const struct node_priority *node)
 /* ------------------------------------------------------------------ collecting the tracked objects */
 
 static struct tracked_object *find_or_add_tracked_object(struct unit_priorities *priorities,
-                                                         const struct ka_config *config,
                                                          const struct ka_tracked *tracked)
 {
     FOR_FIRST(object, priorities->objects, priorities->n_objects) {
@@ -86,7 +84,7 @@ static struct tracked_object *find_or_add_tracked_object(struct unit_priorities 
             return object;
         }
     }
-    struct tracked_object added = {.config = config, .tracked = *tracked};
+    struct tracked_object added = {.tracked = *tracked};
     APPEND(priorities->unit->import, priorities->objects, priorities->n_objects, added);
     return &priorities->objects[priorities->n_objects - 1];
 }
@@ -98,7 +96,7 @@ static struct tracked_object *find_or_add_tracked_object(struct unit_priorities 
 static void record_tracked_weight(struct unit_priorities *priorities, const struct ka_config *config,
                                   const struct ka_tracked *tracked)
 {
-    struct tracked_object *object = find_or_add_tracked_object(priorities, config, tracked);
+    struct tracked_object *object = find_or_add_tracked_object(priorities, tracked);
 
     if (has_bit(object->nodes, config->node)) {
         return;
@@ -283,10 +281,19 @@ static void add_required_check(const struct unit_priorities *priorities, const s
                                int weight, struct draft_placement *placement)
 {
     const char *check =
-        unit_add_tracked_check(priorities->unit, object->config, &object->tracked, (unsigned)weight);
+        unit_add_tracked_check(priorities->unit, &object->tracked, object->nodes, (unsigned)weight);
 
-    if (check != NULL) {
-        APPEND(priorities->unit->import, placement->require, placement->n_require, check);
+    struct import *import = priorities->unit->import;
+
+    if (check == NULL) {
+        return;
+    }
+    APPEND(import, placement->require, placement->n_require, check);
+    if (object->tracked.weight == 0 &&
+        name_index_add(&import->arena, &import->seen, "note", "all-failed", 0)) {
+        import_add_note(import, IMPORT_NOTE, object->tracked.at, object->tracked.name,
+                        "if a required check fails on every node, keepalived removes the address, but vipd "
+                        "leaves it on its node; `all-failed: release` of the check removes it");
     }
 }
 
@@ -321,6 +328,14 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
     int first_tracking_node = __builtin_ctzll(object->nodes);
     int node = has_bit(object->nodes, master) ? master : first_tracking_node;
 
+    FOR_BITS(other, object->nodes) {
+        if ((object->weight[other] == 0) != (object->weight[node] == 0)) {
+            import_add_note(import, IMPORT_WARNING, tracked->at, tracked->name,
+                            "it has a weight on some nodes and none on others, but a check is the same on "
+                            "all: it counts as on node %s",
+                            import->draft.nodes[node].name);
+        }
+    }
     if (object->weight[node] == 0) {
         add_required_check(priorities, object, 0, placement);
         return;
@@ -412,6 +427,40 @@ static int64_t convert_preemption_to_failback(const struct node_priority *master
     return DRAFT_FAILBACK_AT_ONCE;
 }
 
+/* Reports where keepalived's elections differ from the one `failback` and the preferences that a VIP has. */
+static void report_election_differences(const struct unit_priorities *priorities, int master)
+{
+    const struct node_priority *nodes = priorities->nodes;
+    struct import *import = priorities->unit->import;
+    int lowest = PRIORITY_OWNER;
+
+    FOR_BITS(node, priorities->unit->nodes) {
+        lowest = MIN(lowest, compute_healthy_priority(&nodes[node]));
+    }
+    FOR_MEMBERS(priorities->unit, member) {
+        int node = member->config->node;
+        int priority = compute_healthy_priority(&nodes[node]);
+
+        if (node == master) {
+            continue;
+        }
+        if (priority == compute_healthy_priority(&nodes[master]) && !nodes[master].nopreempt) {
+            import_add_note(import, IMPORT_NOTE, member->instance->at, "priority",
+                            "node %s has the same one: keepalived then prefers the node with the higher "
+                            "address, but the VIP stays where it is",
+                            import->draft.nodes[master].name);
+        }
+        bool can_preempt = priority > lowest;
+        if (can_preempt &&
+            convert_preemption_to_failback(&nodes[node]) != convert_preemption_to_failback(&nodes[master])) {
+            import_add_note(import, IMPORT_WARNING, member->instance->at, "preempt",
+                            "nopreempt or preempt_delay differs from node %s, but a VIP has one `failback` "
+                            "for all nodes: that node's counts",
+                            import->draft.nodes[master].name);
+        }
+    }
+}
+
 void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement)
 {
     struct unit_priorities priorities = {.unit = unit};
@@ -426,6 +475,7 @@ void unit_convert_priorities(const struct failover_unit *unit, struct draft_plac
     }
     if (unit->has_preference) {
         set_node_preferences(&priorities, ret_placement);
+        report_election_differences(&priorities, master);
         ret_placement->failback_ms = convert_preemption_to_failback(&priorities.nodes[master]);
     }
 }

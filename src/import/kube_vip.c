@@ -12,6 +12,7 @@
 #include "import/import_private.h"
 
 #define BLANKS " \t"
+#define IPV4_BITS 32
 #define DEFAULT_API_PORT "6443"
 #define DEFAULT_BGP_AS 65000 /* kube-vip's default for its own AS number */
 
@@ -20,6 +21,25 @@ struct manifest_variable
     struct place at;
     const char *name;
     const char *value;
+};
+
+#define ADVICE_BGP_SOURCE "a session uses the node's address in the subnet of the router"
+#define ADVICE_BGP_TIMERS "vipd's sessions have their own timers"
+
+/* A variable that is not converted. */
+struct unsupported_variable
+{
+    const char *variable;
+    const char *advice;
+};
+
+/* The settings of a BGP session, as text. Each is "" if it is not set. */
+struct bgp_peer
+{
+    const char *address;
+    const char *as;
+    const char *password;
+    const char *multihop;
 };
 
 struct manifest
@@ -149,65 +169,171 @@ static const struct manifest_variable *find_env_variable(const struct manifest *
     return found;
 }
 
-static bool is_env_variable_true(const struct manifest *manifest, const char *name)
+/* Returns whether `text` is one of the words that kube-vip takes for true. */
+static bool is_true_word(const char *text)
+{
+    return word_list_contains("true True TRUE t T 1", text);
+}
+
+/* Returns the value of an environment variable, or "" if it is not set. */
+static const char *get_env_value(const struct manifest *manifest, const char *name)
 {
     const struct manifest_variable *variable = find_env_variable(manifest, name, NULL);
 
-    return variable != NULL && strcasecmp(variable->value, "true") == 0;
+    return variable != NULL ? variable->value : "";
+}
+
+static bool is_env_variable_true(const struct manifest *manifest, const char *name)
+{
+    return is_true_word(get_env_value(manifest, name));
 }
 
 /* ------------------------------------------------------------------ conversion to the draft */
 
-/*
- * Imports kube-vip's AS number as the AS number of the vipd nodes. The BGP peers are only reported in a
- * note: vipd peers with a node's default gateways, so the node's configuration file needs to list only other
- * routers.
+/* Reports what a BGP session of kube-vip has and vipd's does not have by itself. The password is not shown.
  */
-static void read_bgp_settings(const struct manifest *manifest)
+static void report_bgp_session(struct import *import, const struct manifest_variable *origin,
+                               const struct bgp_peer *peer)
+{
+    if (peer->password[0] != '\0') {
+        import_add_note(import, IMPORT_LOST, origin->at, origin->name,
+                        "the session with %.60s has a password: put it into a file, and name that in each "
+                        "node's file: `bgp: {password-file: PATH}`",
+                        peer->address);
+    }
+    if (is_true_word(peer->multihop)) {
+        import_add_note(
+            import, IMPORT_LOST, origin->at, origin->name,
+            "the session with %.60s is multihop, but vipd's routers must be in a subnet of the node",
+            peer->address);
+    }
+    if (strtoul(peer->as, NULL, 10) == import->draft.bgp_as) {
+        import_add_note(import, IMPORT_WARNING, origin->at, origin->name,
+                        "%.60s has the nodes' own AS number, but vipd speaks only external BGP: give the "
+                        "nodes another one in `bgp.as`, and change the router's configuration",
+                        peer->address);
+    }
+}
+
+/* Returns the text up to the next ':', and advances *cursor past it. */
+static const char *read_peer_field(struct import *import, const char **cursor)
+{
+    const char *field = IMPORT_COPY(import, *cursor, strcspn(*cursor, ":"));
+
+    *cursor = string_skip_past(*cursor, ':');
+    return field;
+}
+
+/* Parses "ADDRESS:AS:PASSWORD:MULTIHOP", in which an IPv6 address is in brackets. */
+static struct bgp_peer parse_bgp_peer(struct import *import, const char *text)
+{
+    struct bgp_peer peer;
+
+    if (text[0] == '[') {
+        peer.address = IMPORT_COPY(import, text + 1, strcspn(text + 1, "]"));
+        text = string_skip_past(string_skip_past(text, ']'), ':');
+    } else {
+        peer.address = read_peer_field(import, &text);
+    }
+    peer.as = read_peer_field(import, &text);
+    peer.password = read_peer_field(import, &text);
+    peer.multihop = read_peer_field(import, &text);
+    return peer;
+}
+
+/* The BGP peers are only reported in a note: vipd peers with a node's default gateways, so the node's
+ * configuration file needs to list only other routers. */
+static void report_bgp_peers(const struct manifest *manifest)
 {
     struct import *import = manifest->import;
-    const struct manifest_variable *as = find_env_variable(manifest, "bgp_as", NULL);
-    const struct manifest_variable *peers = find_env_variable(manifest, "bgp_peers", "bgp_peeraddress");
+    const struct manifest_variable *single = find_env_variable(manifest, "bgp_peeraddress", NULL);
+    const struct manifest_variable *list = find_env_variable(manifest, "bgp_peers", NULL);
     struct text addresses = {.arena = &import->arena};
 
-    if (!is_env_variable_true(manifest, "bgp_enable")) {
-        return;
-    }
-    import->draft.bgp_as = DEFAULT_BGP_AS;
-    if (as != NULL) {
-        unsigned long number = strtoul(as->value, NULL, 10);
+    for (const char *item = get_env_value(manifest, "bgp_peers"); *item != '\0' && list != NULL;
+         item = string_skip_past(item, ',')) {
+        struct bgp_peer peer = parse_bgp_peer(import, IMPORT_COPY(import, item, strcspn(item, ",")));
 
-        if (number > 0 && number <= UINT32_MAX) {
-            import->draft.bgp_as = (uint32_t)number;
-        }
+        report_bgp_session(import, list, &peer);
+        text_append_format(&addresses, "%s%s", addresses.len > 0 ? ", " : "",
+                           draft_format_yaml_scalar(import, peer.address));
     }
-    if (peers == NULL) {
-        return;
+    if (single != NULL) {
+        struct bgp_peer peer = {
+            .address = single->value,
+            .as = get_env_value(manifest, "bgp_peeras"),
+            .password = get_env_value(manifest, "bgp_peerpass"),
+            .multihop = get_env_value(manifest, "bgp_multihop"),
+        };
+
+        report_bgp_session(import, single, &peer);
+        text_append_format(&addresses, "%s%s", addresses.len > 0 ? ", " : "",
+                           draft_format_yaml_scalar(import, peer.address));
     }
-    /* The peers are separated by commas, and each has the form "10.1.0.1:65001:PASSWORD:MULTIHOP". */
-    for (const char *peer = peers->value; *peer != '\0'; peer = string_skip_past(peer, ',')) {
-        text_append_format(&addresses, "%s%.*s", addresses.len > 0 ? ", " : "", (int)strcspn(peer, ":,"),
-                           peer);
-    }
-    if (addresses.len > 0) {
-        import_add_note(import, IMPORT_NOTE, peers->at, peers->name,
-                        "each node announces its VIPs to its default gateway. For other routers, write into "
+    const struct manifest_variable *origin = list != NULL ? list : single;
+    if (origin != NULL) {
+        import_add_note(import, IMPORT_NOTE, origin->at, origin->name,
+                        "each node announces its VIPs to its default gateway, whatever its AS number is. For "
+                        "other routers, write into "
                         "its file: `bgp: {neighbors: [%s]}`",
                         text_get_string(&addresses));
     }
 }
 
+/* Imports kube-vip's AS number as the AS number of the vipd nodes, and reports the other BGP settings. */
+static void read_bgp_settings(const struct manifest *manifest)
+{
+    struct import *import = manifest->import;
+    const struct manifest_variable *enable = find_env_variable(manifest, "bgp_enable", NULL);
+    const struct manifest_variable *as = find_env_variable(manifest, "bgp_as", NULL);
+    unsigned long number = strtoul(get_env_value(manifest, "bgp_as"), NULL, 10);
+
+    if (enable == NULL || !is_true_word(enable->value)) {
+        return;
+    }
+    if (number == 0 || number > UINT32_MAX) {
+        number = DEFAULT_BGP_AS;
+    }
+    if (import->draft.bgp_as == 0) {
+        import->draft.bgp_as = (uint32_t)number;
+    } else if (import->draft.bgp_as != number) {
+        import_add_note(import, IMPORT_LOST, as != NULL ? as->at : enable->at, "bgp_as",
+                        "the cluster has the AS number %u of the first file: write `bgp: {as: %lu}` into "
+                        "this node's file",
+                        import->draft.bgp_as, number);
+    }
+    if (!is_env_variable_true(manifest, "vip_leaderelection")) {
+        import_add_note(import, IMPORT_WARNING, enable->at, enable->name,
+                        "without vip_leaderelection every node announces the address, and routers spread the "
+                        "clients; here one node holds and announces it");
+    }
+    report_bgp_peers(manifest);
+}
+
 static void report_unsupported_features(const struct manifest *manifest)
 {
-    static const struct
-    {
-        const char *variable;
-        const char *advice;
-    } FEATURES[] = {
+    /* A setting is reported if it has any value, and a feature if it is true. */
+    static const struct unsupported_variable SETTINGS[] = {
+        {"bgp_sourceif", ADVICE_BGP_SOURCE},
+        {"bgp_sourceip", ADVICE_BGP_SOURCE},
+        {"bgp_hold_time", ADVICE_BGP_TIMERS},
+        {"bgp_keepalive_interval", ADVICE_BGP_TIMERS},
+        {"annotation", "vipd does not read BGP settings from Kubernetes: write them into the nodes' files"},
+        {"config_file", "the import reads only the manifest's environment variables, and not this file"},
+        {"control_plane_health_check_address", "the VIP requires only that the API server accepts a "
+                                               "connection: an `exec` check with curl can test this URL"},
+    };
+    static const struct unsupported_variable FEATURES[] = {
         {"svc_enable",
          "vipd gives no addresses to Services. Let kube-vip go on for them, without `cp_enable`"},
         {"lb_enable", "`vipctl service add api --vip kube-api --port " DEFAULT_API_PORT
                       " --to ADDRESSES` distributes connections over the nodes of the control plane"},
+        {"vip_ddns", "a VIP has a fixed address, and vipd does not use DHCP"},
+        {"vip_wireguard", "vipd does not configure WireGuard: set the tunnel up on each node"},
+        {"zebra_enable", "vipd announces VIPs itself. For FRR, let it read a kernel table: `bgp: {table: N}` "
+                         "in the node's file"},
+        {"vip_routingtable", "a router that takes routes by BGP needs `bgp: true`; else every node needs an "
+                             "interface in the VIP's subnet"},
         {"enable_routing_table", "a router that takes routes by BGP needs `bgp: true`; else every node needs "
                                  "an interface in the VIP's subnet"},
     };
@@ -218,6 +344,14 @@ static void report_unsupported_features(const struct manifest *manifest)
         if (is_env_variable_true(manifest, feature->variable)) {
             import_add_note(manifest->import, IMPORT_LOST, variable->at, variable->name, "%s",
                             feature->advice);
+        }
+    }
+    FOR_ALL(setting, SETTINGS) {
+        const struct manifest_variable *variable = find_env_variable(manifest, setting->variable, NULL);
+
+        if (variable != NULL) {
+            import_add_note(manifest->import, IMPORT_LOST, variable->at, variable->name, "%s",
+                            setting->advice);
         }
     }
 }
@@ -273,6 +407,39 @@ static const char *find_vip_interface(const struct manifest *manifest)
     return interface->value;
 }
 
+/* Sets the length of a prefix from vip_subnet or vip_cidr, such as "24", "/24", or "32,128" for both
+ * families. */
+static void read_prefix_length(const struct manifest *manifest, struct prefix *prefix)
+{
+    const struct manifest_variable *subnet = find_env_variable(manifest, "vip_subnet", NULL);
+
+    if (subnet == NULL) {
+        subnet = find_env_variable(manifest, "vip_cidr", NULL);
+    }
+    if (subnet == NULL) {
+        return;
+    }
+    const char *text = subnet->value;
+    bool has_two_lengths = strchr(text, ',') != NULL;
+    if (has_two_lengths && prefix->addr.family == 6) {
+        text = string_skip_past(text, ',');
+    }
+    unsigned long len = strtoul(text + strspn(text, "/ "), NULL, 10);
+    struct prefix changed = {.addr = prefix->addr, .len = (uint8_t)len};
+
+    /* The usual single length of 32 is meant for IPv4 alone. */
+    if (!has_two_lengths && prefix->addr.family == 6 && len <= IPV4_BITS) {
+        return;
+    }
+    if (len > addr_bits(&prefix->addr) || !prefix_is_host(&changed)) {
+        import_add_note(manifest->import, IMPORT_WARNING, subnet->at, subnet->name,
+                        "'%.20s' is no prefix length for this address: /%u is taken", subnet->value,
+                        prefix->len);
+        return;
+    }
+    *prefix = changed;
+}
+
 /* Adds the VIP for `address`, which is one item in the value of `variable`. If the manifest of another node
  * has added the VIP already, `node` is added to the VIP's nodes. */
 static void add_api_server_vip(const struct manifest *manifest, const struct manifest_variable *variable,
@@ -288,12 +455,13 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
                         "'%.60s' is no address: a VIP needs one, not a name", address);
         return;
     }
+    read_prefix_length(manifest, &prefix);
+
     struct draft_vip *existing = draft_find_vip(&import->draft, &prefix.addr);
     if (existing != NULL) {
-        existing->nodes |= nodes;
-        if (existing->dev == NULL || dev == NULL || !streq(existing->dev, dev)) {
-            existing->dev = NULL;
-        }
+        draft_add_node_to_vip(
+            import, existing,
+            &(struct draft_vip){.address = prefix, .dev = dev, .nodes = nodes, .at = variable->at});
         return;
     }
     struct draft_vip vip = {
@@ -310,6 +478,24 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
         APPEND(import, vip.wish.require, vip.wish.n_require, check);
     }
     draft_add_vip(import, &vip);
+}
+
+/* One node holds all addresses of a manifest, so the VIPs from index `first_vip` on become a group. */
+static void group_new_vips(struct import *import, size_t first_vip)
+{
+    struct draft *draft = &import->draft;
+
+    if (draft->n_vips - first_vip < 2 || draft->n_groups == GROUPS_MAX) {
+        return;
+    }
+    const struct draft_vip *first = &draft->vips[first_vip];
+    struct draft_group group = {
+        .name = UNIQUE_NAME(import, groups, "kube-api"), .wish = first->wish, .at = first->at};
+
+    for (size_t i = first_vip; i < draft->n_vips; i++) {
+        draft->vips[i].group = (int)draft->n_groups;
+    }
+    APPEND(import, draft->groups, draft->n_groups, group);
 }
 
 static void import_manifest(struct import *import, const struct import_source *source)
@@ -331,13 +517,19 @@ static void import_manifest(struct import *import, const struct import_source *s
                         "no address of API servers stands in it");
         return;
     }
+    if (!is_env_variable_true(&manifest, "cp_enable") && is_env_variable_true(&manifest, "svc_enable")) {
+        import_add_note(import, IMPORT_WARNING, addresses->at, addresses->name,
+                        "without cp_enable kube-vip does not hold this address, but vipd will");
+    }
     const char *check = add_api_server_check(&manifest, addresses->at);
+    size_t first_vip = import->draft.n_vips;
 
     /* A dual-stack manifest has an IPv4 and an IPv6 address, separated by a comma. */
     for (const char *item = addresses->value; *item != '\0' && !import->failed;
          item = string_skip_past(item, ',')) {
         add_api_server_vip(&manifest, addresses, IMPORT_COPY(import, item, strcspn(item, ",")), check, node);
     }
+    group_new_vips(import, first_vip);
 }
 
 void kube_vip_read_sources(struct import *import)

@@ -182,6 +182,11 @@ def address_holders_match_keepalived(here, there):
 
 def compare_failover_with_keepalived(configs, vips, faults, say):
     with Cluster(3, profile=CALM) as cluster:
+        cluster.folder.chmod(0o755)
+        programs = cluster.folder / "checks.d"
+        programs.mkdir(0o755)
+        for node in cluster:
+            node.extra["checks-dir"] = programs
         cluster.start().wait_formed()
         with Pair(cluster, configs, vips) as pair:
             expected = [pair.wait_holders_stable()]
@@ -195,14 +200,18 @@ def compare_failover_with_keepalived(configs, vips, faults, say):
             pair.stop_keepalived()
             files = [f"{node.name}={node.folder / 'keepalived.conf'}" for node in pair.nodes]
             document = cluster.folder / "imported.yaml"
-            document.write_text(run(VIPCTL, "import", *files).stdout)
+            document.write_text(run(VIPCTL, "import", *files, "--nodes", cluster.folder / "made").stdout)
+            for program in (cluster.folder / "made").glob("checks.d/*"):
+                shutil.copy(program, programs)
             wait_until(lambda: cluster["a"].vipctl_raw("diff", "-f", str(document)).returncode == 0, 15, "no node has the addresses")
             cluster["a"].vipctl("apply", "-f", str(document), "--wait")
             move_vips_to_keepalived_masters(cluster, pair, expected[0])
             for step, wanted in enumerate(expected):
                 if step > 0:
                     pair.set_service_or_link_up(*faults[step - 1])
-                    wait_until(lambda: health_check_reports_service_state(cluster, *faults[step - 1]), 15, "the checks know")
+                    what, name, on = faults[step - 1]
+                    passes = on or f"chk_{what}" not in find_tracked_scripts(configs[name])
+                    wait_until(lambda: health_check_reports_service_state(cluster, what, name, passes), 15, "the checks know")
                 try:
                     wait_until(lambda: address_holders_match_keepalived(pair.find_address_holders(), wanted), 15,
                                "the same places", every=0.1)
@@ -227,6 +236,16 @@ def test_common_recipe_fails_over_like_keepalived(say):
     )
     faults = [("service", "a", False), ("service", "a", True), ("link", "b", False)]
     compare_failover_with_keepalived({"a": first, "b": second}, vips, faults, say)
+
+
+@pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
+def test_backup_takes_over_without_the_script_that_only_the_master_tracks(say):
+    """The service runs only on the master, because the backup starts it when it gets the address."""
+    vips = ["10.77.9.1/16"]
+    master = INSTANCE.format(number=1, state="MASTER", priority=101, preempt="", vip=vips[0], track=format_track_script("service"))
+    backup = INSTANCE.format(number=1, state="BACKUP", priority=100, preempt="", vip=vips[0], track="")
+    faults = [("service", "b", False), ("service", "a", False)]
+    compare_failover_with_keepalived({"a": GLOBAL + format_vrrp_script(0) + master, "b": GLOBAL + backup}, vips, faults, say)
 
 
 def generate_random_scenario(seed):

@@ -106,13 +106,16 @@ def test_imported_notify_scripts_run_as_their_configured_user(folder):
     released the VIP."""
     name = f"test-{os.getpid()}"
     script, config, new = folder / "script", folder / "keepalived.conf", folder / "new"
-    script.write_text('#!/bin/sh\necho "$1" "$(id -un)"\n')
+    log = folder / "log"
+    log.touch()
+    log.chmod(0o666)
+    script.write_text(f'#!/bin/sh\necho "$1" "$(id -un)" >>{log}\n')
     script.chmod(0o755)
     config.write_text(HOOKS.format(name=name, script=script))
     run(VIPCTL, "import", str(config), "--nodes", str(new))
     env = {"PATH": "/usr/bin:/bin", "VIPD_NODE": "a", "VIPD_REASON": "drain"}
-    told = [
-        run_imported_program_as_user_nobody(new, "hook", f"{name}-{kind}", env | {"VIPD_STOPPING": stopping}).stdout.strip()
-        for kind, stopping in (("master", ""), ("backup", ""), ("backup", "yes"))
-    ]
-    assert told == ["master nobody", "backup nobody", "stop nobody"]
+    for kind, stopping in (("master", ""), ("backup", ""), ("backup", "yes")):
+        run_imported_program_as_user_nobody(new, "hook", f"{name}-{kind}", env | {"VIPD_STOPPING": stopping})
+    # A hook stops waiting for a slow script, so the scripts may still be running.
+    wait_until(lambda: log.read_text().count("\n") == 3, 20, "all scripts have run")
+    assert sorted(log.read_text().splitlines()) == ["backup nobody", "master nobody", "stop nobody"]

@@ -56,6 +56,8 @@ struct example
     int n;
 };
 
+static struct example current_example;
+
 /* ------------------------------------------------------------------ the cluster that validates the documents
  */
 
@@ -260,16 +262,15 @@ static void compare_with_expected_section(const struct example *example, const c
     }
 }
 
-static void run_example_file(const char *file)
+/* Loads an example into `current_example`. Returns an import to which its input files have been added. */
+static struct import *import_example_file(const char *file)
 {
-    static struct example example;
-    static char text[TEXT_SIZE];
-    struct import_access access = {&example, read_included_section, match_included_sections};
+    struct import_access access = {&current_example, read_included_section, match_included_sections};
 
-    load_example_file(file, &example);
+    load_example_file(file, &current_example);
     struct import *import = import_new(&access, NULL);
-    for (int i = 0; i < example.n; i++) {
-        char *name = example.sections[i].name;
+    for (int i = 0; i < current_example.n; i++) {
+        char *name = current_example.sections[i].name;
         char *equals = strchr(name, '=');
         const char *node = NULL;
         const char *path = name;
@@ -283,19 +284,28 @@ static void run_example_file(const char *file)
             node = name;
             path = equals + 1;
         }
-        import_add_file(import, node, path, example.sections[i].text, example.sections[i].len);
+        import_add_file(import, node, path, current_example.sections[i].text,
+                        current_example.sections[i].len);
     }
+    return import;
+}
+
+static void run_example_file(const char *file)
+{
+    static char text[TEXT_SIZE];
+    struct import *import = import_example_file(file);
     bool done = import_finish(import);
-    compare_with_expected_section(&example, "notes", format_notes_summary(import, text, sizeof text));
+
+    compare_with_expected_section(&current_example, "notes", format_notes_summary(import, text, sizeof text));
     if (done) {
         assert_cluster_accepts_document(file, import_get_document(import));
-        compare_with_expected_section(&example, "document",
+        compare_with_expected_section(&current_example, "document",
                                       strip_document_comments(import_get_document(import), text));
     } else {
-        compare_with_expected_section(&example, "document", "");
+        compare_with_expected_section(&current_example, "document", "");
     }
-    if (find_example_section(&example, "programs") != NULL) {
-        compare_with_expected_section(&example, "programs",
+    if (find_example_section(&current_example, "programs") != NULL) {
+        compare_with_expected_section(&current_example, "programs",
                                       format_generated_files(import, text, sizeof text));
     }
     import_free(import);
@@ -499,6 +509,27 @@ static void test_mail_relay_and_script_user_are_imported(void **state)
     import_free(import);
 }
 
+/* ------------------------------------------------------------------ the text of notes */
+
+static void assert_example_has_note(const char *file, const char *keyword, const char *expected)
+{
+    struct import *import = import_example_file(file);
+
+    assert_true(import_finish(import));
+    assert_note_contains(import, keyword, expected);
+    import_free(import);
+}
+
+static void test_notes_name_the_difference(void **state)
+{
+    assert_example_has_note("tracked-by-some.txt", "", "`vipctl settings set arbiter=gateway`");
+    assert_example_has_note("routes-many.txt", "virtual_routes", "bytes together");
+    assert_example_has_note("server-schedulers.txt", "lb_kind", "fails while the servers have the VIP");
+    assert_example_has_note("script-commands.txt", "interval", "every 10000 ms instead of 2000 ms");
+    assert_example_has_note("kube-vip-bgp-sessions.txt", "bgp_peers", "neighbors: [10.1.0.1, \"fd00::1\"]");
+    assert_example_has_note("kube-vip-bgp-sessions.txt", "bgp_peers", "fd00::1 has the nodes' own AS number");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -507,6 +538,7 @@ int main(void)
         cmocka_unit_test(test_empty_binary_and_oversized_files_are_rejected),
         cmocka_unit_test(test_import_fails_only_above_vip_limit),
         cmocka_unit_test(test_mail_relay_and_script_user_are_imported),
+        cmocka_unit_test(test_notes_name_the_difference),
     };
 
     return cmocka_run_group_tests(tests, set_up_cluster_table, NULL);
