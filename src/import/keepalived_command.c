@@ -78,9 +78,9 @@ static void classify_character(const char *c, bool is_quoted, bool begins_word, 
         return;
     }
     bool separates_commands = *c == ';' && c[1] != '\0' && strchr(BLANKS, c[1]) != NULL;
-    if (strchr("|<>", *c) != NULL || string_has_prefix(c, "&&") || separates_commands) {
-        command->has_operator = true;
-    } else if (strchr("&;", *c) != NULL && begins_word) {
+    bool is_own_word = strchr("&;", *c) != NULL && begins_word;
+
+    if (strchr("|<>", *c) != NULL || string_has_prefix(c, "&&") || separates_commands || is_own_word) {
         command->has_operator = true;
     } else if (strchr("&;*()", *c) != NULL || (*c == '~' && begins_word)) {
         command->has_expansion = true;

@@ -280,8 +280,10 @@ static int add_scores(int a, int b)
 
 static void add_score_to_nodes(struct location_scores *scores, uint64_t nodes, int score)
 {
-    FOR_BITS(node, nodes) {
-        scores->by_node[node] = add_scores(scores->by_node[node], score);
+    for (int node = 0; node < NODES_MAX; node++) {
+        if (has_bit(nodes, node)) {
+            scores->by_node[node] = add_scores(scores->by_node[node], score);
+        }
     }
     if (score == -SCORE_INFINITY) {
         scores->banned_nodes |= nodes;

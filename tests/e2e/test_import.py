@@ -244,7 +244,7 @@ def test_backup_takes_over_without_the_script_that_only_the_master_tracks(say):
     vips = ["10.77.9.1/16"]
     master = INSTANCE.format(number=1, state="MASTER", priority=101, preempt="", vip=vips[0], track=format_track_script("service"))
     backup = INSTANCE.format(number=1, state="BACKUP", priority=100, preempt="", vip=vips[0], track="")
-    faults = [("service", "b", False), ("service", "a", False)]
+    faults = [("service", "b", False), ("service", "a", False), ("service", "a", True), ("service", "a", False)]
     compare_failover_with_keepalived({"a": GLOBAL + format_vrrp_script(0) + master, "b": GLOBAL + backup}, vips, faults, say)
 
 
