@@ -1,5 +1,5 @@
 /*
- * Converts each vrrp_script and vrrp_track_process that keepalived tracks to a vipd health check. A
+ * Converts each script, process, file and weighted interface that keepalived tracks to a vipd health check. A
  * definition that is tracked with several different weights becomes one check for each weight.
  *
  * A check is the same on all nodes. If the nodes run different commands, or only some of them track the
@@ -23,17 +23,26 @@ struct merged_test
     bool differs_by_node;
 };
 
-static bool is_vrrp_script(const struct ka_statement *definition)
+/* Returns the statement that names the script, process, file or interface, or NULL if a definition has none.
+ */
+static const struct ka_statement *find_test_statement(enum tracked_kind kind,
+                                                      const struct ka_statement *definition)
 {
-    return streq(definition->words[0], "vrrp_script");
-}
+    const struct ka_statement *test = NULL;
 
-/* Returns the statement of a definition that names its script or its process, or NULL if it has none. */
-static const struct ka_statement *find_test_statement(const struct ka_statement *definition)
-{
-    const struct ka_statement *test =
-        statement_find_last(definition, is_vrrp_script(definition) ? "script" : "process");
-
+    switch (kind) {
+    case TRACKED_SCRIPT:
+        test = statement_find_last(definition, "script");
+        break;
+    case TRACKED_PROCESS:
+        test = statement_find_last(definition, "process");
+        break;
+    case TRACKED_FILE:
+        test = statement_find_last(definition, "file");
+        break;
+    case TRACKED_INTERFACE:
+        return definition;
+    }
     return test != NULL && test->n_words > 1 ? test : NULL;
 }
 
@@ -42,28 +51,54 @@ static const char *get_process_name(struct import *import, const struct ka_state
     return IMPORT_PRINT(import, "%.*s", TARGET_PROCESS_MAX, path_skip_directory(process->words[1]));
 }
 
-/* Returns the shell command that performs the test of a definition, or NULL, after a note, if there is none.
- */
-static const char *read_test_command(struct import *import, const struct ka_statement *definition)
+/* Returns a command that fails if a tracked file contains a number other than 0. */
+static const char *format_file_test(struct import *import, const struct ka_statement *file)
 {
-    const struct ka_statement *test = find_test_statement(definition);
-    const char *command;
+    const struct ka_statement *initial = statement_find_last(file->parent, "init_file");
 
-    if (test == NULL) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, definition, "%s has no %s, so it is left out",
-                       statement_get_word(definition, 1), is_vrrp_script(definition) ? "script" : "process");
-        return NULL;
+    if (initial != NULL) {
+        NOTE_STATEMENT(import, IMPORT_LOST, initial,
+                       "vipd does not write the file: the check passes while it is missing");
     }
-    if (is_vrrp_script(definition)) {
-        command = statement_parse_command(import, test);
-    } else {
-        command = script_format_process_test(import, get_process_name(import, test));
+    return IMPORT_PRINT(import, "! grep -qsE '^[[:space:]]*[-+]?0*[1-9]' -- %s",
+                        shell_quote_word(&import->arena, file->words[1]));
+}
+
+static const char *format_test_command(struct import *import, enum tracked_kind kind,
+                                       const struct ka_statement *test)
+{
+    switch (kind) {
+    case TRACKED_SCRIPT:
+        return statement_parse_command(import, test);
+    case TRACKED_PROCESS:
         if (test->n_words > 2) {
             NOTE_STATEMENT(import, IMPORT_LOST, test,
                            "the arguments are not looked at: any process '%s' will do",
                            get_process_name(import, test));
         }
+        return script_format_process_test(import, get_process_name(import, test));
+    case TRACKED_FILE:
+        return format_file_test(import, test);
+    case TRACKED_INTERFACE:
+        break;
     }
+    return IMPORT_PRINT(import, "grep -qsxE 'up|unknown' /sys/class/net/%s/operstate",
+                        shell_quote_word(&import->arena, test->words[0]));
+}
+
+/* Returns the shell command that performs the test of a definition, or NULL, after a note, if there is none.
+ */
+static const char *read_test_command(struct import *import, enum tracked_kind kind,
+                                     const struct ka_statement *definition)
+{
+    const struct ka_statement *test = find_test_statement(kind, definition);
+
+    if (test == NULL) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, definition, "%s names nothing to test, so it is left out",
+                       statement_get_word(definition, 1));
+        return NULL;
+    }
+    const char *command = format_test_command(import, kind, test);
     if (script_tests_keepalived(import, command)) {
         NOTE_STATEMENT(import, IMPORT_LOST, test,
                        "it tests whether keepalived runs, and would fail on every node after the switch; the "
@@ -108,8 +143,11 @@ static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
         }
         unread_nodes &= ~(1ull << config->node);
         const struct ka_statement *definition =
-            statement_find_named(config->root, tracked->definition->words[0], tracked->name);
-        const char *command = read_test_command(import, definition);
+            keepalived_find_definition(config->root, tracked->kind, tracked->name);
+        if (definition == NULL) {
+            definition = tracked->definition; /* An interface has no definition of its own. */
+        }
+        const char *command = read_test_command(import, tracked->kind, definition);
         if (command == NULL) {
             merged.differs_by_node = true;
             continue;
@@ -221,7 +259,7 @@ static unsigned count_runs_in_delay(struct import *import, const struct ka_state
 static void convert_vrrp_script(struct import *import, const struct merged_test *test,
                                 struct draft_check *check)
 {
-    struct place at = find_test_statement(test->definition)->at;
+    struct place at = find_test_statement(TRACKED_SCRIPT, test->definition)->at;
     const char *user = script_find_user(test->config->root, test->definition);
 
     script_convert_to_check(import, test->command, user, at, check);
@@ -238,7 +276,7 @@ static void convert_vrrp_script(struct import *import, const struct merged_test 
 static void convert_vrrp_track_process(struct import *import, const struct merged_test *test,
                                        struct draft_check *check)
 {
-    const struct ka_statement *process = find_test_statement(test->definition);
+    const struct ka_statement *process = find_test_statement(TRACKED_PROCESS, test->definition);
     struct target target;
 
     check->kind = CHECK_PROCESS;
@@ -247,7 +285,7 @@ static void convert_vrrp_track_process(struct import *import, const struct merge
     check->fall = count_runs_in_delay(import, test->definition, "terminate_delay");
     check->rise = count_runs_in_delay(import, test->definition, "fork_delay");
     if (test->differs_by_node || target_parse(CHECK_PROCESS, check->target, &target) != NULL) {
-        script_convert_to_check(import, test->command, NULL, process->at, check);
+        script_add_own_program(import, test->command, process->at, check);
     }
 }
 
@@ -261,17 +299,27 @@ const char *unit_add_tracked_check(const struct failover_unit *unit, const struc
         return NULL;
     }
     const char *identity =
-        IMPORT_PRINT(import, "%s %s %u %s", test.definition->words[0], tracked->name, weight, test.command);
+        IMPORT_PRINT(import, "%d %s %u %s", (int)tracked->kind, tracked->name, weight, test.command);
     size_t existing = name_index_find(&import->seen, "check", identity);
     if (existing != NAME_INDEX_NONE) {
         return import->draft.checks[existing].name;
     }
     struct draft_check check = {
         .name = UNIQUE_NAME(import, checks, tracked->name), .weight = weight, .at = test.definition->at};
-    if (is_vrrp_script(test.definition)) {
+    switch (tracked->kind) {
+    case TRACKED_SCRIPT:
         convert_vrrp_script(import, &test, &check);
-    } else {
+        break;
+    case TRACKED_PROCESS:
         convert_vrrp_track_process(import, &test, &check);
+        break;
+    case TRACKED_FILE:
+    case TRACKED_INTERFACE:
+        check.every_ms = DEFAULT_INTERVAL_MS;
+        check.fall = 1;
+        check.rise = 1;
+        script_add_own_program(import, test.command, check.at, &check);
+        break;
     }
     const char *name = draft_add_check(import, &check);
     if (name != NULL) {

@@ -43,7 +43,8 @@ static const char *parse_address_options(struct import *import, const struct ka_
             i++; /* These options have an argument. */
             const char *argument = statement_get_word(line, i);
 
-            if (streq(option, "scope") && !word_list_contains("global universe 0", argument) &&
+            if (streq(option, "scope") && argument[0] != '\0' &&
+                !word_list_contains("global universe 0", argument) &&
                 !string_has_prefix(line->words[0], "fe80:")) {
                 import_add_note(import, IMPORT_LOST, line->at, option,
                                 "a VIP has the scope global, and not %.20s", argument);
@@ -56,7 +57,30 @@ static const char *parse_address_options(struct import *import, const struct ka_
     return dev;
 }
 
-static void read_virtual_address(struct import *import, const struct ka_statement *line,
+/* Parses "ADDRESS[/LENGTH]". keepalived replaces a length that is no valid number, also a netmask, by that of
+ * a single host. Returns false if there is no address. */
+static bool parse_virtual_address(struct import *import, const struct ka_statement *line, struct prefix *ret)
+{
+    const char *word = line->words[0];
+    const char *slash = strchr(word, '/');
+
+    if (slash == NULL) {
+        return prefix_parse(word, ret, NULL) == 0;
+    }
+    if (strchr(slash, '.') == NULL && prefix_parse(word, ret, NULL) == 0) {
+        return true;
+    }
+    if (prefix_parse(IMPORT_COPY(import, word, (size_t)(slash - word)), ret, NULL) != 0) {
+        return false;
+    }
+    NOTE_STATEMENT(import, IMPORT_WARNING, line,
+                   "the prefix length is no valid number: keepalived uses /%u, and so does the VIP",
+                   ret->len);
+    return true;
+}
+
+/* Adds the address of a line to an instance. `family` is the family that it must have, or 0 for either. */
+static void read_virtual_address(struct import *import, const struct ka_statement *line, uint8_t family,
                                  struct ka_instance *instance)
 {
     struct ka_address address = {.at = line->at, .word = line->words[0]};
@@ -69,8 +93,15 @@ static void read_virtual_address(struct import *import, const struct ka_statemen
                         "more than %d addresses: a cluster has no room for them", VIPS_MAX);
         return;
     }
-    if (prefix_parse(line->words[0], &address.prefix, NULL) < 0) {
+    if (!parse_virtual_address(import, line, &address.prefix)) {
         NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is no address, and left out");
+        return;
+    }
+    if (family != 0 && address.prefix.addr.family != family) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line,
+                       "the instance is one of IPv%u, so keepalived leaves this address out: "
+                       "virtual_ipaddress_excluded takes both families",
+                       family);
         return;
     }
     address.dev = parse_address_options(import, line, instance);
@@ -87,36 +118,51 @@ static void read_virtual_address(struct import *import, const struct ka_statemen
     APPEND(import, instance->addresses, instance->n_addresses, address);
 }
 
-static bool last_address_family_differs(const struct ka_instance *instance)
+/* Returns the address family that a statement of an instance implies, or 0 if it implies none. */
+static uint8_t find_implied_family(const struct ka_statement *statement)
 {
-    if (instance->n_addresses < 2) {
-        return false;
+    const char *keyword = statement->words[0];
+    const char *address = "";
+    struct prefix prefix;
+
+    if (streq(keyword, "native_ipv6")) {
+        return 6;
     }
-    return instance->addresses[instance->n_addresses - 1].prefix.addr.family !=
-           instance->addresses[0].prefix.addr.family;
+    if (word_list_contains("unicast_src_ip mcast_src_ip mcast_dst_ip", keyword)) {
+        address = statement_get_word(statement, 1);
+    } else if (word_list_contains("unicast_peer virtual_ipaddress", keyword)) {
+        address = statement_get_word(statement->first_child, 0);
+    }
+    return prefix_parse(address, &prefix, NULL) == 0 ? prefix.addr.family : 0;
 }
 
-/* keepalived requires all addresses in virtual_ipaddress to have the family of the first one. Addresses in
+/* Returns the address family of an instance, which its first statement with an address sets, or 0. */
+static uint8_t find_instance_family(const struct ka_statement *block)
+{
+    FOR_LINES(statement, block) {
+        uint8_t family = find_implied_family(statement);
+
+        if (family != 0) {
+            return family;
+        }
+    }
+    return 0;
+}
+
+/* keepalived requires all addresses in virtual_ipaddress to have the family of the instance. Addresses in
  * virtual_ipaddress_excluded may have either family. */
 static void read_instance_addresses(struct import *import, struct ka_instance *instance)
 {
+    uint8_t family = find_instance_family(instance->block);
+
     FOR_STATEMENTS(list, instance->block, "virtual_ipaddress") {
         FOR_LINES(line, list) {
-            read_virtual_address(import, line, instance);
-            if (last_address_family_differs(instance)) {
-                NOTE_STATEMENT(import, IMPORT_WARNING, line,
-                               "is of another family than the first address, and left out by keepalived: "
-                               "virtual_ipaddress_excluded takes both");
-                instance->n_addresses--;
-                const struct addr *removed = &instance->addresses[instance->n_addresses].prefix.addr;
-                name_index_set(&import->arena, &instance->address_set, "", ADDR_TEXT(removed),
-                               NAME_INDEX_NONE);
-            }
+            read_virtual_address(import, line, family, instance);
         }
     }
     FOR_STATEMENTS(list, instance->block, "virtual_ipaddress_excluded") {
         FOR_LINES(line, list) {
-            read_virtual_address(import, line, instance);
+            read_virtual_address(import, line, 0, instance);
         }
     }
     if (instance->n_addresses == 0) {
@@ -135,7 +181,7 @@ static void read_instance_addresses(struct import *import, struct ka_instance *i
  * Returns false if the weight is invalid. */
 static bool parse_tracking_weight(const struct ka_statement *statement, int i, int *ret_weight)
 {
-    if (statement->n_words != i + 1) {
+    if (statement->n_words != i + 1 || !streq(statement->words[i - 1], "weight")) {
         return false;
     }
     char *end;
@@ -150,26 +196,47 @@ static bool parse_tracking_weight(const struct ka_statement *statement, int i, i
     return true;
 }
 
-/* Reads a line "NAME [weight N]" of a track_script or track_process block. `kind` is the keyword that defines
- * NAME. If the line has no weight, the weight in that definition applies. */
-static void read_tracked_script_or_process(struct import *import, const struct ka_statement *root,
-                                           const struct ka_statement *line, const char *kind,
-                                           struct ka_tracks *tracks)
+const struct ka_statement *keepalived_find_definition(const struct ka_statement *root, enum tracked_kind kind,
+                                                      const char *name)
 {
-    const struct ka_statement *definition = statement_find_named(root, kind, line->words[0]);
+    switch (kind) {
+    case TRACKED_SCRIPT:
+        return statement_find_named(root, "vrrp_script", name);
+    case TRACKED_PROCESS:
+        return statement_find_named(root, "vrrp_track_process", name);
+    case TRACKED_FILE:
+        if (statement_find_named(root, "track_file", name) != NULL) {
+            return statement_find_named(root, "track_file", name);
+        }
+        return statement_find_named(root, "vrrp_track_file", name);
+    case TRACKED_INTERFACE:
+        break;
+    }
+    return NULL;
+}
+
+/* Reads a line "NAME [weight N]" of a track_script, track_process or track_file block. If the line has no
+ * weight, the weight in the definition of NAME applies. */
+static void read_tracked_definition(struct import *import, const struct ka_statement *root,
+                                    const struct ka_statement *line, enum tracked_kind kind,
+                                    struct ka_tracks *tracks)
+{
+    const struct ka_statement *definition = keepalived_find_definition(root, kind, line->words[0]);
 
     if (definition == NULL) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, line, "there is no %s of that name", kind);
+        NOTE_STATEMENT(import, IMPORT_WARNING, line,
+                       "no block defines this name, so keepalived leaves it out");
         return;
     }
     if (definition->at.line > line->at.line && streq(definition->at.file, line->at.file)) {
         NOTE_STATEMENT(import, IMPORT_WARNING, line,
                        "its %s stands below, and is unknown to keepalived here: it is left out, and can be "
                        "added with `require`",
-                       kind);
+                       definition->words[0]);
         return;
     }
-    struct ka_tracked tracked = {.at = line->at, .name = line->words[0], .definition = definition};
+    struct ka_tracked tracked = {
+        .kind = kind, .at = line->at, .name = line->words[0], .definition = definition};
     const struct ka_statement *weight = line;
     int weight_index = 2;
 
@@ -184,6 +251,13 @@ static void read_tracked_script_or_process(struct import *import, const struct k
                         draft_sanitize_name(import, tracked.name));
         return;
     }
+    /* The default weight of a file is 1. */
+    if (kind == TRACKED_FILE && (weight == NULL || tracked.weight != 0)) {
+        NOTE_STATEMENT(import, IMPORT_LOST, line,
+                       "the number in this file changes the priority, but a check only passes or fails: "
+                       "write an `exec` check with a weight that reads the file");
+        return;
+    }
     APPEND(import, tracks->tracked, tracks->n_tracked, tracked);
 }
 
@@ -195,17 +269,25 @@ static void read_tracked_interface(struct import *import, const struct ka_statem
                                    const char *own_interface, struct ka_tracks *tracks)
 {
     const char *name = line->words[0];
-    bool has_weight = line->n_words > 1;
-    bool is_too_long = strlen(name) >= DEV_SIZE;
+    struct ka_tracked tracked = {.kind = TRACKED_INTERFACE, .at = line->at, .name = name, .definition = line};
 
-    if (has_weight || is_too_long) {
-        import_add_note(
-            import, IMPORT_LOST, line->at, "track_interface",
-            "an interface has no weight here: `track: [%.40s]` takes the VIP from a node where that is down",
-            name);
+    if (own_interface != NULL && streq(name, own_interface)) {
         return;
     }
-    if (own_interface == NULL || !streq(name, own_interface)) {
+    if (strlen(name) >= DEV_SIZE || strchr(name, '/') != NULL) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, line, "this is no name of an interface, so it is left out");
+        return;
+    }
+    if (line->n_words > 1 && !parse_tracking_weight(line, 2, &tracked.weight)) {
+        import_add_note(import, IMPORT_LOST, line->at, "track_interface",
+                        "only `weight` and a number are read after an interface, so it is left out: `track: "
+                        "[%s]` takes the VIP from a node where it is down",
+                        name);
+        return;
+    }
+    if (tracked.weight != 0) {
+        APPEND(import, tracks->tracked, tracks->n_tracked, tracked);
+    } else {
         APPEND(import, tracks->interfaces, tracks->n_interfaces, name);
     }
 }
@@ -259,11 +341,15 @@ static void read_tracking_and_notify_scripts(struct import *import, const struct
             read_notify_script(import, root, statement, tracks);
         } else if (streq(keyword, "track_script")) {
             FOR_LINES(line, statement) {
-                read_tracked_script_or_process(import, root, line, "vrrp_script", tracks);
+                read_tracked_definition(import, root, line, TRACKED_SCRIPT, tracks);
             }
         } else if (streq(keyword, "track_process")) {
             FOR_LINES(line, statement) {
-                read_tracked_script_or_process(import, root, line, "vrrp_track_process", tracks);
+                read_tracked_definition(import, root, line, TRACKED_PROCESS, tracks);
+            }
+        } else if (streq(keyword, "track_file")) {
+            FOR_LINES(line, statement) {
+                read_tracked_definition(import, root, line, TRACKED_FILE, tracks);
             }
         } else if (streq(keyword, "track_interface")) {
             FOR_LINES(line, statement) {
@@ -290,6 +376,16 @@ static const struct ka_statement *find_effective_nopreempt(const struct ka_state
     return nopreempt;
 }
 
+static bool is_in_strict_mode(const struct ka_statement *root, const struct ka_statement *instance)
+{
+    const struct ka_statement *own = statement_find_last(instance, "strict_mode");
+
+    if (own != NULL) {
+        return !word_list_contains("off no false", statement_get_word(own, 1));
+    }
+    return statement_find_global(root, "vrrp_strict") != NULL;
+}
+
 static void read_priority_and_preemption(struct import *import, struct ka_instance *instance)
 {
     const struct ka_statement *block = instance->block;
@@ -297,10 +393,17 @@ static void read_priority_and_preemption(struct import *import, struct ka_instan
     const struct ka_statement *nopreempt = find_effective_nopreempt(block);
     bool is_master = streq(statement_get_value(block, "state"), "MASTER");
 
+    bool uses_ah =
+        streq(statement_get_value(statement_find_last(block, "authentication"), "auth_type"), "AH");
+
     if (priority == NULL && is_master) {
         instance->priority = PRIORITY_OWNER;
     } else {
         instance->priority = statement_parse_number(import, priority, 1, PRIORITY_OWNER, PRIORITY_DEFAULT);
+    }
+    /* With AH, keepalived starts as backup whatever the state is. */
+    if (uses_ah && instance->priority != PRIORITY_OWNER) {
+        is_master = false;
     }
     instance->nopreempt = nopreempt != NULL && !is_master && instance->priority != PRIORITY_OWNER;
     if (nopreempt != NULL && !instance->nopreempt) {
@@ -309,10 +412,17 @@ static void read_priority_and_preemption(struct import *import, struct ka_instan
             "keepalived ignores it together with state MASTER or priority 255: the VIP comes back, and so it "
             "does here (`failback: auto`). Write `failback: never` if it is to stay");
     }
-    if (nopreempt == NULL && !is_master) {
-        instance->preempt_delay_ms =
-            statement_parse_duration_ms(import, statement_find_last(block, "preempt_delay"), 0);
+    const struct ka_statement *delay = statement_find_last(block, "preempt_delay");
+    if (delay == NULL || nopreempt != NULL) {
+        return;
     }
+    if (is_master || is_in_strict_mode(block->parent, block)) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, delay,
+                       "keepalived ignores it together with state MASTER or in strict mode, and so does the "
+                       "import: write `failback: after TIME` if the VIP is to wait");
+        return;
+    }
+    instance->preempt_delay_ms = statement_parse_duration_ms(import, delay, 0);
 }
 
 /* Returns whether keepalived reads a vrrp_instance or vrrp_sync_group. If it does not, adds a warning. */

@@ -9,13 +9,23 @@
 #define PRIORITY_OWNER 255 /* priority of VRRP's address owner, which tracked weights never change */
 #define PRIORITY_MAX 254   /* highest priority that any other instance can reach with weights */
 
-/* A reference to a vrrp_script or vrrp_track_process, from a track_script or track_process block. */
+enum tracked_kind
+{
+    TRACKED_SCRIPT = 0,
+    TRACKED_PROCESS,
+    TRACKED_FILE,
+    TRACKED_INTERFACE, /* an interface with a weight; see ka_tracks.interfaces for the others */
+};
+
+/* A line of a track_script, track_process, track_file or track_interface block. */
 struct ka_tracked
 {
+    enum tracked_kind kind;
     struct place at;
     const char *name;
-    const struct ka_statement *definition;
-    int weight; /* change of the priority; with 0, a failure puts the instance into the FAULT state */
+    const struct ka_statement
+        *definition; /* top-level block of that name; for an interface, the line itself */
+    int weight;      /* change of the priority; with 0, a failure puts the instance into the FAULT state */
 };
 
 /* A script that keepalived runs when the state of an instance or sync group changes. */
@@ -92,6 +102,10 @@ struct ka_config
 /* Validates the keywords of a parsed file, and adds its VRRP instances to `config`. */
 void keepalived_read_config(struct import *import, const struct ka_statement *root, struct ka_config *config);
 
+/* Returns the top-level block that defines a tracked script, process or file, or NULL if there is none. */
+const struct ka_statement *keepalived_find_definition(const struct ka_statement *root, enum tracked_kind kind,
+                                                      const char *name);
+
 /* Returns the address, port and protocol of a virtual_server, which identify it in the files of all nodes. */
 const char *virtual_server_format_key(struct import *import, const struct ka_statement *server);
 
@@ -104,6 +118,10 @@ const char *virtual_server_format_key(struct import *import, const struct ka_sta
  */
 void script_convert_to_check(struct import *import, const char *command, const char *user, struct place at,
                              struct draft_check *check);
+
+/* Makes `check` an `exec` check whose program runs shell code of the importer, which needs no privileges. */
+void script_add_own_program(struct import *import, const char *code, struct place at,
+                            struct draft_check *check);
 
 /* Returns a shell command that needs no privileges, and succeeds if a process has this name. */
 const char *script_format_process_test(struct import *import, const char *name);

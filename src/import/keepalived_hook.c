@@ -29,7 +29,8 @@
  * A note to the user gives this text as the user account of the notify scripts if keepalived.conf names
  * none. keepalived would then run the scripts as root, unless the host has a user keepalived_script.
  */
-#define DEFAULT_USER_TEXT "vipd (if it needs root, add `script_user root` to global_defs, and import again)"
+#define DEFAULT_USER_TEXT                                                                                    \
+    "vipd and not as root (if it needs root, add `script_user root` to global_defs, and import again)"
 
 /* The shell lines that call one node's notify scripts, for each VRRP state. */
 struct notify_calls
@@ -275,7 +276,7 @@ void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_
     vip->after_take = take;
     vip->after_release = release;
     vip->hook_timeout_ms = DETACHED_HOOK_TIMEOUT_MS;
-    import_add_note(import, IMPORT_NOTE, first->at, "notify",
+    import_add_note(import, first->user == NULL ? IMPORT_WARNING : IMPORT_NOTE, first->at, "notify",
                     "is called by programs of each node's hooks-dir, as the user %s, when a VIP is taken or "
                     "released there (not when a node starts as backup, or fails a check as backup); it has "
                     "no time limit%s. --nodes DIR writes them: %s%s%s",

@@ -246,9 +246,9 @@ static void convert_to_exec_check(struct import *import, const char *command, co
                                       is_simple_command ? "exec " : "", command);
     check->kind = CHECK_EXEC;
     check->target = draft_add_program(import, "checks.d", check->name, script);
-    import_add_note(import, IMPORT_NOTE, at, "script",
+    import_add_note(import, user == NULL ? IMPORT_WARNING : IMPORT_NOTE, at, "script",
                     "runs as the program %s of each node's checks-dir%s; --nodes DIR writes it",
-                    check->target, user == NULL ? ", as the user vipd" : "");
+                    check->target, user == NULL ? ", as the user vipd and not as root" : "");
     if (!import->has_scripts_note) {
         import->has_scripts_note = true;
         import_add_note(
@@ -257,6 +257,19 @@ static void convert_to_exec_check(struct import *import, const char *command, co
             "passes no check. Where a script stops keepalived, let it fail instead (exit 1). Where it "
             "needs root, add `script_user root` to global_defs, and import again");
     }
+}
+
+void script_add_own_program(struct import *import, const char *code, struct place at,
+                            struct draft_check *check)
+{
+    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s\n", at.file, at.line, code);
+
+    check->kind = CHECK_EXEC;
+    check->target = draft_add_program(import, "checks.d", check->name, script);
+    import_add_note(import, IMPORT_NOTE, at, check->name,
+                    "the program %s tests this once a second. --nodes DIR writes it: copy it to each node's "
+                    "checks-dir before the document is applied",
+                    check->target);
 }
 
 const char *script_format_process_test(struct import *import, const char *name)

@@ -53,27 +53,15 @@ static const struct draft_vip *add_vip_for_virtual_server(struct import *import,
     return draft_add_vip(import, &vip);
 }
 
-/* Adds the VIP and port of a line such as "10.0.0.50 80" to a service. The address is word `address_index`.
- */
-static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line,
-                                       int address_index, struct draft_service *service)
+static void add_frontend(struct import *import, const struct addr *addr, unsigned port, struct place at,
+                         struct draft_service *service)
 {
-    const char *address = statement_get_word(line, address_index);
-    unsigned port = parse_port_or_zero(statement_get_word(line, address_index + 1));
-    struct prefix prefix;
-
-    if (prefix_parse(address, &prefix, NULL) != 0 || !prefix_is_host(&prefix) || port == 0) {
-        import_add_note(import, IMPORT_LOST, line->at, "virtual_server",
-                        "a service is for named ports of single VIPs, not for ranges, marks (fwmark) or all "
-                        "ports: `vipctl service add` makes one");
-        return;
-    }
-    const struct draft_vip *vip = draft_find_vip(&import->draft, &prefix.addr);
+    const struct draft_vip *vip = draft_find_vip(&import->draft, addr);
     if (vip == NULL) {
-        import_add_note(import, IMPORT_NOTE, line->at, address,
+        import_add_note(import, IMPORT_NOTE, at, IMPORT_PRINT(import, "%s", ADDR_TEXT(addr)),
                         "is no address of a vrrp_instance; the service makes it a VIP: take it out of the "
                         "hosts' own configuration before");
-        vip = add_vip_for_virtual_server(import, &prefix.addr, line->at);
+        vip = add_vip_for_virtual_server(import, addr, at);
         if (vip == NULL) {
             return;
         }
@@ -87,6 +75,59 @@ static void read_frontend_vip_and_port(struct import *import, const struct ka_st
     APPEND(import, service->ports, service->n_ports, port);
 }
 
+/* Parses "ADDRESS", or a range of IPv4 addresses such as "10.0.0.50-52" or "10.0.0.50-10.0.0.52". Returns the
+ * number of addresses, or 0 if the word is invalid or the range is larger than a service can be. */
+static unsigned parse_address_range(struct import *import, const char *word, struct addr *ret_first)
+{
+    const char *dash = strchr(word, '-');
+    struct prefix first;
+    struct addr last;
+
+    if (prefix_parse(IMPORT_COPY(import, word, strcspn(word, "-")), &first, NULL) != 0 ||
+        !prefix_is_host(&first)) {
+        return 0;
+    }
+    *ret_first = first.addr;
+    if (dash == NULL) {
+        return 1;
+    }
+    const uint8_t *bytes = first.addr.bytes;
+    const char *last_text = dash + 1;
+    if (strchr(last_text, '.') == NULL) {
+        last_text = IMPORT_PRINT(import, "%u.%u.%u.%s", bytes[0], bytes[1], bytes[2], last_text);
+    }
+    if (first.addr.family != 4 || addr_parse(last_text, &last) != 0 || memcmp(last.bytes, bytes, 3) != 0) {
+        return 0;
+    }
+    int n_addresses = last.bytes[3] - bytes[3] + 1;
+    if (n_addresses < 1 || n_addresses > SERVICE_VIPS_MAX) {
+        return 0;
+    }
+    return (unsigned)n_addresses;
+}
+
+/* Adds the VIPs and port of a line such as "10.0.0.50 80" to a service. The address is word `address_index`.
+ */
+static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line,
+                                       int address_index, struct draft_service *service)
+{
+    unsigned port = parse_port_or_zero(statement_get_word(line, address_index + 1));
+    struct addr addr;
+    unsigned n_addresses = parse_address_range(import, statement_get_word(line, address_index), &addr);
+
+    if (n_addresses == 0 || port == 0) {
+        import_add_note(import, IMPORT_LOST, line->at, "virtual_server",
+                        "a service is for named ports of at most %d VIPs, not for networks, marks (fwmark) "
+                        "or all ports: `vipctl service add` makes one",
+                        SERVICE_VIPS_MAX);
+        return;
+    }
+    for (unsigned i = 0; i < n_addresses; i++) {
+        add_frontend(import, &addr, port, line->at, service);
+        addr.bytes[3]++;
+    }
+}
+
 static void read_group_frontends(struct import *import, const struct ka_statement *group,
                                  struct draft_service *service)
 {
@@ -94,9 +135,9 @@ static void read_group_frontends(struct import *import, const struct ka_statemen
 
     FOR_LINES(line, group) {
         n_lines++;
-        if (n_lines > FRONTENDS_MAX) {
+        if (n_lines > FRONTENDS_MAX || service->n_ports >= FRONTENDS_MAX) {
             import_add_note(import, IMPORT_LOST, line->at, "virtual_server_group",
-                            "only the first %d lines of a group are read", FRONTENDS_MAX);
+                            "only the first %d addresses of a group are read", FRONTENDS_MAX);
             return;
         }
         read_frontend_vip_and_port(import, line, 0, service);

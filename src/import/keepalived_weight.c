@@ -1,6 +1,6 @@
 /*
  * Converts keepalived's priorities and tracking weights to vipd's preferences and weighted health checks. A
- * "tracked object" is a vrrp_script or a vrrp_track_process.
+ * "tracked object" is a script, a process, a file, or an interface with a weight.
  *
  * In keepalived, an instance's priority starts at its base priority. An object with a positive weight raises
  * it while the object succeeds, and one with a negative weight lowers it while the object fails. The result
@@ -78,9 +78,7 @@ static struct tracked_object *find_or_add_tracked_object(struct unit_priorities 
                                                          const struct ka_tracked *tracked)
 {
     FOR_FIRST(object, priorities->objects, priorities->n_objects) {
-        bool is_same_kind = streq(object->tracked.definition->words[0], tracked->definition->words[0]);
-
-        if (is_same_kind && streq(object->tracked.name, tracked->name)) {
+        if (object->tracked.kind == tracked->kind && streq(object->tracked.name, tracked->name)) {
             return object;
         }
     }
