@@ -23,7 +23,7 @@ struct merged_test
     bool differs_by_node;
 };
 
-/* Returns the statement that names the script, process, file or interface, or NULL if a definition has none.
+/* Returns the statement that names the script, process or file, or NULL if a definition has none.
  */
 static const struct ka_statement *find_test_statement(enum tracked_kind kind,
                                                       const struct ka_statement *definition)
@@ -41,7 +41,7 @@ static const struct ka_statement *find_test_statement(enum tracked_kind kind,
         test = statement_find_last(definition, "file");
         break;
     case TRACKED_INTERFACE:
-        return definition;
+        break;
     }
     return test != NULL && test->n_words > 1 ? test : NULL;
 }
@@ -91,8 +91,10 @@ static const char *format_test_command(struct import *import, enum tracked_kind 
 static const char *read_test_command(struct import *import, enum tracked_kind kind,
                                      const struct ka_statement *definition)
 {
+    if (kind == TRACKED_INTERFACE) {
+        return format_test_command(import, kind, definition);
+    }
     const struct ka_statement *test = find_test_statement(kind, definition);
-
     if (test == NULL) {
         NOTE_STATEMENT(import, IMPORT_WARNING, definition, "%s names nothing to test, so it is left out",
                        statement_get_word(definition, 1));
@@ -126,6 +128,16 @@ static void report_differing_settings(struct import *import, const struct ka_sta
     }
 }
 
+/* Returns a node's definition of what it tracks. An interface has none, so the line that names it serves. */
+static const struct ka_statement *find_node_definition(const struct ka_config *config,
+                                                       const struct ka_tracked *tracked)
+{
+    const struct ka_statement *definition =
+        keepalived_find_definition(config->root, tracked->kind, tracked->name);
+
+    return definition != NULL ? definition : tracked->definition;
+}
+
 /* Merges the tests of `tracking_nodes`. On the unit's other nodes, the resulting command always succeeds. */
 static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
                                                const struct ka_tracked *tracked, uint64_t tracking_nodes)
@@ -142,11 +154,7 @@ static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
             continue;
         }
         unread_nodes &= ~(1ull << config->node);
-        const struct ka_statement *definition =
-            keepalived_find_definition(config->root, tracked->kind, tracked->name);
-        if (definition == NULL) {
-            definition = tracked->definition; /* An interface has no definition of its own. */
-        }
+        const struct ka_statement *definition = find_node_definition(config, tracked);
         const char *command = read_test_command(import, tracked->kind, definition);
         if (command == NULL) {
             merged.differs_by_node = true;

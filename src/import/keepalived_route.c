@@ -15,6 +15,7 @@ struct route_conversion
     const char *keyword;
     struct draft_vip *vips;
     size_t n_vips;
+    size_t last_used[2]; /* index of the VIP that got the last route or rule, for IPv4 and for IPv6 */
     struct name_index nodes_by_text; /* the scope of a line's text is the name of a node that has the line */
 };
 
@@ -47,15 +48,19 @@ static bool is_valid_for_family(const struct route_conversion *conversion, const
     return vip_route_list_is_valid(list, family);
 }
 
-/* Adds a route or rule to the first VIP for which it is valid and fits. If there is none, adds a note. */
-static void assign_to_vip(const struct route_conversion *conversion, const char *text, struct place at)
+/* Adds a route or rule to a VIP for which it is valid and fits, filling the VIPs in their order. If there is
+ * none, adds a note. */
+static void assign_to_vip(struct route_conversion *conversion, const char *text, struct place at)
 {
     struct import *import = conversion->unit->import;
     bool is_valid_for_ipv4 = is_valid_for_family(conversion, text, 4);
     bool is_valid_for_ipv6 = is_valid_for_family(conversion, text, 6);
     bool has_suitable_vip = false;
+    size_t *last_used = &conversion->last_used[is_valid_for_ipv4 ? 0 : 1];
+    size_t end = is_valid_for_ipv4 || is_valid_for_ipv6 ? conversion->n_vips : 0;
 
-    FOR_FIRST(vip, conversion->vips, conversion->n_vips) {
+    for (size_t i = *last_used; i < end; i++) {
+        struct draft_vip *vip = &conversion->vips[i];
         struct draft_route_list *list = conversion->is_rule ? &vip->rules : &vip->routes;
         uint8_t family = vip->address.addr.family;
         char joined[MAX(RULES_SIZE, ROUTES_SIZE) + 1];
@@ -71,6 +76,7 @@ static void assign_to_vip(const struct route_conversion *conversion, const char 
         buffer_print(&buffer, "%s", text);
         if (is_valid_for_family(conversion, joined, family)) {
             APPEND(import, list->of, list->n, text);
+            *last_used = i;
             return;
         }
     }

@@ -40,6 +40,15 @@ def format_keepalived_files(n):
     return [script + "".join(format_instance(i, priority) for i in range(n)) for priority in (101, 100)]
 
 
+def format_sync_group_file(n):
+    """Returns one sync group of `n` instances, each of which has a route."""
+    text = "vrrp_sync_group G {\ngroup {\n" + "".join(f"VI_{i}\n" for i in range(n)) + "}\n}\n"
+    for i in range(n):
+        route = f"virtual_routes {{ 10.2.{i // 250}.{i % 250}/32 via 10.1.255.1 }}"
+        text += f"vrrp_instance VI_{i} {{\nvirtual_ipaddress {{ {format_address(i)}/16 }}\n{route}\n}}\n"
+    return [text]
+
+
 def format_ctdb_files(n):
     return ["".join(f"{format_address(i)}/16 eth0\n" for i in range(n))] * 2
 
@@ -65,7 +74,7 @@ def run_import(folder, texts):
     return process.returncode, (folder / "output").read_text(), usage.ru_utime
 
 
-@pytest.mark.parametrize("format_files", [format_keepalived_files, format_ctdb_files, format_crm_file])
+@pytest.mark.parametrize("format_files", [format_keepalived_files, format_sync_group_file, format_ctdb_files, format_crm_file])
 def test_import_time_grows_linearly(tmp_path, format_files):
     seconds = {}
     for n in (SMALL, LARGE):
