@@ -128,6 +128,9 @@ class Ground(Cluster):
     def start_node(self, node):
         self.terminated.discard(node)
         node.start()
+        self.enter_cgroups(node)
+
+    def enter_cgroups(self, node):
         for folders in (self.memories, self.freezers):
             with contextlib.suppress(OSError, KeyError):  # it may be gone again: no room, no address
                 (folders[node] / "cgroup.procs").write_text(str(node.process.pid))

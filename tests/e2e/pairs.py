@@ -73,15 +73,14 @@ class Pair(Cluster):
 
     def wait_paired(self):
         """Waits until both nodes are up, and terms with the arbiter are committed. Both nodes then have them on their disks."""
-        wanted = "" if self.arbiter == "none" else self.arbiter
-
-        def is_paired():
-            terms = self.any().vipctl("status").get("pair", {})
-            return terms.get("arbiter") == wanted and (wanted != "gateway" or "gateway" in terms)
-
         self.wait_formed()
-        wait_until(is_paired, WAIT_S, f"a pair with the arbiter {self.arbiter}", every=0.05)
+        wait_until(self.is_paired, WAIT_S, f"a pair with the arbiter {self.arbiter}", every=0.05)
         return self
+
+    def is_paired(self):
+        wanted = "" if self.arbiter == "none" else self.arbiter
+        terms = self.any().vipctl("status").get("pair", {})
+        return terms.get("arbiter") == wanted and (wanted != "gateway" or "gateway" in terms)
 
     def other(self, node):
         return next(each for each in self if each is not node)

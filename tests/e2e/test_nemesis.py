@@ -8,11 +8,15 @@ import sys
 import pytest
 
 from cluster import BIN, TOP
+from pairs import ARBITERS
 from witness import spawn
 
 # (rounds, seed, nodes, profile), each in a process of its own, and for about as long
 CAMPAIGNS = [(54, "25", 3, "default"), (54, "27", 3, "default"), (46, "26", 5, "fast"), (46, "28", 5, "fast")]
 SEED = "25"
+PAIR_ROUNDS = 10
+# Each seed has several power losses, so that a takeover does not depend on one of them.
+PAIR_SEEDS = {"none": "13", "shared-folder": "17", "etcd": "8", "gateway": "22"}
 TIMEOUT_S = 1800  # up to 54 rounds, of 4 to 10 seconds each: what has to be well in time, the nemesis judges by itself
 
 
@@ -80,11 +84,28 @@ def test_random_faults(say):
 
 
 @pytest.mark.slow
-def test_what_is_planted_is_found():
-    code, text = nemesis("--selftest", "--seed", SEED)
+@pytest.mark.limit(TIMEOUT_S + 60)
+@pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
+def test_a_pair_survives_random_faults(arbiter, say):
+    code, text = nemesis("--nodes", "2", "--arbiter", arbiter, "--rounds", str(PAIR_ROUNDS), "--seed", PAIR_SEEDS[arbiter])
+    assert code == 0, violation_first(text)
+    assert re.search(rf"^rounds {PAIR_ROUNDS}, .*double ownership 0 ms", text, re.MULTILINE), text
+    assert re.search(r"^takeovers [1-9]", text, re.MULTILINE), text
+    say("; ".join(text.splitlines()[-2:]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("nodes", ["3", "2"])
+def test_what_is_planted_is_found(nodes):
+    code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)
     assert code == 0 and "selftest: all found" in text, text
 
 
 def test_a_wrong_argument_is_told():
     code, text = nemesis("--faults", "kil")
     assert code == 2 and "no such fault: kil" in text, text
+
+
+def test_an_arbiter_needs_two_nodes():
+    code, text = nemesis("--arbiter", "gateway")
+    assert code == 2 and "only a pair has an arbiter" in text, text
