@@ -114,6 +114,22 @@ groups:
           summary: "Check {{ $labels.check }} fails on {{ $labels.instance }}"
           action: "vipctl check show {{ $labels.check }}"
 
+      - alert: VipdRoleMissing
+        expr: max by (cluster, check) (vipd_check_role_holders) == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No node has the role of check {{ $labels.check }}"
+          action: "vipctl check show {{ $labels.check }}"
+
+      - alert: VipdRoleSplit
+        expr: max by (cluster, check) (vipd_check_role_holders) > 1 or max by (cluster, service) (vipd_service_role_holders) > 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} servers have the role of {{ $labels.check }}{{ $labels.service }}, which only one should have"
+          action: "vipctl status"
+
       - alert: VipdHookFails
         expr: increase(vipd_hooks_failed_total[15m]) + increase(vipd_hooks_dropped_total[15m]) > 0
         labels: {severity: ticket}
@@ -127,6 +143,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Backend {{ $labels.backend }} of service {{ $labels.service }} is out of use"
+          action: "vipctl service show {{ $labels.service }}"
+
+      - alert: VipdServiceDown
+        expr: min by (cluster, service) (vipd_service_up) == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "No backend of service {{ $labels.service }} passes its check"
           action: "vipctl service show {{ $labels.service }}"
 
       - alert: VipdServiceRefuses

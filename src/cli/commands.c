@@ -64,6 +64,7 @@ static const struct option_spec move_options[] = {
         { "insecure", 0, "yes|no", "https: do not verify the backend's certificate" },                       \
         { "tcp", 0, NULL, "health check: a connection is accepted (default, but for UDP)" },                 \
         { "exec", 0, "NAME", "health check: a program in the node's checks-dir, with VIPD_BACKEND, ends with 0" }, \
+        { "role", 0, "yes|no", "the health check asks for a role, like a database's primary: exactly one backend is to pass" }, \
         { "check-port", 0, "PORT", "the port that the health check asks (default: the backend's)" },         \
         { "every", 0, "TIME", "from run to run of the check (default 1s)" },                                 \
         { "time", 0, "TIME", "a run that takes longer fails (default 1s, at most --every)" },                                 \

@@ -66,7 +66,7 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
         return NULL;
     }
     struct buffer names = buffer_from_array(buf, TEXT_SIZE);
-    *ret = text_state_colour(key);
+    *ret = text_state_colour(get_bool(row, "role") && streq(key, "fails") ? "unknown" : key);
     FOR_EACH (node, vipd_get(row, "nodes")) {
         bool is_one = streq(vipd_text(node, ""), key);
         n += is_one;
@@ -100,6 +100,9 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
         say(cli, "the server's certificate is not verified\n");
     } else if (get_text(row, "ca")[0] != '\0') {
         say(cli, "the server's certificate is verified with %s\n", get_text(row, "ca"));
+    }
+    if (get_bool(row, "role")) {
+        say(cli, "it asks for a role: exactly one node is to pass\n");
     }
     if (weight > 0) {
         say(cli, "failing lowers the node's preference by %ju\n", weight);

@@ -102,6 +102,12 @@ static void show_plan(struct cli *cli, const struct vipd_value *plan)
     if (n > vipd_count(nodes)) {
         say(cli, "and %ju more nodes\n", n - vipd_count(nodes));
     }
+    FOR_EACH (node, nodes) {
+        if (get_text(node, "role")[0] != '\0') {
+            say(cli, "\n%s has the role of check %s: VIPs that require it stay there until the role moves, so the command should move it first\n",
+                get_text(node, "name"), get_text(node, "role"));
+        }
+    }
     if (cli->format == FORMAT_WIDE) {
         FOR_EACH (node, nodes) {
             say(cli, "\n%s is drained, and back:\n", get_text(node, "name"));

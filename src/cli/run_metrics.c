@@ -167,6 +167,18 @@ static void show_services(struct metrics *metrics, const struct vipd_value *rows
     show_backends(metrics, rows, node, "state");
     family(metrics, "backend_connections", "gauge", "Connections through this node to the backend of a service.");
     show_backends(metrics, rows, node, "connections");
+    family(metrics, "service_up", "gauge", "0 if every backend of the service, or of one of its address families, fails its check.");
+    FOR_EACH (row, rows) {
+        if (has_text(row, "node", node)) {
+            sample(metrics, "service", get_text(row, "name"), !get_bool(row, "all_failed"));
+        }
+    }
+    family(metrics, "service_role_holders", "gauge", "Backends that pass the role check of the service; 1 is healthy.");
+    FOR_EACH (row, rows) {
+        if (has_text(row, "node", node) && vipd_get(row, "role_holders") != NULL) {
+            sample(metrics, "service", get_text(row, "name"), get_uint(row, "role_holders"));
+        }
+    }
 }
 
 /* Of the counters that the daemon gives by name only. */

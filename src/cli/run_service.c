@@ -48,6 +48,7 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
         vipd_put(args, attributes, "ca", vipd_new_text(args, arguments_option(cli, "ca")));
     }
     args_put_yes_or_no(cli, args, attributes, "insecure");
+    args_put_yes_or_no(cli, args, attributes, "role");
     args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, LENGTH(BACKEND_EDIT_KEYS));
     return cli_define(cli, op, "service", args, "set", attributes, success_message);
 }
@@ -217,15 +218,19 @@ static const char *format_backend_summary(const struct vipd_value *service, char
     const struct vipd_value *backends = vipd_get(service, "backends");
     const struct vipd_value *unheld_vips = vipd_get(service, "unheld");
     uint32_t n_up = count_backends_in_state(backends, "up");
+    uint32_t n_standby = count_backends_in_state(backends, "standby");
     uint32_t n_draining = count_backends_in_state(backends, "draining");
     struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
-    if (unheld_vips != NULL || n_up == 0) {
+    if (unheld_vips != NULL || n_up == 0 || get_uint(service, "role_holders") > 1) {
         *ret = COLOUR_BAD;
     } else {
-        *ret = n_up == vipd_count(backends) ? COLOUR_GOOD : COLOUR_WARN;
+        *ret = n_up + n_standby == vipd_count(backends) ? COLOUR_GOOD : COLOUR_WARN;
     }
     buffer_print(&text, "%u of %u up", n_up, vipd_count(backends));
+    if (n_standby > 0) {
+        buffer_print(&text, ", %u standby", n_standby);
+    }
     if (n_draining > 0) {
         buffer_print(&text, ", %u draining", n_draining);
     }
@@ -319,6 +324,11 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
         say(cli, "allowed clients: %s\n", JOIN(vipd_get(row, "allow")));
     }
     print_backend_health_check(cli, vipd_get(row, "check"));
+    if (get_uint(row, "role_holders") > 1) {
+        say(cli, "%s\n", COLOURED("several backends have the role that only one should have", COLOUR_BAD));
+    } else if (vipd_get(row, "role_holders") != NULL) {
+        say(cli, "it asks for a role: exactly one backend is to pass\n");
+    }
     if (get_bool(row, "all_failed")) {
         const char *warning =
             FORMAT_TEMP("every backend%s fails its check, so %s",
@@ -395,7 +405,8 @@ static void warn_about_unusable_backends(const struct vipd_value *service)
     char others[32] = "";
 
     FOR_EACH(backend, vipd_get(service, "backends")) {
-        if (has_text(backend, "state", "draining") || get_text_or(backend, "why", NULL) == NULL) {
+        if (has_text(backend, "state", "draining") || has_text(backend, "state", "standby") ||
+            get_text_or(backend, "why", NULL) == NULL) {
             continue;
         }
         if (first_failing == NULL) {

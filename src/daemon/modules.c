@@ -405,6 +405,7 @@ static void create_service_modules(struct modules *modules)
                                                                          .datapath = modules->datapath,
                                                                          .flows = modules->flows,
                                                                          .counter = modules->flow_counter});
+    modules->alarms = alarms_new(context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
     modules->services = services_new(context, &(struct services_deps){.own_report = modules->own_report,
@@ -492,6 +493,7 @@ void modules_free(struct modules *modules)
     flow_sync_free(modules->flow_sync);
     flow_counter_free(modules->flow_counter);
     flows_free(modules->flows);
+    alarms_free(modules->alarms);
     backends_report_free(modules->backends_report);
     backends_free(modules->backends);
     datapath_free(modules->datapath);

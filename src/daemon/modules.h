@@ -26,6 +26,7 @@
 #include "daemon/pair/arbiter.h"
 #include "daemon/pair/presence.h"
 #include "daemon/reach/prober.h"
+#include "daemon/services/alarms.h"
 #include "daemon/services/backends.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
@@ -97,6 +98,7 @@ struct modules
     struct datapath *datapath;
     struct backends *backends;
     struct backends_report *backends_report;
+    struct alarms *alarms;
     struct flows *flows;
     struct flow_counter *flow_counter;
     struct flow_sync *flow_sync;

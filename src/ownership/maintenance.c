@@ -12,6 +12,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "table/role.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
 #define PLANNED_AT_ONCE 32768 /* VIPs times nodes: the planner takes a few hundred nanoseconds for each, and leases wait */
@@ -96,13 +97,54 @@ static bool unsafe_node(const struct core *core, int node, time_ns now, char ret
     return unsafe_voter(core, node, now, ret_why);
 }
 
+/* Returns whether no node, or more than one, passes the role check. */
+static bool is_role_wrong(const struct table *table, const struct check *check, char ret_why[192])
+{
+    enum alarm alarm = ALARM_OFF;
+
+    if (!role_find_alarm(table, check, &alarm) || alarm == ALARM_OFF) {
+        return false;
+    }
+    snprintf(ret_why, 192, "%s the role of check %.63s", alarm == ALARM_NONE_PASSES ? "no node has" : "several nodes have", check->spec.name);
+    return true;
+}
+
+/* Returns a VIP of the node that would have no node during its turn, or SLOT_NONE. A VIP that follows a role does not count if another node
+ * could take the role: it is for the maintenance's command to move that. */
+static int find_stranded_vip(const struct core *core, int node, time_ns now, struct plan_scratch *scratch, struct move *moves)
+{
+    const struct table *table = core->table;
+    int first = overview_left_nowhere(core, node, now, scratch, moves);
+    struct plan_input input;
+    uint64_t stranded[VIPS_MAX / 64];
+
+    if (first == SLOT_NONE || (table_checks_of(table, &table->vips[first]) & table->roles) == 0) {
+        return first;
+    }
+    overview_plan_input(core, now, &input);
+    input.unsettled = NULL;
+    input.excluded = 1ull << node;
+    (void)plan_stranded(&input, moves, plan_moves(&input, scratch, moves, VIPS_MAX), stranded); /* Only the set is needed. */
+    for (int vip = first; vip < table->vips_end; vip++) {
+        if (bit_get(stranded, (unsigned)vip) && table->vips[vip].owner == node) {
+            return vip;
+        }
+    }
+    return SLOT_NONE;
+}
+
 bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, struct plan_scratch *scratch, struct move *moves,
                              char ret_why[192])
 {
     if (unsafe_node(core, node, now, ret_why)) {
         return true;
     }
-    int vip = overview_left_nowhere(core, node, now, scratch, moves);
+    FOR_BITS(check, core->table->roles) {
+        if (is_role_wrong(core->table, &core->table->checks[check], ret_why)) {
+            return true;
+        }
+    }
+    int vip = find_stranded_vip(core, node, now, scratch, moves);
     if (vip != SLOT_NONE) {
         snprintf(ret_why, 192, "draining %.60s would leave VIP %.60s without a node", core->table->nodes[node].name,
                  core->table->vips[vip].name);
@@ -157,6 +199,12 @@ static bool lacks_check(const struct core *core, int node, char ret_why[192])
         const struct check *check = &core->table->checks[i];
         bool passes = in_set(check->passing, node), anew = check->changed > m->run;
 
+        if (check->spec.role) { /* The role that the node had may now be that of any one node. */
+            if (has_bit(m->before.passing, i) && is_role_wrong(core->table, check, ret_why)) {
+                return true;
+            }
+            continue;
+        }
         if (has_bit(m->before.passing, i) && check->spec.name[0] != '\0' && !passes &&
             (!anew || in_set(check->failing, node))) {
             snprintf(ret_why, 192, "check %.63s %s there", check->spec.name,
@@ -295,21 +343,21 @@ static bool judge_runner(struct core *core, time_ns now, struct actions *actions
 
 /* ---------------------------------------------------------------- steps */
 
-/* As named, but this leader last, whoever led when it began: the leadership is handed over once. */
+/* As named, but this leader after the others, whoever led when it began, and the holders of roles last: leadership and roles move once. */
 static int next_step(const struct core *core)
 {
     const struct maintenance *m = &core->table->maintenance;
-    int last = SLOT_NONE;
 
-    for (int i = 0; i < m->n_steps; i++) {
-        if (m->steps[i].state == STEP_WAITING) {
-            if (m->steps[i].node != core->slot) {
+    for (int round = 0; round < ROLE_MAINTENANCE_ROUNDS; round++) {
+        for (int i = 0; i < m->n_steps; i++) {
+            int8_t node = m->steps[i].node;
+
+            if (m->steps[i].state == STEP_WAITING && role_get_maintenance_round(core->table, node, node == core->slot) == round) {
                 return i;
             }
-            last = i;
         }
     }
-    return last;
+    return SLOT_NONE;
 }
 
 static bool begin_next(struct core *core, time_ns now, struct actions *actions)
@@ -344,6 +392,30 @@ static bool is_late(const struct core *core, uint32_t ms, time_ns now, struct ac
     return now >= due;
 }
 
+/* Returns whether the node is drained, except for VIPs that require a role which it has. They stay until the command moves the role. */
+static bool is_drained_except_for_roles(const struct core *core, int node, time_ns now)
+{
+    const struct table *table = core->table;
+    uint64_t roles = 0;
+    char why[192];
+
+    FOR_BITS(check, table->roles & table->required) {
+        roles |= (uint64_t)in_set(table->checks[check].passing, node) << check;
+    }
+    if (roles == 0 || node == core->slot || departure_is_pending(core, node, now)) {
+        return false;
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
+            return false;
+        }
+        if (vip->prev == node && (!core_previous_owner_has_released(core, slot, now) || vip_state_moves(core_vip_state(core, slot, now, why)))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool lead_draining(struct core *core, int at, time_ns now, struct actions *actions)
 {
     const struct maintenance *m = &core->table->maintenance;
@@ -351,7 +423,7 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     unsigned owns = 0;
     char why[192];
 
-    if (core_settled(core, SLOT_NONE, node, now)) {
+    if (core_settled(core, SLOT_NONE, node, now) || is_drained_except_for_roles(core, node, now)) {
         return enter(core, at, STEP_DRAINED, "", actions);
     }
     if (!is_late(core, m->drain_ms, now, actions)) {

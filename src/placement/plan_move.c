@@ -1,6 +1,7 @@
 /* The moves that lead to the wanted placement, and the reason of each. */
 
 #include "placement/plan_private.h"
+#include "table/role.h"
 
 static enum reason reason_of(const struct plan *plan, int slot)
 {
@@ -133,6 +134,10 @@ uint32_t plan_stranded(const struct plan_input *input, const struct move *moves,
         const struct vip *vip = &input->table->vips[slot];
         bool without = vip->owner == SLOT_NONE || plan_in(gone, vip->owner);
 
+        /* If a node fails, another one is expected to get its roles. A drain moves no role. */
+        if (vip->owner != SLOT_NONE && plan_in(input->excluded, vip->owner) && role_can_move_vip(input->table, vip, input->usable & ~gone)) {
+            continue;
+        }
         ret[slot / 64] |= (uint64_t)(vip_is_there(vip) && vip->settings.enabled && without) << slot % 64;
     }
     FOR_FIRST(move, moves, n) {

@@ -94,6 +94,8 @@ static void apply_body(const struct apply *apply)
         return apply_restart_announcement(apply);
     case COMMAND_PAIR:
         return apply_pair(apply);
+    case COMMAND_ALARM:
+        return apply_alarm(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_NOTIFY_SET:

@@ -128,6 +128,7 @@ void apply_health(const struct apply *apply);
 void apply_service_set(const struct apply *apply);
 void apply_service_delete(const struct apply *apply);
 void apply_service_drain(const struct apply *apply);
+void apply_alarm(const struct apply *apply);
 bool apply_validate_service(const struct apply *apply, const struct service *service); /* by itself; false: the outcome says why */
 /* Whether no service needs the VIP, which is to be deleted. */
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);

@@ -71,7 +71,9 @@ void apply_check_put(const struct apply *apply, int slot, const struct check_spe
     }
     bool known = check->changed != 0 && check_spec_runs_same(&check->spec, spec);
     uint64_t passing = known ? check->passing : 0, failing = known ? check->failing : 0;
+    enum alarm alarm = spec->role ? check->alarm : ALARM_OFF;
     memset(check, 0, sizeof *check);
+    check->alarm = alarm;
     check->passing = passing;
     check->failing = failing;
     check_spec_assign(&check->spec, spec);
@@ -162,8 +164,11 @@ static bool judge(const struct apply *apply, int slot, int node)
     }
     check->passing = passes ? check->passing | bit : check->passing & ~bit;
     check->failing = fails ? check->failing | bit : check->failing & ~bit;
-    /* not for the first pass: a start is no news */
-    if (fails || failed) {
+    if (check->spec.role) { /* Failing it is normal, so only a change of the role is an event. */
+        if ((passed && fails) || (failed && passes)) {
+            apply_add_history_event(apply, fails ? HISTORY_ROLE_LOST : HISTORY_ROLE_GAINED, REASON_HEALTH, SLOT_NONE, node, check->spec.name);
+        }
+    } else if (fails || failed) { /* not for the first pass: a start is no news */
         apply_add_history_event(apply, fails ? HISTORY_CHECK_FAILS : HISTORY_CHECK_PASSES, REASON_HEALTH, SLOT_NONE, node,
                       check->spec.name);
     }

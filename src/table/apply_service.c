@@ -164,18 +164,21 @@ static void assign_backend_positions(const struct service *old, struct service *
 }
 
 /*
- * Sets the fields of each backend that users do not configure: its draining state, the log index at which it
- * was added, and its position. A backend that the old version of the service had keeps its values.
+ * Sets the fields of each backend that users do not configure: its draining state, its recorded result, the
+ * log index at which it was added, and its position. A backend that the old version of the service had keeps
+ * its values.
  */
 static void inherit_backend_state(const struct apply *apply, const struct service *old,
                                   struct service *service)
 {
     FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->draining = false;
+        backend->has_failed = false;
         backend->added = apply->index;
         const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
             backend->draining = before->draining;
+            backend->has_failed = before->has_failed;
             backend->added = before->added;
         }
     }
@@ -249,6 +252,7 @@ static void store_service(const struct apply *apply, int slot, const struct serv
     service.created = is_new ? apply->index : old.created;
     service.seed = is_new ? apply->index : old.seed;
     service.changed = apply->index;
+    service.alarm = is_new ? ALARM_OFF : old.alarm;
     inherit_backend_state(apply, &old, &service);
     append_removed_backends(&old, &service);
     table->services_end = MAX(table->services_end, slot + 1);

@@ -75,14 +75,34 @@ enum history_kind
     HISTORY_SERVICES_ACCEPTED,
     HISTORY_TAKEOVER,    /* Node `to` of a pair has become the only voter without the other node. */
     HISTORY_SPLIT_BRAIN, /* The other node did the same. The changes of node `to` are kept. */
+    HISTORY_BACKEND_FAILS, /* The subject is the service, as in the next six. history_was has the backend, as in the next two. */
+    HISTORY_BACKEND_PASSES,
+    HISTORY_BACKEND_ROLE, /* The backend has begun to pass the service's role check. */
+    HISTORY_SERVICE_DOWN, /* No backend of an address family passes. */
+    HISTORY_SERVICE_UP,
+    HISTORY_SERVICE_SPLIT, /* Several backends pass the service's role check. */
+    HISTORY_SERVICE_SPLIT_END,
+    HISTORY_ROLE_GAINED, /* Node `to` has begun to pass a role check. The subject is the check, as in the next five. */
+    HISTORY_ROLE_LOST,
+    HISTORY_ROLE_MISSING,
+    HISTORY_ROLE_MISSING_END,
+    HISTORY_ROLE_SPLIT,
+    HISTORY_ROLE_SPLIT_END,
 };
-#define HISTORY_KINDS_N 64
+#define HISTORY_KINDS_N 77
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
+
+/* Returns whether history_was has a backend of the service that is the entry's subject. */
+static inline bool history_has_backend(enum history_kind kind)
+{
+    return kind == HISTORY_SERVICE_DRAIN || kind == HISTORY_SERVICE_UNDRAIN || kind == HISTORY_BACKEND_FAILS || kind == HISTORY_BACKEND_PASSES ||
+           kind == HISTORY_BACKEND_ROLE;
+}
 
 /* Whether an entry has a text beside its subject, in history_was. */
 static inline bool history_has_was(enum history_kind kind)
 {
-    return kind == HISTORY_VIP_SET || kind == HISTORY_SERVICE_SET || kind == HISTORY_SERVICE_DRAIN || kind == HISTORY_SERVICE_UNDRAIN;
+    return kind == HISTORY_VIP_SET || kind == HISTORY_SERVICE_SET || history_has_backend(kind);
 }
 
 struct history

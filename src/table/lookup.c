@@ -265,13 +265,14 @@ int table_check_by_name(const struct table *table, const char *name)
 
 void lookup_checks(struct table *table)
 {
-    table->required = table->everywhere = 0;
+    table->required = table->everywhere = table->roles = 0;
     for (int check = 0; check < CHECKS_MAX; check++) {
         const struct check_spec *spec = &table->checks[check].spec;
 
         if (spec->name[0] != '\0') {
             table->required |= (uint64_t)(spec->weight == 0) << check;
             table->everywhere |= (uint64_t)spec->node << check;
+            table->roles |= (uint64_t)spec->role << check;
         }
     }
 }
@@ -281,18 +282,23 @@ uint64_t table_checks_of(const struct table *table, const struct vip *vip)
     return vip->settings.checks | table->everywhere | (vip->group == SLOT_NONE ? 0 : table->groups[vip->group].checks);
 }
 
-uint64_t table_passing(const struct table *table, const struct vip *vip, uint64_t nodes)
+static uint64_t find_passing_nodes(const struct table *table, const struct vip *vip, uint64_t nodes, uint64_t ignored_checks)
 {
     nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
 
-    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
+    FOR_BITS(slot, table_checks_of(table, vip) & table->required & ~ignored_checks) {
         const struct check *check = &table->checks[slot];
 
         nodes &= check->passing;
         owner &= ~check->failing;
     }
     return nodes | owner;
+}
+
+uint64_t table_passing(const struct table *table, const struct vip *vip, uint64_t nodes)
+{
+    return find_passing_nodes(table, vip, nodes, 0);
 }
 
 uint64_t table_accepting(const struct vip *vip, uint64_t nodes)
@@ -450,6 +456,11 @@ const struct link *table_link_for(const struct table *table, int node, const str
 
 bool table_may_own(const struct table *table, int node, const struct vip *vip)
 {
+    return table_may_own_despite(table, node, vip, 0);
+}
+
+bool table_may_own_despite(const struct table *table, int node, const struct vip *vip, uint64_t ignored)
+{
     const struct node *at = &table->nodes[node];
 
     if (!at->used || at->status != NODE_ADMITTED || at->witness || at->draining || at->leaving) {
@@ -459,7 +470,7 @@ bool table_may_own(const struct table *table, int node, const struct vip *vip)
         return false;
     }
     const struct link *link = table_link_for(table, node, vip);
-    return link != NULL && link->up && table_passing(table, vip, 1ull << node) != 0;
+    return link != NULL && link->up && find_passing_nodes(table, vip, 1ull << node, ignored) != 0;
 }
 
 int majority_of(uint64_t set)

@@ -8,7 +8,9 @@
 #include "table/table.h"
 
 #define FORMAT_WITH_SERVICES 2
-#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse` and HTTPS checks. */
+#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse`, HTTPS and role checks. */
+
+static const unsigned FAMILIES[] = {4, 6};
 
 int table_service_by_name(const struct table *table, const char *name)
 {
@@ -73,7 +75,8 @@ uint32_t service_get_backups(const struct service *service)
 
 uint32_t service_get_min_format(const struct service *service)
 {
-    if (service->refuse || service->check.kind == SERVICE_CHECK_HTTPS || service_get_backups(service) != 0) {
+    if (service->refuse || service->check.role || service->check.kind == SERVICE_CHECK_HTTPS ||
+        service_get_backups(service) != 0) {
         return FORMAT_WITH_BACKUPS;
     }
     return FORMAT_WITH_SERVICES;
@@ -100,10 +103,69 @@ bool service_all_backends_failed(const struct service *service, const struct ser
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
 
+uint32_t service_find_role_holders(const struct service *service, const struct service_health *health,
+                                   unsigned family)
+{
+    if (!service->check.role) {
+        return 0;
+    }
+    return health->passing & service_get_backends_of_family(service, family) & ~service_get_backups(service);
+}
+
+uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health)
+{
+    uint32_t standby = 0;
+
+    FOR_ALL(family, FAMILIES) {
+        if (service_find_role_holders(service, health, *family) != 0) {
+            standby |= health->failing & service_get_backends_of_family(service, *family);
+        }
+    }
+    return standby;
+}
+
+bool service_find_alarm(const struct service *service, const struct service_health *health, enum alarm *ret)
+{
+    enum alarm alarm = ALARM_OFF;
+    bool is_known = true;
+
+    FOR_ALL(family, FAMILIES) {
+        uint32_t backends = service_get_backends_of_family(service, *family);
+
+        if (__builtin_popcount(service_find_role_holders(service, health, *family)) > 1) {
+            *ret = ALARM_SEVERAL_PASS;
+            return true;
+        }
+        if (service_all_backends_failed(service, health, *family)) {
+            alarm = ALARM_NONE_PASSES;
+        } else if (backends != 0 &&
+                   (backends & service_get_non_draining_backends(service) & health->passing) == 0) {
+            is_known = false;
+        }
+    }
+    if (alarm == ALARM_OFF && !is_known) {
+        return false;
+    }
+    *ret = alarm;
+    return true;
+}
+
+uint32_t service_get_recorded_failures(const struct service *service)
+{
+    uint32_t failed = 0;
+
+    for (int i = 0; i < service->n_backends; i++) {
+        if (service->backends[i].has_failed) {
+            failed |= 1u << i;
+        }
+    }
+    return failed;
+}
+
 /*
  * Returns whether backend `i` passes its health check. A backend that has no result yet counts as healthy
  * only if it was created together with the service, and this node was already running then (health->fresh).
- * A service that refuses clients never uses a backend without a result.
+ * That does not apply to a service that refuses clients or has a role check.
  */
 static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
 {
@@ -113,7 +175,8 @@ static bool is_backend_healthy(const struct service *service, const struct servi
     if (has_bit(health->failing, i)) {
         return false;
     }
-    return health->fresh && !service->refuse && service->backends[i].added == service->created;
+    return health->fresh && !service->refuse && !service->check.role &&
+           service->backends[i].added == service->created;
 }
 
 /* Returns the bitmap of the backends of one address family that get new flows. */

@@ -3,10 +3,12 @@
 
 /* A service balances the traffic to some ports of some VIPs over a pool of backends.
  *
- * The replicated table stores only the configuration of a service. Each node checks the backends itself, and
- * the results (struct service_health) are not replicated. */
+ * The replicated table stores the configuration of a service. Each node checks the backends itself, and
+ * forwards by its own results (struct service_health). The table records only those of the VIP's owner, for
+ * the history. */
 
 #include "base/addr.h"
+#include "table/alarm.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
 
@@ -50,6 +52,7 @@ struct service_check
     uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
     char ca[NAME_SIZE]; /* the file in checks-dir with the certificates that HTTPS trusts, or "" */
     bool insecure;      /* HTTPS does not verify the backend's certificate. */
+    bool role; /* The check asks for a role, so exactly one ordinary backend of each family should pass. */
 };
 
 #define BACKEND_WEIGHT_DEFAULT 100
@@ -62,6 +65,8 @@ struct backend
     uint16_t weight; /* the backend's relative share of the clients, from 1 to BACKEND_WEIGHT_MAX */
     bool draining;   /* A draining backend keeps its flows, but gets no new ones. */
     bool backup;     /* A backup gets new flows only while the other backends fail. */
+    bool has_failed; /* The last result that the leader has recorded is a failure. Forwarding does not use it.
+                      */
     /*
      * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
      * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
@@ -96,6 +101,7 @@ struct service
     struct service_check check;
     /* Each VIP uses the backends of its own address family, of which there must be at least one. */
     struct backend backends[BACKENDS_MAX];
+    enum alarm alarm; /* the last alarm that was reported */
     uint64_t seed;    /* the seed of the hash that chooses backends; it never changes */
     uint64_t created; /* the index of the log entry that created the service */
     uint64_t changed; /* the index of the log entry that last changed the service */

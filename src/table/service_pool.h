@@ -29,6 +29,20 @@ uint32_t service_get_backups(const struct service *service);
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family);
 
+/* Returns the bitmap of the backends of one address family that have the role for which the service's check
+ * asks. Returns 0 if it asks for none. */
+uint32_t service_find_role_holders(const struct service *service, const struct service_health *health,
+                                   unsigned family);
+
+/* Returns the bitmap of the backends that fail the service's role check, while another one has the role. */
+uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health);
+
+/* Stores the service's alarm in `*ret`. Returns false if there are too few results to decide on one. */
+bool service_find_alarm(const struct service *service, const struct service_health *health, enum alarm *ret);
+
+/* Returns the bitmap of the backends that have `has_failed` set. */
+uint32_t service_get_recorded_failures(const struct service *service);
+
 struct table;
 
 /*

@@ -61,6 +61,7 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
                       .expected = "a number from 1 to 100"},
     [SERVICE_CA] = {"ca", 0, ATTRIBUTE_PROGRAM, FIELD(check.ca), .since = 6, .expected = "the name of a file in the nodes' checks-dir"},
     [SERVICE_INSECURE] = {"insecure", 0, ATTRIBUTE_BOOL, FIELD(check.insecure), .since = 6, .max = 1},
+    [SERVICE_ROLE] = {"role", 0, ATTRIBUTE_BOOL, FIELD(check.role), .since = 6, .max = 1},
 };
 /* clang-format on */
 
@@ -436,6 +437,7 @@ void service_clear_list(struct service *service, int attribute)
     case SERVICE_RISE:
     case SERVICE_CA:
     case SERVICE_INSECURE:
+    case SERVICE_ROLE:
     case SERVICE_ATTRIBUTES_N:
         break;
     }
@@ -627,6 +629,7 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     /* These attributes have types that other objects have too, and the parsers of those types handle them. */
     case SERVICE_CA:
     case SERVICE_INSECURE:
+    case SERVICE_ROLE:
     case SERVICE_ATTRIBUTES_N:
         break;
     }

@@ -40,6 +40,7 @@ enum service_attribute_index
     SERVICE_RISE,
     SERVICE_CA,
     SERVICE_INSECURE,
+    SERVICE_ROLE,
     SERVICE_ATTRIBUTES_N
 };
 extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];

@@ -154,6 +154,7 @@ void service_format_attribute(const struct service *service, int attribute, char
         buffer_append(&to, service->check.ca);
         break;
     case SERVICE_INSECURE:
+    case SERVICE_ROLE:
         if (!is_default) {
             buffer_append(&to, "true");
         }
@@ -232,6 +233,7 @@ bool service_attribute_is_equal(const struct service *a, const struct service *b
     case SERVICE_ON_FAIL:
     case SERVICE_ALL_FAILED:
     case SERVICE_INSECURE:
+    case SERVICE_ROLE:
     case SERVICE_CHECK:
     case SERVICE_PROBE_PORT:
     case SERVICE_EVERY:

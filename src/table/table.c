@@ -63,6 +63,7 @@ void table_copy(struct table *to, const struct table *from)
     memcpy(to->by_addr, from->by_addr, sizeof to->by_addr);
     to->required = from->required;
     to->everywhere = from->everywhere;
+    to->roles = from->roles;
 }
 
 bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b)

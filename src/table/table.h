@@ -272,6 +272,7 @@ struct table
     uint16_t by_name[TABLE_HASH];
     uint16_t by_addr[TABLE_HASH];
     uint64_t required, everywhere; /* sets of checks: those without a weight, those that every VIP has */
+    uint64_t roles;                /* the set of role checks (table/role.h) */
 };
 
 /* The name that the VIP of a HISTORY_VIP_SET had before, where that was another one; the backend of a drain; else "". at: the entry's
@@ -421,6 +422,8 @@ uint64_t table_accepting(const struct vip *vip, uint64_t nodes);
 /* Whether the table lets `node` be the owner of `vip`: used, admitted, neither witness, draining nor leaving, in the
  * VIP's set, with a link that is up for it, let by its checks, and not refused by its kernel. */
 bool table_may_own(const struct table *table, int node, const struct vip *vip);
+/* Works like table_may_own(), but ignores the results of the set of checks `ignored`. */
+bool table_may_own_despite(const struct table *table, int node, const struct vip *vip, uint64_t ignored);
 
 /* A clean copy, bytes behind the names included; whether they are the same. */
 void hooks_set(struct hook to[HOOK_POINTS_N], const struct hook from[HOOK_POINTS_N]);

@@ -11,7 +11,7 @@
 #define HTTPS "https://"
 #define HTTPS_PORT 443
 #define OWN_ADDRESS "{address}"
-#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS. */
+#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS and role checks. */
 
 static bool is_plain(const char *text)
 {
@@ -198,6 +198,9 @@ uint32_t target_get_min_format(const struct check_spec *spec)
 {
     struct target target;
 
+    if (spec->role) {
+        return FORMAT_WITH_HTTPS;
+    }
     if (target_parse(spec->kind, spec->target, &target) != NULL) {
         return 1;
     }

@@ -255,6 +255,32 @@ const char *history_kind_text(enum history_kind kind)
         return "takeover";
     case HISTORY_SPLIT_BRAIN:
         return "split-brain";
+    case HISTORY_BACKEND_FAILS:
+        return "backend-fails";
+    case HISTORY_BACKEND_PASSES:
+        return "backend-passes";
+    case HISTORY_BACKEND_ROLE:
+        return "backend-role";
+    case HISTORY_SERVICE_DOWN:
+        return "service-down";
+    case HISTORY_SERVICE_UP:
+        return "service-up";
+    case HISTORY_SERVICE_SPLIT:
+        return "service-split";
+    case HISTORY_SERVICE_SPLIT_END:
+        return "service-split-end";
+    case HISTORY_ROLE_GAINED:
+        return "role-gained";
+    case HISTORY_ROLE_LOST:
+        return "role-lost";
+    case HISTORY_ROLE_MISSING:
+        return "role-missing";
+    case HISTORY_ROLE_MISSING_END:
+        return "role-missing-end";
+    case HISTORY_ROLE_SPLIT:
+        return "role-split";
+    case HISTORY_ROLE_SPLIT_END:
+        return "role-split-end";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:

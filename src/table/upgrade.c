@@ -51,6 +51,7 @@ uint32_t format_since(enum command_type type)
         return 3;
     case COMMAND_RESTART:
     case COMMAND_PAIR:
+    case COMMAND_ALARM:
         return 6;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:

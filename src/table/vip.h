@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/addr.h"
+#include "table/alarm.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
 
@@ -64,7 +65,8 @@ ASSERT_ENUM_COUNT(check_kind, CHECK_KINDS_N);
         .help = "when no node passes: keep (default) the VIP where it is, or release it")                                                         \
     ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir",               \
         .help = "https: trust only the certificates of this file in the node's checks-dir; \"none\" ends that")                                    \
-    ROW(6, bool, insecure, "insecure", ATTRIBUTE_BOOL, .value = "yes|no", .help = "https: do not verify the server's certificate")
+    ROW(6, bool, insecure, "insecure", ATTRIBUTE_BOOL, .value = "yes|no", .help = "https: do not verify the server's certificate")                       \
+    ROW(6, bool, role, "role", ATTRIBUTE_BOOL, .value = "yes|no", .help = "it asks for a role, like a database's primary: exactly one node is to pass")
 
 typedef char check_file_name[NAME_SIZE]; /* the name of a file in the node's checks-dir, or "" */
 
@@ -85,6 +87,7 @@ struct check
     struct check_spec spec; /* an empty name = slot free */
     uint64_t changed;       /* index of the entry that made or last changed it */
     uint64_t passing, failing; /* sets of node slots */
+    enum alarm alarm;          /* of a role check: the last one that was reported */
 };
 
 /* When a hook is run, on the node that takes or releases a VIP. */

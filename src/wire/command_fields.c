@@ -137,6 +137,13 @@ static FIELDS(TIMING_DONE, UINT(command, timing_done.index));
 
 static FIELDS(RESTART, UINT(command, restart.promise_ms));
 
+static FIELDS(ALARM,
+    BOOL(command, alarm.is_service),
+    TEXT(command, alarm.name),
+    UINT(command, alarm.changed),
+    UINT_UPTO(command, alarm.alarm, ALARM_SEVERAL_PASS),
+    UINT(command, alarm.failed_backends));
+
 static FIELDS(PAIR,
     UINT_UPTO(command, pair.action, PAIR_RECORD_SPLIT_BRAIN),
     STRUCT(command, pair.terms, PAIR_TERMS_FIELDS));
@@ -375,6 +382,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_OUTAGE] = OUTAGE,
         [COMMAND_RESTART] = RESTART,
         [COMMAND_PAIR] = PAIR,
+        [COMMAND_ALARM] = ALARM,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

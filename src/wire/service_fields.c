@@ -56,7 +56,8 @@ static FIELDS(BACKEND_FIELDS,
     BOOL(backend, draining),
     UINT_UPTO(backend, place, BACKENDS_MAX - 1),
     UINT(backend, added),
-    BOOL(backend, backup, .since = 6));
+    BOOL(backend, backup, .since = 6),
+    BOOL(backend, has_failed, .since = 6));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */
@@ -105,5 +106,6 @@ FIELDS(SERVICE_FIELDS,
     UINT(service, seed),
     UINT(service, created),
     UINT(service, changed),
-    TEXT(service, check.ca, .since = 6));
+    TEXT(service, check.ca, .since = 6),
+    UINT_UPTO(service, alarm, ALARM_SEVERAL_PASS, .since = 6));
 /* clang-format on */

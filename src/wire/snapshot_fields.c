@@ -83,7 +83,8 @@ FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),
     UINT(check, changed),
     UINT(check, passing),
-    UINT(check, failing));
+    UINT(check, failing),
+    UINT_UPTO(check, alarm, ALARM_SEVERAL_PASS, .since = 6));
 
 FIELDS(SNAPSHOT_VIP,
     BOOL(vip, deleted),

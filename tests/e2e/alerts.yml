@@ -69,6 +69,23 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{alertname="VipdNoMajority"}', value: 1}, {labels: '{alertname="VipdNoLeader"}', value: 1}]
 
+  - name: a role moves, is missing for long, and is held twice; a service has no backend
+    interval: 15s
+    input_series:
+      - {series: 'vipd_check_role_holders{cluster="p", instance="a", check="primary"}', values: '1x4 2 1 0 0 1x7 0x11 2x11'}
+      - {series: 'vipd_service_role_holders{cluster="p", instance="a", service="db"}', values: '1x4 2 1 0 0 1x7 0x11 2x11'}
+      - {series: 'vipd_service_up{cluster="p", instance="a", service="db"}', values: '1x6 0 0 1x7 0x11 1x11'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[4m])
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="VipdRoleMissing"}', value: 1}, {labels: '{alertname="VipdServiceDown"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="VipdRoleSplit"}', value: 2}]
+
   - name: everything else that may be wrong
     interval: 15s
     input_series:

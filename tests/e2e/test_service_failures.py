@@ -1,15 +1,19 @@
 """Tests what a service does when its backends fail."""
 
+import json
 import subprocess
 
 import pytest
 
 from cluster import CALM, USAGE, Cluster, ip, run, wait_until
+from test_notify import WEB, run_inbox
 from witness import spawn
 
 NUMBERS = (201, 202, 203)
 WAIT_S = 30
 CURL_REFUSED = 7
+CHANGES = ("service-add", "service-set", "service-drain", "service-undrain")
+TWO = ["--vip", "web", "--port", "80", "--to", "10.77.0.201:8080,10.77.0.202:8080"]
 QUICK = ["--http", "/ready", "--every", "300ms", "--fall", "2", "--rise", "1"]
 
 
@@ -63,6 +67,22 @@ def request_name(netns, host="10.77.1.1"):
 
 def wait_for_answer(netns, answer, host="10.77.1.1"):
     wait_until(lambda: request_name(netns, host) == answer, WAIT_S, f"a client gets {answer}", every=0.1)
+
+
+def read_metric(node, series):
+    lines = node.vipctl_raw("metrics").stdout.splitlines()
+    return next((float(line.split()[-1]) for line in lines if line.startswith(f"{series} ")), None)
+
+
+def wait_for_events(node, service, *wanted):
+    """Waits until the history of the service has exactly these events of backends, each as "KIND" or "KIND NUMBER"."""
+
+    def list_events():
+        rows = [row for row in node.vipctl("history", "--service", service) if row["kind"] not in CHANGES]
+        return [f"{row['kind']} {row.get('backend', '').removeprefix('10.77.0.').removesuffix(':8080')}".strip() for row in rows]
+
+    wait_until(lambda: len(list_events()) >= len(wanted), WAIT_S, f"the events {wanted}", every=0.1)
+    assert list_events() == list(wanted)
 
 
 @pytest.mark.parametrize(("vip", "host", "backends"), [
@@ -120,3 +140,75 @@ def test_to_and_backup_each_replace_their_own_list(cluster, tmp_path):
     assert change("--backup 10.77.0.202 --to 10.77.0.201:8080,10.77.0.202:8080") == "1 2*"
     assert change("--backup none") == "1"
     assert node.vipctl_raw("service", "set", "db", "--backup", "10.77.0.201").returncode == USAGE
+
+
+def test_failures_of_backends_are_events_and_notifications(cluster):
+    node = cluster["a"]
+    with run_inbox(cluster) as received:
+
+        def wait_for_alert(path, status, **labels):
+            def has_alert():
+                alerts = [alert for row in received("http", path) for alert in json.loads(row["body"])]
+                return any(alert["status"] == status and labels.items() <= alert["labels"].items() for alert in alerts)
+
+            wait_until(has_alert, WAIT_S, f"{path}: {status} {labels}", every=0.1)
+
+        node.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops/api/v2/alerts")
+        node.vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager/api/v2/alerts", "--severity", "critical", "--vip", "web")
+        node.vipctl("service", "add", "shop", *TWO, *QUICK, "--wait")
+        assert read_metric(node, 'vipd_service_up{service="shop"}') == 1
+        set_ready(cluster, 202)
+        wait_for_alert("/ops/", "firing", alertname="VipdBackendDown", service="shop", backend="10.77.0.201:8080", severity="warning")
+        set_ready(cluster)
+        wait_for_alert("/pager/", "firing", alertname="VipdServiceDown", service="shop", severity="critical")
+        assert read_metric(node, 'vipd_service_up{service="shop"}') == 0
+        set_ready(cluster, 201)
+        wait_for_alert("/pager/", "resolved", alertname="VipdServiceDown", service="shop", severity="critical")
+        wait_for_alert("/ops/", "resolved", alertname="VipdBackendDown", backend="10.77.0.201:8080")
+        assert not any("VipdBackendDown" in row["body"] for row in received("http", "/pager/"))
+        node.vipctl("notify", "del", "ops", "pager")
+    events = ["backend-fails 201", "backend-fails 202", "service-down", "backend-passes 201", "service-up"]
+    wait_for_events(node, "shop", *events)
+
+    # Neither a restart nor a change of the service repeats an event.
+    node.restart()
+    cluster.wait_formed().wait_held("web", "web6")
+    node.vipctl("service", "set", "shop", "--sticky", "client", "--wait")
+    set_ready(cluster, 201, 202)
+    wait_for_events(node, "shop", *events, "backend-passes 202")
+
+
+def test_failure_of_drained_backend_is_no_event(cluster):
+    node = cluster["a"]
+    node.vipctl("service", "add", "drained", *TWO, "--backup", "10.77.0.203:8080", *QUICK, "--wait")
+    node.vipctl("service", "drain", "drained", "10.77.0.201")
+    set_ready(cluster, 202, 203)
+    wait_until(lambda: "404" in node.vipctl("service", "show", "drained")["backends"][0]["why"], WAIT_S, "the drained backend fails")
+    set_ready(cluster, 202)
+    wait_for_events(node, "drained", "backend-fails 203")
+
+
+def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
+    node = cluster["a"]
+
+    def list_problems():
+        return [row["text"] for row in node.vipctl("status")["problems"] if row["check"] == "services"]
+
+    set_ready(cluster, 201)
+    node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *QUICK)
+    wait_until(lambda: [row["state"] for row in node.vipctl("service", "show", "writers")["backends"]] == ["up", "standby"],
+               WAIT_S, "one backend is up, and one a standby")  # fmt: skip
+    assert list_problems() == [] and node.vipctl("status")["services"]["down"] == []
+    assert read_metric(node, 'vipd_backend_up{service="writers",backend="10.77.0.202:8080"}') == 1
+    assert "role: true" in node.vipctl_raw("export").stdout
+    set_ready(cluster)
+    wait_for_events(node, "writers", "service-down")
+    set_ready(cluster, 202)
+    events = ["service-down", "backend-role 202", "service-up"]
+    wait_for_events(node, "writers", *events)
+    set_ready(cluster, 201, 202)
+    wait_for_events(node, "writers", *events, "backend-role 201", "service-split")
+    assert list_problems() == ["service writers: 2 backends have the role that only one should have"]
+    assert read_metric(node, 'vipd_service_role_holders{service="writers"}') == 2
+    set_ready(cluster, 202)
+    wait_for_events(node, "writers", *events, "backend-role 201", "service-split", "service-split-end")

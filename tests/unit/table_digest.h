@@ -179,6 +179,7 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
     for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         hash = digest_attribute(hash, &CHECK_ATTRIBUTES[i], spec);
     }
+    hash = check->alarm != ALARM_OFF ? digest_number(hash, check->alarm) : hash;
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
 
@@ -241,9 +242,10 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         hash = digest_number(digest_addr(hash, &backend->at.addr), backend->at.port);
         hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24 |
-                                       (uint64_t)backend->backup << 32);
+                                       (uint64_t)backend->backup << 32 | (uint64_t)backend->has_failed << 33);
         hash = digest_number(hash, backend->added);
     }
+    hash = service->alarm != ALARM_OFF ? digest_number(hash, service->alarm) : hash;
     return digest_number(digest_number(digest_number(hash, service->seed), service->created), service->changed);
 }
 

@@ -494,6 +494,36 @@ static void test_resolved_alert_is_dated_before_its_event(void **state)
     free(table);
 }
 
+static void append_backend_event(struct table *table, enum history_kind kind, const char *backend)
+{
+    append_history_entry(table, kind, SLOT_NONE, "shop");
+    table->history[(table->n_history - 1) % HISTORY_MAX].number = table->n_events++;
+    TEXT_COPY(table->history_was[(table->n_history - 1) % HISTORY_MAX], backend);
+}
+
+static void test_recovery_of_one_backend_does_not_resolve_failure_of_another(void **state)
+{
+    struct table *table = make_two_node_table();
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_WARNING, .told = table->n_history};
+    char bytes[8192] = "";
+    struct buffer text = {.bytes = bytes, .size = sizeof bytes};
+
+    (void)state;
+    append_backend_event(table, HISTORY_BACKEND_FAILS, "10.0.0.11:80");
+    append_backend_event(table, HISTORY_BACKEND_PASSES, "10.0.0.12:80");
+    struct notice *notice = compose_test_notification(table, &receiver);
+    assert_false(notice->over);
+    notice_write_json(notice, true, &text);
+    assert_non_null(strstr(bytes, "service shop: backend 10.0.0.11:80 fails its check"));
+    free(notice);
+
+    append_backend_event(table, HISTORY_BACKEND_PASSES, "10.0.0.11:80");
+    notice = compose_test_notification(table, &receiver);
+    assert_true(notice->over);
+    free(notice);
+    free(table);
+}
+
 /* The largest message has NOTICE_ITEMS_MAX items of maximum length, in which JSON escapes every character. */
 static void test_largest_json_message_is_not_truncated(void **state)
 {
@@ -685,6 +715,7 @@ int main(void)
         cmocka_unit_test(test_mail_body_is_wrapped_at_78_columns),
         cmocka_unit_test(test_mail_subject_is_encoded_as_ascii),
         cmocka_unit_test(test_resolved_alert_is_dated_before_its_event),
+        cmocka_unit_test(test_recovery_of_one_backend_does_not_resolve_failure_of_another),
         cmocka_unit_test(test_largest_json_message_is_not_truncated),
         cmocka_unit_test(test_long_message_reaches_chat_untruncated),
         cmocka_unit_test(test_smtp_greeting_uses_fully_qualified_host_name),

@@ -88,6 +88,9 @@ static void test_new_attributes_of_services_need_format_6(void **state)
     command.service.spec.refuse = true;
     assert_needs_format_6(&command);
     command = plain;
+    command.service.spec.check.role = true;
+    assert_needs_format_6(&command);
+    command = plain;
     command.service.spec.backends[1].backup = true;
     assert_needs_format_6(&command);
     command = plain;
@@ -104,6 +107,30 @@ static void test_new_attributes_of_checks_need_format_6(void **state)
     assert_needs_format_6(&command);
     TEXT_COPY(command.check.spec.target, "http://{address}/");
     assert_needs_format_6(&command);
+    TEXT_COPY(command.check.spec.target, "http://127.0.0.1/");
+    command.check.spec.role = true;
+    assert_needs_format_6(&command);
+}
+
+static void test_repeated_or_stale_alarm_writes_no_event(void **state)
+{
+    struct table *table = make_table_with_two_vips();
+    struct command command = make_service_command("web", 0, "443", "10.0.0.11,10.0.0.12");
+
+    table->format = 6;
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
+    uint64_t n_events = table->n_events;
+    command = (struct command){.type = COMMAND_ALARM,
+                               .format = 6,
+                               .alarm = {true, "web", table->services[0].changed, ALARM_NONE_PASSES, 3}};
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
+    assert_int_equal(table->n_events, n_events + 3);
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
+    command.alarm.changed--;
+    command.alarm.alarm = ALARM_OFF;
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_STALE);
+    assert_int_equal(table->n_events, n_events + 3);
+    free(table);
 }
 
 static void test_invalid_service_is_rejected_with_reason(void **state)
@@ -359,6 +386,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_attributes_of_services_need_format_6),
         cmocka_unit_test(test_new_attributes_of_checks_need_format_6),
+        cmocka_unit_test(test_repeated_or_stale_alarm_writes_no_event),
         cmocka_unit_test(test_invalid_service_is_rejected_with_reason),
         cmocka_unit_test(test_service_cannot_be_backend_of_another_service),
         cmocka_unit_test(test_remaining_backend_keeps_its_state_when_service_changes),

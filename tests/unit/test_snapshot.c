@@ -627,6 +627,11 @@ static void random_command(struct command *command, struct move *moves, struct v
         command->tune.timing = *timing_get_step((int)below(TIMING_STEPS_N));
         command->tune.tuned = (struct tuned){{below(1000), (uint8_t)below(DELAY_NETWORK + 1), (int8_t)below(NODES_MAX), 0}, below(100000)};
         break;
+    case COMMAND_ALARM:
+        command->alarm = (struct alarm_command){.is_service = true, .changed = table.services[0].changed,
+                                                .alarm = (enum alarm)below(ALARM_SEVERAL_PASS + 1), .failed_backends = below(16)};
+        TEXT_COPY(command->alarm.name, table.services[0].name);
+        break;
     case COMMAND_PAIR:
         command->pair = (struct pair_command){(enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;

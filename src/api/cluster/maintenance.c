@@ -14,6 +14,7 @@
 #include "api/vip/explain.h"
 #include "ownership/core.h"
 #include "placement/plan.h"
+#include "table/role.h"
 #include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ turns */
@@ -39,7 +40,7 @@ static void all_by_name(const struct table *table, struct turns *turns)
     }
 }
 
-/* As named, else by name; the leader last, as the core will have it. False after the refusal. */
+/* As named, else by name; the leader and the holders of roles last, as the core will have it. False after the refusal. */
 static bool read_turns(const struct api_call *call, struct turns *ret)
 {
     const struct value *nodes = api_get_arg(call, "nodes");
@@ -67,9 +68,9 @@ static bool read_turns(const struct api_call *call, struct turns *ret)
         all_by_name(call->table, &turns);
     }
     ret->n = 0;
-    for (int pass = 0; pass < 2; pass++) {
+    for (int pass = 0; pass < ROLE_MAINTENANCE_ROUNDS; pass++) {
         for (int i = 0; i < turns.n; i++) {
-            if ((call->table->nodes[turns.nodes[i]].id == leader) == (pass == 1)) {
+            if (role_get_maintenance_round(call->table, turns.nodes[i], call->table->nodes[turns.nodes[i]].id == leader) == pass) {
                 ret->nodes[ret->n++] = turns.nodes[i];
             }
         }
@@ -102,6 +103,7 @@ static struct value *plan_stage(const struct api_call *call, const struct plan_i
 static struct value *plan_node(const struct api_call *call, struct plan_input *input, int node, uint32_t *room)
 {
     const struct node *n = &call->table->nodes[node];
+    const struct check *role = role_find_check_held_by(call->table, node);
     uint32_t away, back;
 
     input->drained = 1ull << node;
@@ -109,8 +111,8 @@ static struct value *plan_node(const struct api_call *call, struct plan_input *i
     input->drained = 0;
     input->steady_ms[node] = 0; /* its time of being well begins anew */
     struct value *back_rows = plan_stage(call, input, room, &back);
-    return value_row(call->arena, "name %s, leader %d, drained %d, rows %p, back_rows %p, moves %u, back %u", n->name,
-                     n->id == core_leader(call->core), n->draining, rows, back_rows, away, back);
+    return value_row(call->arena, "name %s, leader %d, drained %d, rows %p, back_rows %p, moves %u, back %u, role %s?", n->name,
+                     n->id == core_leader(call->core), n->draining, rows, back_rows, away, back, role != NULL ? role->spec.name : NULL);
 }
 
 struct value *api_plan_maintenance(const struct api_call *call)

@@ -11,6 +11,7 @@
 #include "ownership/core.h"
 #include "table/history.h"
 #include "table/service_text.h"
+#include "table/role.h"
 #include "wire/value.h"
 
 static void count_node_fencing(struct api_metrics *metrics, const struct table *table, int node)
@@ -161,6 +162,34 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
                       "Announcements that could not be sent.", metrics->announcements_failed);
 }
 
+static bool is_check_up(const struct api_view *view, int slot)
+{
+    const struct check *check = &view->table->checks[slot];
+
+    return view->daemon->checks[slot].passed ||
+           (check->spec.role && role_find_holders(view->table, check) != 0);
+}
+
+/* Adds the number of nodes that pass each role check. A node without a majority may have an old table. */
+static void add_role_metrics(struct metrics_writer *writer)
+{
+    const struct table *table = writer->call->table;
+    enum alarm alarm;
+
+    if (table->roles == 0 || !api_has_quorum(writer->call->view)) {
+        return;
+    }
+    begin_metric_family(writer, "check_role_holders", "gauge",
+                        "Nodes that pass the role check; 1 is healthy.");
+    FOR_BITS(slot, table->roles) {
+        const struct check *check = &table->checks[slot];
+        if (role_find_alarm(table, check, &alarm)) {
+            add_labelled_sample(writer, (uint64_t)__builtin_popcountll(role_find_holders(table, check)),
+                                "check", check->spec.name);
+        }
+    }
+}
+
 static void add_health_check_metrics(struct metrics_writer *writer, const struct api_metrics *metrics)
 {
     static const struct
@@ -169,7 +198,8 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
         const char *type;
         const char *help;
     } FAMILIES[] = {
-        {"check_up", "gauge", "Whether the last run of the check on this node passed."},
+        {"check_up", "gauge",
+         "Whether the last run of the check on this node passed, or another node has its role."},
         {"check_runs_total", "counter", "Runs of the check on this node."},
         {"check_failures_total", "counter", "Runs of the check on this node that failed."},
         {"check_changes_total", "counter", "Times that the check began to fail, or to pass, on this node."},
@@ -192,8 +222,7 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
                 begin_metric_family(writer, FAMILIES[k].name, FAMILIES[k].type, FAMILIES[k].help);
                 has_begun = true;
             }
-            const uint64_t values[] = {view->daemon->checks[i].passed, count->runs, count->failures,
-                                       count->changes};
+            const uint64_t values[] = {is_check_up(view, i), count->runs, count->failures, count->changes};
             _Static_assert(LENGTH(values) == LENGTH(FAMILIES), "each family has a value");
             add_labelled_sample(writer, values[k], "check", name);
         }
@@ -333,6 +362,7 @@ struct value *api_show_metrics(const struct api_call *call)
     if (metrics != NULL) {
         add_cluster_metrics(&writer, metrics);
         add_health_check_metrics(&writer, metrics);
+        add_role_metrics(&writer);
         if (call->table->services_end > 0) {
             add_service_metrics(&writer, metrics);
             add_backend_metrics(&writer);

@@ -200,6 +200,88 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_CRITICAL,
         .alert = "VipdSplitBrain",
     },
+    [HISTORY_BACKEND_FAILS] = {
+        .message = "service $: backend ^ fails its check",
+        .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_WARNING,
+        .alert = "VipdBackendDown",
+        .label = "service",
+    },
+    [HISTORY_BACKEND_PASSES] = {
+        .message = "service $: backend ^ passes its check again",
+        .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_WARNING,
+        .alert = "VipdBackendDown",
+        .label = "service",
+    },
+    [HISTORY_BACKEND_ROLE] = {
+        .message = "service $: backend ^ has the role now",
+        .flags = EVENT_NOTIFIED | EVENT_OF_SERVICE,
+    },
+    [HISTORY_SERVICE_DOWN] = {
+        .message = "service $ is down: no backend passes its check",
+        .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdServiceDown",
+        .label = "service",
+    },
+    [HISTORY_SERVICE_UP] = {
+        .message = "service $ has a backend that passes its check again",
+        .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdServiceDown",
+        .label = "service",
+    },
+    [HISTORY_SERVICE_SPLIT] = {
+        .message = "service $: several backends have the role that only one should have",
+        .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdRoleSplit",
+        .label = "service",
+    },
+    [HISTORY_SERVICE_SPLIT_END] = {
+        .message = "service $: there are no longer several backends with the role",
+        .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM | EVENT_OF_SERVICE,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdRoleSplit",
+        .label = "service",
+    },
+    [HISTORY_ROLE_GAINED] = {
+        .message = "check $: node @ has the role now",
+        .flags = EVENT_NOTIFIED | EVENT_ON_NODE,
+    },
+    [HISTORY_ROLE_LOST] = {
+        .message = "check $: node @ no longer has the role",
+        .flags = EVENT_NOTIFIED | EVENT_ON_NODE,
+    },
+    [HISTORY_ROLE_MISSING] = {
+        .message = "check $: no node has the role",
+        .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM,
+        .severity = SEVERITY_WARNING,
+        .alert = "VipdRoleMissing",
+        .label = "check",
+    },
+    [HISTORY_ROLE_MISSING_END] = {
+        .message = "check $: a node has the role again",
+        .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM,
+        .severity = SEVERITY_WARNING,
+        .alert = "VipdRoleMissing",
+        .label = "check",
+    },
+    [HISTORY_ROLE_SPLIT] = {
+        .message = "check $: several nodes have the role that only one should have",
+        .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdRoleSplit",
+        .label = "check",
+    },
+    [HISTORY_ROLE_SPLIT_END] = {
+        .message = "check $: there are no longer several nodes with the role",
+        .flags = EVENT_NOTIFIED | EVENT_ENDS_PROBLEM,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdRoleSplit",
+        .label = "check",
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(EVENT_KINDS) == HISTORY_KINDS_N, "each kind of event has a row");
@@ -232,7 +314,7 @@ static const struct history *find_fault_before_move(const struct table *table, i
         if (entry->kind == HISTORY_LINKS || entry->kind == HISTORY_FENCE_REFUSED) {
             return entry;
         }
-        if (entry->kind == HISTORY_CHECK_FAILS) {
+        if (entry->kind == HISTORY_CHECK_FAILS || entry->kind == HISTORY_ROLE_LOST) {
             int check = table_check_by_name(table, entry->subject);
             if (check != SLOT_NONE && has_bit(checks, check)) {
                 return entry;
@@ -259,6 +341,10 @@ static const char *describe_fault(const struct history *fault, const char *node,
     }
     if (fault->kind == HISTORY_CHECK_FAILS) {
         return text_format(buf, API_MOVE_REASON_SIZE, "check %.63s failed on %.63s", fault->subject, node);
+    }
+    if (fault->kind == HISTORY_ROLE_LOST) {
+        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s lost the role of check %.63s", node,
+                           fault->subject);
     }
     if (fault->kind == HISTORY_FENCE_REFUSED) {
         return text_format(buf, API_MOVE_REASON_SIZE, "%.63s cannot load the kernel fence", node);

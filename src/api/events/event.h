@@ -21,6 +21,8 @@ enum event_flags
     EVENT_ON_NODE = 4,        /* The event's row in the history names a node. */
     EVENT_BEGINS_PROBLEM = 8, /* The event starts a problem that lasts until a later event ends it. */
     EVENT_ENDS_PROBLEM = 16,  /* The event ends a problem that an earlier event started. */
+    EVENT_OF_SERVICE =
+        32, /* The event's subject is a service, and filters treat it as one of the service's VIPs. */
 };
 
 /* The static properties of one kind of history event. */

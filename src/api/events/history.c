@@ -96,7 +96,7 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (entry->kind == HISTORY_SERVICE_SET && was[0] != '\0') {
         value_fill(call->arena, row, "changed %p", api_split_comma_list(call, was));
     }
-    if (entry->kind == HISTORY_SERVICE_DRAIN || entry->kind == HISTORY_SERVICE_UNDRAIN) {
+    if (history_has_backend(entry->kind)) {
         value_fill(call->arena, row, "backend %s", was);
     }
     return value_fill(call->arena, row, "who %s?", entry->who);
@@ -180,7 +180,7 @@ static bool is_named(const struct table *table, struct filter *filter, const str
 
 static bool is_of_service(enum history_kind kind)
 {
-    return kind >= HISTORY_SERVICE_ADD && kind <= HISTORY_SERVICE_UNDRAIN;
+    return (kind >= HISTORY_SERVICE_ADD && kind <= HISTORY_SERVICE_UNDRAIN) || (EVENT_KINDS[kind].flags & EVENT_OF_SERVICE) != 0;
 }
 
 /* It concerned every VIP. */

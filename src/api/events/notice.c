@@ -58,6 +58,9 @@ static void add_event_to_notice(struct notice *notice, const struct notice_event
     if (item == notice->items + notice->n_items) {
         *item = (struct notice_item){
             .entry = &item->event, .event = *event->entry, .severity = event->severity, .over = event->over};
+        item->backend = history_has_backend(event->entry->kind)
+                            ? table_history_was(table, event->number % HISTORY_MAX)
+                            : "";
         notice->n_items++;
     }
     item->n++;
@@ -294,6 +297,21 @@ static void write_notice_title(struct notice *notice)
     }
 }
 
+bool notice_item_is_ended_by(const struct notice_item *item, const struct notice_item *end)
+{
+    const char *alert = EVENT_KINDS[item->entry->kind].alert;
+    const char *ended_alert = EVENT_KINDS[end->entry->kind].alert;
+
+    if (!end->over || end->entry->to != item->entry->to) {
+        return false;
+    }
+    if (item->entry->to != SLOT_NONE) {
+        return true;
+    }
+    return alert != NULL && ended_alert != NULL && streq(alert, ended_alert) &&
+           streq(item->entry->subject, end->entry->subject) && streq(item->backend, end->backend);
+}
+
 /*
  * Returns whether the notification's item at `index`, or a later item about the same node, reports the end
  * of a problem.
@@ -301,7 +319,7 @@ static void write_notice_title(struct notice *notice)
 static bool is_item_problem_resolved(const struct notice *notice, unsigned index)
 {
     for (unsigned i = index; i < notice->n_items; i++) {
-        if (notice->items[i].over && notice->items[i].entry->to == notice->items[index].entry->to) {
+        if (notice_item_is_ended_by(&notice->items[index], &notice->items[i])) {
             return true;
         }
     }
@@ -356,7 +374,8 @@ static void collect_notice_items(struct notice *notice)
         if (item->entry->kind == HISTORY_MOVE) {
             describe_move_item(table, item);
         } else {
-            api_describe_event(table, item->entry, "", item->severity == SEVERITY_INFO, item->text);
+            api_describe_event(table, item->entry, item->backend, item->severity == SEVERITY_INFO,
+                               item->text);
         }
         /*
          * The text may include a document's name, which can contain any bytes. The subject of a mail must

@@ -8,8 +8,10 @@
 #include "api/request/call.h"
 #include "table/history.h"
 
+/* A set of event kinds can contain only the first KIND_SET_SIZE kinds. The compiler rejects a larger shift.
+ */
+#define KIND_SET_SIZE 64
 #define KIND_BIT(kind) (1ull << (kind))
-_Static_assert(HISTORY_KINDS_N <= 64, "a set of event kinds fits into uint64_t");
 
 /*
  * Searches the history backwards from the entry before `number`, for an entry about `node` whose kind is in
@@ -19,7 +21,7 @@ static const struct history *find_previous_node_event(const struct table *table,
                                                       uint64_t kinds, uint64_t *ret_number)
 {
     FOR_ENTRIES_BEFORE(entry, table, number, API_HISTORY_SEARCH_ENTRIES_MAX) {
-        if (entry->to == node && has_bit(kinds, (int)entry->kind)) {
+        if (entry->to == node && entry->kind < KIND_SET_SIZE && has_bit(kinds, (int)entry->kind)) {
             *ret_number = entry_number;
             return entry;
         }
@@ -134,6 +136,40 @@ static const char *get_vip_group_name(const struct table *table, int vip)
     return table->groups[table->vips[vip].group].name;
 }
 
+/* Returns whether the receiver's filters match one of the VIPs of the service `name`. */
+static bool filter_matches_service(const struct table *table, const struct receiver *receiver,
+                                   const char *name)
+{
+    int slot = table_service_by_name(table, name);
+
+    if (slot == SLOT_NONE) {
+        return receiver->vips[0] == '\0' && receiver->groups[0] == '\0' && receiver->nodes[0] == '\0';
+    }
+    FOR_FIRST(vip, table->services[slot].vips, table->services[slot].n_vips) {
+        if (notice_filter_matches_vip(table, receiver, *vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the receiver's filters match one of the VIPs that have the role check `name`. */
+static bool filter_matches_vip_of_role(const struct table *table, const struct receiver *receiver,
+                                       const char *name)
+{
+    int check = table_check_by_name(table, name);
+
+    if (check == SLOT_NONE) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (has_bit(table_checks_of(table, vip), check) && notice_filter_matches_vip(table, receiver, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool notice_filter_matches_event(const struct table *table, const struct receiver *receiver,
                                  const struct notice_event *event)
 {
@@ -149,6 +185,13 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
     }
     if (event->severity < receiver->severity) {
         return false;
+    }
+    if ((EVENT_KINDS[entry->kind].flags & EVENT_OF_SERVICE) != 0) {
+        return filter_matches_service(table, receiver, entry->subject);
+    }
+    if (entry->kind >= HISTORY_ROLE_MISSING && entry->kind <= HISTORY_ROLE_SPLIT_END &&
+        filter_matches_vip_of_role(table, receiver, entry->subject)) {
+        return true;
     }
     if (!is_about_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0')) {
         return false;

@@ -197,7 +197,7 @@ static struct value *make_alert_labels(const struct api_call *call, const struct
      * severity of either.
      */
     return value_fill(
-        call->arena, labels, "to %s?, severity %s",
+        call->arena, labels, "backend %s?, to %s?, severity %s", item->backend,
         is_move && entry->to >= 0 ? api_get_node_name_at_index(call->table, entry->to, entry->index) : NULL,
         severity_text(is_conflict ? SEVERITY_CRITICAL : item->severity));
 }
@@ -232,8 +232,7 @@ static bool is_problem_ended_by_later_item(const struct notice *notice, unsigned
 
     for (unsigned i = index + 1; i < notice->n_items; i++) {
         const struct history *other = notice->items[i].entry;
-        if (notice->items[i].over && other->to == item->entry->to &&
-            streq(other->subject, item->entry->subject)) {
+        if (notice_item_is_ended_by(item, &notice->items[i]) && streq(other->subject, item->entry->subject)) {
             return true;
         }
     }

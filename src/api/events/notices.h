@@ -107,11 +107,16 @@ struct notice_item
 {
     const struct history *entry; /* a pointer to the member `event` */
     struct history event;        /* a copy of the item's first event */
+    const char *backend;         /* the backend that the event is about, or ""; it points into the table */
     enum severity severity;
     bool over;                        /* true if the event ends a problem */
     uint32_t n;                       /* number of events that the item combines */
     char text[NOTICE_ITEM_TEXT_SIZE]; /* the item's description, without a full stop */
 };
+
+/* Returns whether `end` reports the end of a problem, and is about the same node as `item`. For an item
+ * without a node, it must be about the same problem. */
+bool notice_item_is_ended_by(const struct notice_item *item, const struct notice_item *end);
 
 /* A notification message, before it is encoded as mail or JSON. */
 struct notice

@@ -29,6 +29,7 @@
 #include "ownership/core.h"
 #include "ownership/standing.h"
 #include "table/history.h"
+#include "table/role.h"
 #include "wire/value.h"
 
 #define FOREIGN_MAX 20       /* conflicts that are told one by one */
@@ -325,6 +326,32 @@ static const char *effect_of_check(const struct api_call *call, int check, uint6
     return api_format(call, "%s and %u more VIP%s may not go there", first, n - 1, plural(n - 1));
 }
 
+static void find_role(const struct api_call *call, int slot)
+{
+    const struct check *check = &call->table->checks[slot];
+    const char *name = check->spec.name;
+    const char *nodes = api_join_node_names(call, role_find_holders(call->table, check), NAMED);
+    struct finding problem = {.check = "checks", .command = api_format(call, "vipctl check show %s", name)};
+    enum alarm alarm;
+
+    if (!role_find_alarm(call->table, check, &alarm)) {
+        return;
+    }
+    switch (alarm) {
+    case ALARM_OFF:
+        api_add_ok_finding(call, "checks", "check %s: node %s has the role, and no other node", name, nodes);
+        break;
+    case ALARM_NONE_PASSES:
+        problem.effect = effect_of_check(call, slot, check->failing);
+        api_add_finding(call, api_format(call, "check %s: no node has the role", name), &problem);
+        break;
+    case ALARM_SEVERAL_PASS:
+        problem.effect = "this is critical if it lasts: each of them may accept changes that the others do not get";
+        api_add_finding(call, api_format(call, "check %s: %s have the role that only one node should have", name, nodes), &problem);
+        break;
+    }
+}
+
 static void find_checks(const struct api_call *call)
 {
     const struct table *table = call->table;
@@ -334,6 +361,10 @@ static void find_checks(const struct api_call *call)
         const char *name = table->checks[slot].spec.name;
         uint64_t failing = table->checks[slot].failing & nodes;
 
+        if (table->checks[slot].spec.role) {
+            find_role(call, slot);
+            continue;
+        }
         if (name[0] == '\0' || failing == 0) {
             continue;
         }
@@ -474,7 +505,7 @@ static bool would_help(const struct table *table, int node, bool votes, const ch
         return has_bit(table->voters, node);
     }
     return !table->nodes[node].witness && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node)) &&
-           (api_get_failing_checks(table, vip, node) & table->required) == 0;
+           (api_get_failing_checks(table, vip, node) & table->required & ~table->roles) == 0;
 }
 
 /* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */

@@ -149,6 +149,7 @@ static bool is_noop_command(const struct table *table, const struct command *com
     case COMMAND_OUTAGE:
     case COMMAND_RESTART:
     case COMMAND_PAIR:
+    case COMMAND_ALARM:
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
 #endif

@@ -216,6 +216,18 @@ static const char *explain_backend_state(const struct api_call *call, int slot, 
     return api_describe_unanswered_connections(call, slot, backend_index);
 }
 
+bool api_is_standby_backend(const struct api_call *call, int slot, int backend_index)
+{
+    const struct service *service = &call->table->services[slot];
+
+    if (!service->check.role) {
+        return false;
+    }
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
+    return has_bit(service_find_standby_backends(service, &health), backend_index);
+}
+
 static struct value *make_backend_row(const struct api_call *call, int slot, int backend_index)
 {
     const struct service *service = &call->table->services[slot];
@@ -225,11 +237,16 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
         api_find_backend_report(api_get_service_report(call, primary_node, slot), &backend->at);
     enum api_backend_health verdict = api_get_backend_health(call, slot, backend_index);
     struct api_backend_counters load = api_sum_backend_load(call, slot, backend_index);
+    const char *state = backend_health_to_string(verdict);
 
-    struct value *row =
-        value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
-                  ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend), backend->weight,
-                  backend->backup, backend->draining ? "draining" : backend_health_to_string(verdict));
+    if (backend->draining) {
+        state = "draining";
+    } else if (api_is_standby_backend(call, slot, backend_index)) {
+        state = "standby";
+    }
+    struct value *row = value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
+                                  ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
+                                  backend->weight, backend->backup, state);
     if (report != NULL && !backend->draining && verdict != API_BACKEND_UNCHECKED && report->since_ms > 0) {
         value_fill(call->arena, row, "since_ms %jd", report->since_ms);
     }
@@ -254,11 +271,11 @@ static struct value *make_health_check_settings_row(const struct api_call *call,
     _Static_assert(LENGTH(KIND_NAMES) == SERVICE_CHECK_KINDS_N, "each kind of check has a name");
     const struct service_check *check = &service->check;
 
-    return value_row(
-        call->arena,
-        "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u, ca %s?, insecure %d?",
-        KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms, check->fall,
-        check->rise, check->ca, check->insecure);
+    return value_row(call->arena,
+                     "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u, ca %s?, "
+                     "insecure %d?, role %d?",
+                     KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms,
+                     check->fall, check->rise, check->ca, check->insecure, check->role);
 }
 
 /* Returns the names of the service's VIPs that have no owner, or NULL if all have one. */
@@ -320,6 +337,11 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
                SERVICE_ATTRIBUTES[SERVICE_STICKY].words[service->sticky],
                SERVICE_ATTRIBUTES[SERVICE_ON_FAIL].words[service->keep],
                SERVICE_ATTRIBUTES[SERVICE_ALL_FAILED].words[service->refuse]);
+    if (service->check.role) {
+        int n_ipv4 = __builtin_popcount(service_find_role_holders(service, &health, 4));
+        int n_ipv6 = __builtin_popcount(service_find_role_holders(service, &health, 6));
+        value_fill(call->arena, row, "role_holders %u", MAX(n_ipv4, n_ipv6));
+    }
     if (service->n_allow > 0) {
         struct value *allow = value_array(call->arena);
         for (int i = 0; i < service->n_allow; i++) {

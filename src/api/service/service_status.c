@@ -49,6 +49,10 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
                 n_draining++;
                 continue;
             }
+            if (api_is_standby_backend(call, slot, i)) {
+                n_up++;
+                continue;
+            }
             switch (verdict) {
             case API_BACKEND_PASSES:
                 n_up++;
@@ -102,6 +106,27 @@ static void diagnose_all_backends_drained_or_failing(const struct api_call *call
         add_service_problem(call, service,
                             api_format(call, "every%s backend fails its check, so %s", family_name,
                                        service->refuse ? "clients are refused" : "all are used"));
+    }
+}
+
+/* Adds a problem if several backends of the address family `family` pass the service's role check. */
+static void diagnose_split_role(const struct api_call *call, int slot, unsigned family)
+{
+    const struct service *service = &call->table->services[slot];
+    struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, slot));
+    int n_holders = __builtin_popcount(service_find_role_holders(service, &health, family));
+
+    if (n_holders > 1) {
+        api_add_finding(
+            call,
+            api_format(call, "service %s: %d backends have the role that only one should have", service->name,
+                       n_holders),
+            &(struct finding){
+                .check = "services",
+                .effect = "this is critical if it lasts: clients are distributed over all of them",
+                .command = api_format(call, "vipctl service show %s", service->name),
+            });
     }
 }
 
@@ -159,6 +184,8 @@ void api_add_service_findings(const struct api_call *call)
         if (call->table->services[slot].name[0] != '\0') {
             diagnose_all_backends_drained_or_failing(call, slot, 4);
             diagnose_all_backends_drained_or_failing(call, slot, 6);
+            diagnose_split_role(call, slot, 4);
+            diagnose_split_role(call, slot, 6);
             diagnose_unanswered_connections(call, slot);
         }
     }

@@ -460,7 +460,7 @@ function renderServiceList(services) {
   getElement("services-count").textContent = services.length;
   renderIfChanged(getElement("service-list"), services, () =>
     services.map((service) => {
-      const up = service.backends.filter((backend) => backend.state === "up").length;
+      const up = service.backends.filter((backend) => ["up", "standby"].includes(backend.state)).length;
       const all = service.backends.length;
       const allFailedEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all are used";
       return createElement(

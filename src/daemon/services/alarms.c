@@ -1,0 +1,188 @@
+/* Records failures of backends and alarms of roles in the table; see alarms.h. */
+
+#include "daemon/services/alarms.h"
+
+#include <stdlib.h>
+
+#include "table/role.h"
+#include "table/service_pool.h"
+#include "table/upgrade.h"
+
+#define POLL_INTERVAL_MS 500u
+#define PROPOSALS_PER_POLL_MAX 16
+#define REPORT_DELAY_MS 1000u /* A node's result may take this long to reach the leader. */
+
+/* An alarm that this node observes, and since when it has done so. */
+struct observed_alarm
+{
+    enum alarm alarm;
+    uint64_t since_ms;
+    uint64_t last_poll; /* the number of the last poll that observed the alarm */
+};
+
+struct observed_alarms
+{
+    struct observed_alarm of_checks[CHECKS_MAX];
+    struct observed_alarm of_services[SERVICES_MAX];
+};
+
+struct alarms
+{
+    const struct context *context;
+    struct raft_node *raft;
+    struct api_services reports;
+    uint64_t polled_ms;
+    uint64_t n_polls;
+    unsigned n_proposals;             /* in the current poll */
+    struct observed_alarms *observed; /* NULL until this node leads a cluster with a service or a role */
+};
+
+struct alarms *alarms_new(const struct context *context, struct raft_node *raft,
+                          struct backends_report *reports)
+{
+    struct alarms *alarms = daemon_alloc(sizeof *alarms);
+
+    alarms->context = context;
+    alarms->raft = raft;
+    alarms->reports = backends_report_get_api_callbacks(reports);
+    return alarms;
+}
+
+void alarms_free(struct alarms *alarms)
+{
+    free(alarms->observed);
+    free(alarms);
+}
+
+/* Returns how long it can take until the results of all nodes or backends show that a role has moved.
+ * Meanwhile none or two of them pass, though nothing is wrong. */
+static uint64_t get_role_change_ms(uint32_t every_ms, uint32_t timeout_ms, unsigned fall, unsigned rise)
+{
+    return (uint64_t)every_ms * (fall + rise) + timeout_ms + REPORT_DELAY_MS;
+}
+
+/* Notes that this poll observes `alarm`. Returns whether that is to be recorded: an alarm after it has lasted
+ * for `delay_ms` without a break, and its end at once. */
+static bool confirm_alarm(const struct alarms *alarms, struct observed_alarm *observed, enum alarm alarm,
+                          uint64_t delay_ms)
+{
+    if (observed->alarm != alarm || observed->last_poll + 1 != alarms->n_polls) {
+        observed->alarm = alarm;
+        observed->since_ms = alarms->polled_ms;
+    }
+    observed->last_poll = alarms->n_polls;
+    return alarm == ALARM_OFF || alarms->polled_ms >= observed->since_ms + delay_ms;
+}
+
+/* Proposes the command. The next poll repeats one that is left out or lost, and a repetition has no effect.
+ */
+static void propose_alarm(struct alarms *alarms, const struct alarm_command *alarm)
+{
+    if (alarms->n_proposals == PROPOSALS_PER_POLL_MAX) {
+        return;
+    }
+    alarms->n_proposals++;
+
+    const struct command command = {.type = COMMAND_ALARM, .at_ms = daemon_wall_ms(), .alarm = *alarm};
+    (void)raft_node_propose(alarms->raft, &command);
+}
+
+static void poll_role_check(struct alarms *alarms, int slot)
+{
+    const struct check *check = &alarms->context->table->checks[slot];
+    const struct check_spec *spec = &check->spec;
+    struct alarm_command command = {.changed = check->changed};
+
+    if (!role_find_alarm(alarms->context->table, check, &command.alarm)) {
+        return;
+    }
+    uint64_t delay_ms = get_role_change_ms(spec->every_ms, spec->timeout_ms, spec->fall, spec->rise);
+    if (confirm_alarm(alarms, &alarms->observed->of_checks[slot], command.alarm, delay_ms) &&
+        command.alarm != check->alarm) {
+        TEXT_COPY(command.name, spec->name);
+        propose_alarm(alarms, &command);
+    }
+}
+
+/* Returns the report of the node that forwards the service, or NULL if there is none. */
+static const struct api_service_report *find_report_of_owner(const struct alarms *alarms, int slot)
+{
+    const struct table *table = alarms->context->table;
+    const struct service *service = &table->services[slot];
+
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (table->vips[*vip].owner != SLOT_NONE) {
+            return alarms->reports.of(alarms->reports.ud, table->vips[*vip].owner, slot);
+        }
+    }
+    return NULL;
+}
+
+static void poll_service(struct alarms *alarms, int slot)
+{
+    const struct service *service = &alarms->context->table->services[slot];
+    const struct service_check *check = &service->check;
+    const struct api_service_report *report = find_report_of_owner(alarms, slot);
+
+    /* After an undrain, an older report still has the failures from the time of the drain. */
+    if (report == NULL || report->checked < service->changed) {
+        return;
+    }
+    const struct service_health health = api_get_service_health(service, report);
+    const uint32_t recorded = service_get_recorded_failures(service);
+    /* A drained backend is expected to fail. A backend without a result keeps the recorded one. */
+    const uint32_t failing = health.failing & service_get_non_draining_backends(service);
+    struct alarm_command command = {.is_service = true,
+                                    .changed = service->changed,
+                                    .alarm = service->alarm,
+                                    .failed_backends = (recorded | failing) & ~health.passing};
+    uint64_t delay_ms = 0;
+    enum alarm alarm;
+
+    if (check->role) {
+        delay_ms = get_role_change_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
+    }
+    if (service_find_alarm(service, &health, &alarm) &&
+        confirm_alarm(alarms, &alarms->observed->of_services[slot], alarm, delay_ms)) {
+        command.alarm = alarm;
+    }
+    if (command.alarm != service->alarm || command.failed_backends != recorded) {
+        TEXT_COPY(command.name, service->name);
+        propose_alarm(alarms, &command);
+    }
+}
+
+void alarms_poll(struct alarms *alarms)
+{
+    const struct context *context = alarms->context;
+    const struct table *table = context->table;
+
+    if (table->roles == 0 && table->services_end == 0) {
+        return;
+    }
+    uint64_t now_ms = daemon_now_ms();
+    if (now_ms < alarms->polled_ms + POLL_INTERVAL_MS) {
+        return;
+    }
+    alarms->polled_ms = now_ms;
+    alarms->n_polls++;
+    alarms->n_proposals = 0;
+    if (!raft_node_is_leader(alarms->raft) || !core_caught_up(context->core) ||
+        context_is_stopping(context) || table->format < format_since(COMMAND_ALARM)) {
+        return;
+    }
+    if (alarms->observed == NULL) {
+        alarms->observed = calloc(1, sizeof *alarms->observed);
+    }
+    if (alarms->observed == NULL) {
+        return; /* The next poll tries again. */
+    }
+    FOR_BITS(slot, table->roles) {
+        poll_role_check(alarms, slot);
+    }
+    for (int slot = 0; slot < table->services_end; slot++) {
+        if (table->services[slot].name[0] != '\0') {
+            poll_service(alarms, slot);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+/* This file evaluates the results of role checks. */
+
+#include "table/role.h"
+
+static uint64_t keep_admitted_nodes(const struct table *table, uint64_t nodes)
+{
+    uint64_t admitted = 0;
+
+    FOR_BITS(node, nodes) {
+        if (table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness) {
+            admitted |= 1ull << node;
+        }
+    }
+    return admitted;
+}
+
+uint64_t role_find_holders(const struct table *table, const struct check *check)
+{
+    return keep_admitted_nodes(table, check->passing);
+}
+
+bool role_find_alarm(const struct table *table, const struct check *check, enum alarm *ret)
+{
+    if (!check->spec.role || keep_admitted_nodes(table, check->passing | check->failing) == 0) {
+        return false;
+    }
+    int n_holders = __builtin_popcountll(role_find_holders(table, check));
+    if (n_holders == 0) {
+        *ret = ALARM_NONE_PASSES;
+    } else {
+        *ret = n_holders == 1 ? ALARM_OFF : ALARM_SEVERAL_PASS;
+    }
+    return true;
+}
+
+const struct check *role_find_check_held_by(const struct table *table, int node)
+{
+    FOR_BITS(slot, table->roles) {
+        if (has_bit(role_find_holders(table, &table->checks[slot]), node)) {
+            return &table->checks[slot];
+        }
+    }
+    return NULL;
+}
+
+bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_t nodes)
+{
+    uint64_t roles = table_checks_of(table, vip) & table->roles & table->required;
+
+    if (roles == 0) {
+        return false;
+    }
+    FOR_BITS(node, nodes) {
+        if (table_may_own_despite(table, node, vip, roles)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int role_get_maintenance_round(const struct table *table, int node, bool is_leader)
+{
+    if (role_find_check_held_by(table, node) != NULL) {
+        return 2;
+    }
+    return is_leader ? 1 : 0;
+}

@@ -1,0 +1,28 @@
+#ifndef VIPD_TABLE_ROLE_H
+#define VIPD_TABLE_ROLE_H
+
+/* A role check asks whether a node has a role that exactly one node should have, such as that of a database's
+ * primary. Another program assigns the role, and the VIPs that require the check follow it. */
+
+#include "table/table.h"
+
+/* Returns the set of admitted nodes that pass the check. The results of other nodes are out of date. */
+uint64_t role_find_holders(const struct table *table, const struct check *check);
+
+/* Stores in `*ret` whether no node or several nodes have the role. Returns false if the check is no role
+ * check, or if no admitted node has a result. */
+bool role_find_alarm(const struct table *table, const struct check *check, enum alarm *ret);
+
+/* Returns the first role check that `node` passes, or NULL if there is none. */
+const struct check *role_find_check_held_by(const struct table *table, int node);
+
+/* Returns whether the VIP requires a role check, and one of `nodes` could own it if it had the role. */
+bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_t nodes);
+
+#define ROLE_MAINTENANCE_ROUNDS 3
+
+/* Returns in which round of a rolling maintenance a node has its turn: 2 if it has a role, else 1 if it is
+ * the leader, else 0. */
+int role_get_maintenance_round(const struct table *table, int node, bool is_leader);
+
+#endif
