@@ -5,7 +5,6 @@
 
 #include "daemon/timer.h"
 #include "io/check/check.h"
-#include "io/process/program.h"
 #include "table/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
@@ -63,7 +62,6 @@ struct backends
      */
     uint64_t caught_up_index;
     bool checks_any;
-    char https_program[PATH_MAX];
     int services_end; /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
@@ -341,7 +339,6 @@ static void run_check(uv_timer_t *timer)
     }
     const struct check_job job = {.spec = &spec,
                                   .dir = context->config->checks_dir,
-                                  .https_program = backend->backends->https_program,
                                   .node = context->name,
                                   .backend = ENDPOINT_TEXT(&served),
                                   .udp_port = checked.port,
@@ -635,7 +632,6 @@ struct backends *backends_new(const struct context *context, struct datapath *da
 
     backends->context = context;
     backends->datapath = datapath;
-    program_find_helper(CHECK_HTTPS_PROGRAM, backends->https_program);
     timer_init(&backends->wake_timer, context, backends);
     return backends;
 }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "io/check/check.h"
-#include "io/process/program.h"
 
 struct health_watch
 {
@@ -29,7 +28,6 @@ struct health_checks
     struct health_watch *watched[CHECKS_MAX]; /* NULL: this node does not run it */
     struct api_check checks[CHECKS_MAX];      /* their last results */
     uint64_t checks_changed;                  /* table->changed as of the last poll */
-    char https_program[PATH_MAX];
 };
 
 static void on_result(void *ud, bool passed, const char *detail)
@@ -54,7 +52,6 @@ static void on_due(uv_timer_t *timer)
     const struct node *self = context_find_node(health->context, health->context->self);
     const struct check_job job = {.spec = &health->context->table->checks[watch->check].spec,
                                   .dir = health->context->config->checks_dir,
-                                  .https_program = health->https_program,
                                   .address = self ? &self->at.addr : NULL,
                                   .node = health->context->name,
                                   .launcher = health->context->launcher,
@@ -113,7 +110,6 @@ struct health_checks *health_new(const struct context *context, const struct hos
     health->context = context;
     health->host = host;
     health->checks_changed = UINT64_MAX;
-    program_find_helper(CHECK_HTTPS_PROGRAM, health->https_program);
     return health;
 }
 

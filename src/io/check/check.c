@@ -21,6 +21,7 @@
 #include "io/process/child.h"
 #include "table/target.h"
 
+#define HTTPS_PROGRAM "vipd-https"
 #define ANSWER_MAX 512 /* bytes of a line of an HTTP answer that are read */
 
 struct check_run
@@ -49,7 +50,7 @@ struct check_run
     struct /* The program of an https check is started when the connection is open, and then needs these parts of the job. */
     {
         struct launcher *launcher;
-        const char *program, *dir;
+        const char *dir;
         check_file_name ca;
         bool insecure;
     } https;
@@ -223,7 +224,6 @@ static void start_connection(struct check_run *run, const struct check_job *job)
         run->target.host_len = (int)strlen(run->own_host);
     }
     run->https.launcher = job->launcher;
-    run->https.program = job->https_program;
     run->https.dir = job->dir;
     TEXT_COPY(run->https.ca, job->spec->ca);
     run->https.insecure = job->spec->insecure;
@@ -406,7 +406,7 @@ static void on_ended(void *ud, const struct child_result *result)
         } else if (result->end == CHILD_TIMED_OUT) {
             tell(run, false, CHECK_SILENT);
         } else {
-            tell(run, false, "program " CHECK_HTTPS_PROGRAM ": %s", result->why);
+            tell(run, false, "program " HTTPS_PROGRAM ": %s", result->why);
         }
         break;
     case CHECK_TCP:
@@ -456,7 +456,8 @@ static void start_https_request(struct check_run *run)
 
     /* The time of the connection counts, so the program gets what is left. */
     uint32_t left_ms = (uint32_t)uv_timer_get_due_in(&run->timer);
-    const struct child_spec spec = {.program = {.path = run->https.program, .env = env}, .input_fd = &run->handles.fd, .timeout_ms = left_ms};
+    const struct child_spec spec = {.program = {.path = HTTPS_PROGRAM, .is_helper = true, .env = env},
+                                    .input_fd = &run->handles.fd, .timeout_ms = left_ms};
     launch_child(run, run->https.launcher, &spec);
 }
 

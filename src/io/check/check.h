@@ -8,13 +8,11 @@
 #include "io/process/launcher.h"
 
 #define CHECK_DETAIL_SIZE 256
-#define CHECK_HTTPS_PROGRAM "vipd-https"
 
 struct check_job
 {
     const struct check_spec *spec; /* sound (table/target.h) */
     const char *dir;               /* of the programs of exec checks, and of the certificates of https; valid until the run ends */
-    const char *https_program;     /* the path of CHECK_HTTPS_PROGRAM; valid until the run ends */
     const struct addr *address;    /* this node's own, for a target with {address}; NULL if it is not known */
     const char *node;              /* this node's name: they find it in VIPD_NODE */
     struct launcher *launcher;     /* starts them, and what looks at files and processes */

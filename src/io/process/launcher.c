@@ -226,6 +226,7 @@ static size_t encode_start_request(struct launcher_request *request, const struc
         return 0;
     }
     request->trusted = program->trusted;
+    request->is_helper = program->is_helper;
     request->instead = program->instead;
     return offsetof(struct launcher_request, strings) + strings.used + 1;
 }

@@ -39,8 +39,9 @@ struct launcher_program
 {
     const char *path; /* the absolute path of the program, which gets no arguments */
     const char *const
-        *env;     /* environment variables besides PATH and LANG; a NULL-terminated array, or NULL */
-    bool trusted; /* The program is started only if it passes program_verify_trusted(). */
+        *env;       /* environment variables besides PATH and LANG; a NULL-terminated array, or NULL */
+    bool trusted;   /* The program is started only if it passes program_verify_trusted(). */
+    bool is_helper; /* `path` is only a name, for which the new process calls program_find_helper(). */
 
     /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
     int (*instead)(const char *path);

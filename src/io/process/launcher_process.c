@@ -122,7 +122,8 @@ static void parse_request_environment(struct launcher_request *request, size_t s
 static _Noreturn void exec_requested_program(struct launcher_request *request, size_t size,
                                              const struct launcher_descriptors *descriptors)
 {
-    char *path = request->strings;
+    char helper_path[PATH_MAX];
+    char *path = request->is_helper ? helper_path : request->strings;
     char *args[] = {path, NULL};
     char *env[LAUNCHER_ENV_VARIABLES_MAX + 1];
     char message[LAUNCHER_MESSAGE_SIZE];
@@ -136,6 +137,9 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
     }
     if (chdir("/") < 0) {
         report_start_failure_and_exit(request->id, strerror(errno));
+    }
+    if (request->is_helper) {
+        program_find_helper(request->strings, helper_path);
     }
     if (request->instead != NULL) {
         _exit(request->instead(path));

@@ -14,7 +14,8 @@
 struct launcher_request
 {
     uint32_t id;
-    uint32_t trusted;
+    uint16_t trusted;
+    uint16_t is_helper;
     /*
      * The function to call instead of exec, or NULL. The pointer is valid in the launcher, which is a fork
      * of the daemon.

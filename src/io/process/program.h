@@ -15,7 +15,7 @@
 NODISCARD int program_verify_trusted(const char *path, char *ret_why, size_t size);
 
 /* Writes the path of the helper program `name` to `ret_path`. The program is in the directory of the daemon's
- * executable, as after a build, or in ../libexec/vipd. The function may block, so call it at the start. */
+ * executable, as after a build, or in ../libexec/vipd. The function may block on a slow file system. */
 void program_find_helper(const char *name, char ret_path[PATH_MAX]);
 
 #endif
