@@ -254,10 +254,10 @@ const char *vipd_version(void);
  *   maintenance.resume: run?, runner, again? (retry, done) -> the same
  *   leader.transfer: node? -> the same
  *   settings.set: announce: {count?, interval_ms?, refresh_ms?}, hold_down: {after?, window_ms?, first_ms?, max_ms?}, failback_ms,
- *       arbiter (none, gateway, a program), rebalance (never, auto),
+ *       arbiter (none, gateway, a program), long_lease_ms, rebalance (never, auto),
  *       timing (a profile, {profile?, interval_ms?, suspect_ms?, promise_ms?, margin_ms?, election_ms?},
  *       or {profile: "auto", fastest?, slowest?}), voters: {count?, replace_ms?}: all or none -> the same
- *   takeover: peer (the other node of a pair, which is off) -> {changed, node, peer}
+ *   takeover: peer (a node that is off) -> {changed, node, peer, long_lease?}
  *   node.add: node, address, credential? -> the same
  *   node.set: node, name? (a new one), address?, role? (auto, voter, spare) -> the same
  *   node.remove: node -> the same

@@ -431,7 +431,8 @@ static const struct command table[] = {
         "takeover", "NODE", NODES, "Go on without the other node of a pair, which is off",
         "Run it on the node that is left. That node becomes the only voter, and takes the VIPs of NODE. Make sure first that\n"
         "NODE is switched off. The command is refused (exit 3) while NODE answers in any way, also by ARP. At a terminal it\n"
-        "asks first. When NODE starts again, it rejoins by itself.",
+        "asks first. When NODE starts again, it rejoins by itself.\n"
+        "In a larger cluster, it ends the wait for the long lease of NODE.",
         "  vipctl takeover b --dry-run\n  vipctl takeover b\n", takeover_options, 1, 1, true, run_takeover,
     },
     {
@@ -663,6 +664,8 @@ static const struct command table[] = {
         "bgp.as              the AS number of the nodes, for VIPs with --bgp; 0 = none\n"
         "bgp.hold            hold time of their sessions, 3s..1h; 0s = 9s; bgp.bfd=on|off\n"
         "failback            never, auto, or how long a preferred node must be well: 10m\n"
+        "long-lease          how long an owner keeps its VIPs if a voter fails while\n"
+        "                    another one is down, 1s..30m (default 3m); 0 = none\n"
         "rebalance           never (default), or auto: VIPs are moved to even out loads\n"
         "hold-down.after     fences in a row without one; .window: what is in a row\n"
         "hold-down.first     the first one, doubled each time up to .max; .max=0: none\n"

@@ -109,9 +109,10 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
     } else if (token != NULL) {
         say(cli,
             "vipd runs. On each further host, until %s:\n\n    vipctl join %s\n\n"
-            "Three nodes make a cluster that survives the death of any of them. With two, let a third host "
-            "only vote:\n"
-            "join it with --witness. Nodes reach each other at this port, TCP and UDP.\n",
+            "Three nodes survive the death of any of them. Two need an arbiter for that, or a third host "
+            "that\n"
+            "only votes (--witness): docs/two-machines.md. Nodes reach each other at this port, TCP and "
+            "UDP.\n",
             TIME(get_int(invitation, "until_ms")), token);
     } else {
         say(cli, "Then `vipctl invite` prints what the next host needs to join.\n");

@@ -332,10 +332,11 @@ static void print_join_result(struct cli *cli, const struct host *host, const st
         progress->n_voters, progress->n_voters == 1 ? "s" : "");
     if (progress->n_nodes == 2) {
         say(cli,
-            "With two nodes, you can drain and reboot them in turn, but a crash of the voter takes all VIPs "
-            "down.\n"
-            "For failover, join a third host. One that only votes will do (a witness): add --witness to the\n"
-            "line of vipctl invite.\n");
+            "With two nodes, you can drain and reboot them in turn. If one crashes, the other keeps its own "
+            "VIPs,\n"
+            "and vipctl takeover gives it the rest. For automatic failover, do one of these:\n"
+            "  join a third host that only votes (a witness): add --witness to the line of vipctl invite\n"
+            "  set an arbiter, such as: vipctl settings set arbiter=gateway (docs/two-machines.md)\n");
     }
 }
 

@@ -56,6 +56,9 @@ static void show_settings(struct cli *cli, const struct vipd_value *settings)
             say(cli, "%-20s%s\n", "timing changes:", get_text(part, "why"));
             continue;
         }
+        if (streq(vipd_key(part), "long_lease_ms")) {
+            say(cli, "%-20s%s\n", "long-lease", DURATION(vipd_uint(part, 0)));
+        }
         if (vipd_type(part) == VIPD_TEXT) {
             const char *text = vipd_text(part, "");
             say(cli, "%-20s%s\n", vipd_key(part), text[0] != '\0' ? text : "none");
@@ -95,6 +98,7 @@ static const struct setting
     { "announce.rate", "announce", "rate", SETTING_COUNT },
     { "arbiter", NULL, "arbiter", SETTING_WORD },
     { "failback", NULL, "failback_ms", SETTING_FAILBACK },
+    { "long-lease", NULL, "long_lease_ms", SETTING_DURATION },
     { "rebalance", NULL, "rebalance", SETTING_WORD },
     { "hold-down.after", "hold_down", "after", SETTING_COUNT },
     { "hold-down.window", "hold_down", "window_ms", SETTING_DURATION },

@@ -1,4 +1,4 @@
-/* `vipctl takeover NODE` makes this node of a pair the only voter, on a person's word that NODE is off. */
+/* `vipctl takeover NODE` lets the cluster go on without NODE, on a person's word that NODE is off. */
 
 #include "cli/cli.h"
 
@@ -16,7 +16,10 @@ static void print_result(struct cli *cli, const struct vipd_value *result)
     const char *self = get_text(result, "node");
     const char *peer = get_text(result, "peer");
 
-    if (!get_bool(result, "changed")) {
+    if (get_bool(result, "long_lease")) {
+        say(cli, "The cluster %s waiting for the long lease of %s.\n",
+            cli->options.dry_run ? "would stop" : "has stopped", peer);
+    } else if (!get_bool(result, "changed")) {
         say(cli, "Node %s is the only voter already.\n", self);
     } else if (cli->options.dry_run) {
         say(cli, "Node %s would take over from %s (--dry-run).\n", self, peer);

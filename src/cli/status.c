@@ -516,6 +516,10 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
     n_used_rows += print_arbiter(cli, vipd_get(status, "pair"));
+    if (get_bool(status, "long_leases")) {
+        say(cli, "long leases: if one more voter fails, the other nodes keep their VIPs for a while\n");
+        n_used_rows++;
+    }
     print_node_failure_tolerance(cli, status);
     print_maintenance_summary(cli, vipd_get(status, "maintenance"));
 

@@ -97,8 +97,8 @@ static int show_check(const char *path, const struct config *config)
 {
     printf("%s: good: node %s of cluster %s, %d peer%s\n", path, config->node, config->cluster, config->n_peers, config->n_peers == 1 ? "" : "s");
     if (config->n_peers == 2) {
-        printf("  but two nodes are no majority without each other: the death of either takes every VIP down.\n"
-               "  Add a third one; one that only votes will do (witness: true)\n");
+        printf("  but when one of two nodes fails, its VIPs are down until vipctl takeover. For automatic failover, set\n"
+               "  an arbiter, or add a third node; one that only votes will do (witness: true): docs/two-machines.md\n");
     }
     if (others_can_write(path)) {
         printf("  but other users can write this file, and so become administrators of the cluster.\n"

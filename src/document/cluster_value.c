@@ -171,7 +171,8 @@ static bool is_empty_or_default_number(const struct attribute *row, const void *
 bool cluster_is_default(const struct attribute *row, const void *of)
 {
     if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
-        return row->type == ATTRIBUTE_PROGRAM && attribute_get_string(row, of)[0] == '\0';
+        /* Settings of format 6 are left out, so that an older version can read the document of a cluster that does not use them. */
+        return row->since >= 6 && is_empty_or_default_number(row, of, true);
     }
     switch (row->type) {
     case ATTRIBUTE_TARGET:

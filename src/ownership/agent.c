@@ -10,6 +10,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "ownership/long_lease.h"
 
 #define RETRY (200 * MS)
 #define SHUTDOWN_MAX (12000 * MS) /* for giving VIPs away; the unit's TimeoutStopSec leaves room for hooks and the rest after it */
@@ -347,7 +348,7 @@ static void own_hearing(struct core *core, time_ns now)
     FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
         struct runout *r = &core->runout[i][core->slot];
         if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
-            *r = (struct runout){n->fence, core->voter.promised[i]};
+            *r = (struct runout){n->fence, long_lease_get_promise_end(core, i)};
             core->settle_dirty = true;
         }
     }

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/long_lease.h"
 #include "ownership/pair.h"
 
 size_t core_size(void)
@@ -72,7 +73,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
             }
             core->hearing[i].id = id;
             core->hearing[i].since = now;
-            core->agent.acked[i] = 0;
+            core->agent.acked[i] = core->long_lease.acked[i] = core->long_lease.promised[i] = 0;
             memset(&core->lead.flaps[i], 0, sizeof core->lead.flaps[i]);
             core->voter.promised[i] = earlier;
             core->voter.supported[i] = (struct supported){0};
@@ -97,6 +98,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     health_table_changed(core);
     stages_table_changed(core, now);
     outage_table_changed(core, now);
+    long_lease_update(core, now);
     voter_table_changed(core, now, actions);
 }
 
@@ -172,6 +174,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         core->agent.last_index = event->disk.last_index;
         if (event->disk.caught_up && !core->caught_up) {
             core->caught_up = core->agent.dirty = core->agent.beat_now = true;
+            core->long_lease.start_index = event->disk.target;
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             contest_caught_up(core, event->now);
         }
@@ -263,6 +266,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
         actions->more = core->more;
         return;
     }
+    long_lease_update(core, now);
     missing_changed(core, now, actions);
     standing_update(core, event->unconnected, now);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);

@@ -187,6 +187,8 @@ void core_set_last_majority_time(struct core *core, int64_t alive_ms);
 void core_forwards(struct core *core, bool forwards);
 /* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
 int64_t core_get_unheld_since_ms(const struct core *core, int vip);
+/* Returns for how long the voters' long promises let this node keep its VIPs without further acks, or 0. */
+uint32_t core_get_long_lease_ms(const struct core *core, time_ns now);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */
 uint64_t core_get_ms_without_lease(const struct core *core, time_ns now);
 /* How long the stages of an event of the history took, as this node measured it; CORE_STAGE_UNKNOWN: it did not, or not yet. */

@@ -122,6 +122,8 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
 /* lease.c */
 void lease_answer(struct core *core, const struct answer *answer, time_ns now);
 void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now);
+/* Returns the latest of the times that a majority of the table's voters reaches, or 0 if there is none (rule N1). */
+time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NODES_MAX]);
 void lease_update(struct core *core);
 void lease_return_promises(struct core *core, time_ns now);
 

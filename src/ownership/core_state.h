@@ -192,6 +192,15 @@ struct core
 
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
 
+    struct /* long_lease.c */
+    {
+        uint64_t index;       /* the phase that `acked` is about */
+        uint64_t start_index; /* the last entry that was on this node's disk at its start */
+        bool has_assumed_promises;
+        time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
+        time_ns acked[NODES_MAX];    /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
+    } long_lease;
+
     struct /* pair_takeover.c */
     {
         bool has_two_voters;       /* from the last event */
@@ -344,6 +353,7 @@ struct core
         } flaps[NODES_MAX];
         time_ns transfer_at; /* not before */
         time_ns lost_since[NODES_MAX]; /* a voter that is not admitted or not heard; 0 = it is well */
+        time_ns no_spare_voter_since;  /* since when no further voter may fail; 0 = one may */
         time_ns roster_at;   /* no change of members or voters before */
         time_ns awake_at;    /* likewise, since it last stood still: by then who is gone is missed again */
         bool configuring;    /* what is proposed is a configuration */

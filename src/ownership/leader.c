@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/long_lease.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
 static void has_led(struct core *core)
@@ -43,6 +44,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.own = NEVER;
         core->lead.try_at = core->lead.roster_at = 0;
         core->lead.configuring = false;
+        core->lead.no_spare_voter_since = 0;
         memset(core->lead.lost_since, 0, sizeof core->lead.lost_since);
         core->lead.plan_dirty = core->settle_dirty = true;
         fitness_reset_all(core);
@@ -169,6 +171,9 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
         return true;
     }
     if (pace_propose_end_of_change(core, now, actions)) {
+        return true;
+    }
+    if (long_lease_propose_next_phase(core, now, actions)) {
         return true;
     }
     if (tune_propose_timing(core, now, actions)) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/long_lease.h"
 #include "ownership/pair.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
@@ -63,8 +64,8 @@ static void take_released(struct core *core, int voter, const struct answer *ans
     }
 }
 
-/* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. */
-static void take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, time_ns now)
+/* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. Returns whether it counts. */
+static bool take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, time_ns now)
 {
     bool counts = (seq > core->agent.returned_seq && !core->agent.returned) || !RULE(V4_VOID);
     if (counts && seq != 0 && seq <= core->agent.seq && core->agent.seq - seq < SEND_RING) {
@@ -72,8 +73,10 @@ static void take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, 
         if (sent > core->agent.acked[voter] && lease > 0) {
             core->agent.acked[voter] = sent;
             core->agent.granted[voter] = lease;
+            return true;
         }
     }
+    return false;
 }
 
 void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
@@ -81,7 +84,7 @@ void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
     if (ack->run == core->run || !RULE(N1_RUN)) {
         time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
         core->agent.kept = MIN(kept, interval);
-        take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
+        (void)take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
     }
 }
 
@@ -97,7 +100,9 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     }
     if (answer->acked && (answer->run == core->run || !RULE(N1_RUN))) {
         core->agent.kept = 0;
-        take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now);
+        if (take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now)) {
+            long_lease_record_ack(core, voter, answer, core->agent.acked[voter]);
+        }
     }
     FOR_FIRST(p, answer->promises, answer->n_promises) {
         int fenced = table_node_by_id(core->table, p->node);
@@ -125,8 +130,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     take_released(core, voter, answer, now);
 }
 
-/* N1: the latest of these times that a majority of the voters of the table now reaches; 0 = none. */
-static time_ns by_majority(const struct core *core, const time_ns at[NODES_MAX])
+time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NODES_MAX])
 {
     time_ns times[VOTERS_MAX + 1];
     int n = 0;
@@ -145,20 +149,27 @@ static time_ns by_majority(const struct core *core, const time_ns at[NODES_MAX])
 
 void lease_update(struct core *core)
 {
-    time_ns ends[NODES_MAX], full[NODES_MAX], acked = by_majority(core, core->agent.acked);
+    time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->agent.acked);
     time_ns before = core->agent.lease_end;
     for (int v = 0; v < core->nodes_end; v++) {
         time_ns sent = core->agent.acked[v], lease = RULE(N1_GRANTED) ? core->agent.granted[v] : core_lease(core);
         ends[v] = sent ? sent + slew_shorten(core, lease) : 0;
         full[v] = sent ? sent + lease : 0;
     }
-    core->agent.lease_end = MAX(by_majority(core, ends), pair_get_continued_lease_end(core, before));
+    /* A long promise continues this node's own ack, so the kernel never has a lease of more than the usual length. */
+    if (in_set(core->table->voters, core->slot)) {
+        FOR_BITS(v, core->table->voters) {
+            time_ns long_end = MIN(long_lease_get_end(core, v), ends[core->slot]);
+            ends[v] = MAX(ends[v], long_end);
+        }
+    }
+    core->agent.lease_end = MAX(lease_get_time_of_majority(core, ends), pair_get_continued_lease_end(core, before));
     if (!RULE(N1_NOW) && before > core->agent.lease_end) {
         core->agent.lease_end = before;
     }
     delay_record_majority_ack(core, core->agent.supported, acked);
     core->agent.supported = acked;
-    core->agent.supported_until = by_majority(core, full);
+    core->agent.supported_until = lease_get_time_of_majority(core, full);
     if (core->agent.foreign && (acked > core->agent.foreign || !RULE(N6_LATER))) {
         core->agent.foreign = 0;
         core->agent.dirty = core->agent.defends = true;
@@ -181,6 +192,7 @@ void lease_return_promises(struct core *core, time_ns now)
         core->agent.answered = core->agent.lease_end = 0;
         core->voter.promised[core->slot] = 0;
         memset(core->agent.acked, 0, sizeof core->agent.acked);
+        memset(core->long_lease.acked, 0, sizeof core->long_lease.acked);
     }
     uint64_t hears = (core->agent.answered | 1ull << core->slot) & core->table->voters;
     if (core->agent.returned && __builtin_popcountll(hears) >= majority_of(core->table->voters)) {

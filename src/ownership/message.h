@@ -129,6 +129,7 @@ struct answer
     bool acked;
     uint64_t applied; /* the voter's; one snapshot with the reports */
     uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent; 0 = not told (format 1) */
+    uint64_t long_lease_index; /* Since format 6: the grant under which the ack is also a long promise, or 0. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

@@ -284,7 +284,12 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
         return VIP_UNHELD;
     }
     if (!core_previous_owner_has_released(core, vip, now)) {
-        snprintf(ret_why, 192, "waits until %.63s has certainly released it", core->table->nodes[v->prev].name);
+        const struct node *prev = &core->table->nodes[v->prev];
+        if (prev->status == NODE_FENCED && core->table->long_lease.phase != LONG_LEASE_NONE) {
+            snprintf(ret_why, 192, "waits until the long lease of %.50s has ended; if that host is off: vipctl takeover %.50s", prev->name, prev->name);
+        } else {
+            snprintf(ret_why, 192, "waits until %.63s has certainly released it", prev->name);
+        }
         return VIP_MOVING;
     }
     struct core_slew clock;

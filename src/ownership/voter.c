@@ -4,6 +4,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "ownership/long_lease.h"
 #include "ownership/pair.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
@@ -45,7 +46,7 @@ static void report_promises(const struct core *core, time_ns now, struct answer 
     for (int i = 0; i < core->nodes_end && answer->n_promises < ANSWER_REPORTS_MAX; i++) {
         const struct node *n = &core->table->nodes[i];
         if (n->used && n->status == NODE_FENCED) {
-            time_ns until = core->voter.promised[i] + slew_wait(core);
+            time_ns until = long_lease_get_promise_end(core, i) + slew_wait(core);
             answer->promises[answer->n_promises++] = (struct promise_report){
                 .node = n->id,
                 .fence = n->fence,
@@ -136,7 +137,7 @@ static void take_back(struct core *core, int node, const struct heartbeat *heart
     core->voter.promised[node] = last->before;
     if (n->status == NODE_FENCED) {
         struct runout *own = &core->runout[node][core->slot];
-        own->at = own->fence == n->fence ? last->before : own->at;
+        own->at = own->fence == n->fence ? long_lease_get_promise_end(core, node) : own->at;
         core->settle_dirty = true;
         tell(core, core->waiters[node] | leader_of(core), now, actions);
     }
@@ -151,7 +152,7 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
     if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
         return false; /* A late ack would leave the other node less time to ask the arbiter. */
     }
-    return core->voted && answer->acked && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
+    return core->voted && answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
            !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
@@ -194,6 +195,7 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     answer->lease_us = (uint32_t)(lease / 1000);
     if (answer->acked) {
         *last = (struct supported){heartbeat->run, heartbeat->seq, before};
+        answer->long_lease_index = long_lease_promise(core, node, now);
     }
     core->voter.owed[node] = (struct ack){0};
     if (may_wait(core, node, heartbeat, lease)) {

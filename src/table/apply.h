@@ -64,6 +64,7 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
 void apply_auto_timing_change(const struct apply *apply);
 void apply_end_of_timing_change(const struct apply *apply);
 void apply_restart_announcement(const struct apply *apply);
+void apply_long_lease(const struct apply *apply);
 void apply_pair(const struct apply *apply);
 /* Ends the terms of a pair after a change of the voters. If terms were in force, that change was a takeover. */
 void apply_takeover_to_table(struct table *table);

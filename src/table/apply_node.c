@@ -90,6 +90,7 @@ void apply_found(const struct apply *apply)
     table->format = command->format ? command->format : FORMAT_FIRST; /* the founding's own */
     table->timing = command->found.timing;
     table->settings = command->found.settings;
+    long_lease_fill_default(&table->settings, command->format);
     table->settings.timing = table->timing;
     for (int i = 0; i < command->found.n_nodes; i++) {
         found_node(apply, i, &command->found.nodes[i]);

@@ -38,6 +38,7 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
     struct settings next = *settings;
 
     next.timing = table->timing;
+    long_lease_fill_default(&next, apply->command->format);
     bool other_settings_changed = !settings_equal(&table->settings, &next);
     if (next.range.fastest_ms != table->settings.range.fastest_ms ||
         next.range.slowest_ms != table->settings.range.slowest_ms) {

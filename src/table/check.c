@@ -181,6 +181,8 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
     } else if (settings->hold_after > 1000 || settings->hold_window_ms > HOLD_MAX_MS ||
                settings->hold_max_ms > HOLD_MAX_MS || settings->hold_first_ms > settings->hold_max_ms) {
         wrong = "hold-down: after is at most 1000, no time more than an hour, and first not above max";
+    } else if (settings->long_lease_ms > LONG_LEASE_MAX_MS) {
+        wrong = "long-lease is at most 30 minutes";
     } else if (settings->arbiter[0] != '\0' && !target_is_program(settings->arbiter)) {
         wrong = "arbiter is gateway, or the name of a program in hooks-dir";
     }

@@ -56,12 +56,13 @@ enum command_type
     COMMAND_RESTART,     /* A daemon is about to be restarted, and may get a longer lease. Since format 6. */
     COMMAND_PAIR,        /* It sets or withdraws the terms of a pair (table/pair.h). Since format 6. */
     COMMAND_ALARM,       /* It records the state of a service's backends, or of a role (table/alarm.h). Since format 6. */
+    COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_ALARM
+#define COMMAND_LAST COMMAND_LONG_LEASE
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -352,6 +353,7 @@ struct command
         } restart;
         struct pair_command pair;
         struct alarm_command alarm;
+        struct long_lease_command long_lease;
         struct
         {
             uint64_t index; /* of the last change of the timing (L0) */

@@ -10,6 +10,7 @@
 #include "table/kernel_error.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
+#include "table/long_lease.h"
 #include "table/maintenance.h"
 #include "table/pair.h"
 #include "table/receiver.h"
@@ -160,6 +161,7 @@ struct settings
     bool bgp_bfd;         /* by BFD it notices earlier */
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
+    uint32_t long_lease_ms; /* the length of a long lease (table/long_lease.h); 0: there are none */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000
@@ -234,6 +236,7 @@ struct table
     struct voting voting;
     struct pair_terms pair;
     struct takeover takeover;
+    struct long_lease long_lease;
     uint64_t next_id; /* of the next node that is added: no id is ever used twice */
     int8_t next_slot; /* slots are given out in turn: a deleted node's name stays in its slot, for history */
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */

@@ -52,6 +52,7 @@ uint32_t format_since(enum command_type type)
     case COMMAND_RESTART:
     case COMMAND_PAIR:
     case COMMAND_ALARM:
+    case COMMAND_LONG_LEASE:
         return 6;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:

@@ -144,6 +144,8 @@ static FIELDS(ALARM,
     UINT_UPTO(command, alarm.alarm, ALARM_SEVERAL_PASS),
     UINT(command, alarm.failed_backends));
 
+static FIELDS(LONG_LEASE, UINT(command, long_lease.index));
+
 static FIELDS(PAIR,
     UINT_UPTO(command, pair.action, PAIR_RECORD_SPLIT_BRAIN),
     STRUCT(command, pair.terms, PAIR_TERMS_FIELDS));
@@ -383,6 +385,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_RESTART] = RESTART,
         [COMMAND_PAIR] = PAIR,
         [COMMAND_ALARM] = ALARM,
+        [COMMAND_LONG_LEASE] = LONG_LEASE,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

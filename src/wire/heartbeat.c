@@ -137,7 +137,8 @@ static FIELDS(ANSWER_HEAD,
     UINT(answer, seq),
     BOOL(answer, acked),
     UINT(answer, applied),
-    UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u, .since = 2));
+    UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u, .since = 2),
+    UINT(answer, long_lease_index, .since = 6));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

@@ -17,6 +17,12 @@ static FIELDS(TIMING_CHANGE,
     STRUCT(timing_change, lenient, TIMING_FIELDS),
     BOOL(timing_change, is_for_restart, .since = 6));
 
+static FIELDS(LONG_LEASE,
+    UINT_UPTO(long_lease, phase, LONG_LEASE_WITHDRAWN),
+    UINT(long_lease, index),
+    UINT(long_lease, granted_index),
+    UINT_UPTO(long_lease, lease_ms, LONG_LEASE_MAX_MS));
+
 static FIELDS(TAKEOVER,
     UINT(takeover, number),
     UINT(takeover, index),
@@ -43,7 +49,8 @@ FIELDS(SNAPSHOT_HEAD,
     STRUCT(table, timing_change, TIMING_CHANGE, .since = 2),
     STRUCT(table, tuned, TUNED_FIELDS, .since = 2),
     STRUCT(table, pair, PAIR_TERMS_FIELDS, .since = 6),
-    STRUCT(table, takeover, TAKEOVER, .since = 6));
+    STRUCT(table, takeover, TAKEOVER, .since = 6),
+    STRUCT(table, long_lease, LONG_LEASE, .since = 6));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),

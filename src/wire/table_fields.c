@@ -47,7 +47,8 @@ FIELDS(SETTINGS_FIELDS,
     UINT(settings, bgp_as, .since = 3),
     UINT(settings, bgp_hold_ms, .since = 3),
     BOOL(settings, bgp_bfd, .since = 3),
-    TEXT(settings, arbiter, .since = 6));
+    TEXT(settings, arbiter, .since = 6),
+    UINT(settings, long_lease_ms, .since = 6));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

@@ -87,6 +87,7 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
     case COMMAND_RESTART:
     case COMMAND_PAIR:
     case COMMAND_ALARM:
+    case COMMAND_LONG_LEASE:
     case COMMAND_NOTIFY_SET:
     case COMMAND_NOTIFY_DELETE:
     case COMMAND_NOTIFY_TEST:

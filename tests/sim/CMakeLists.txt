@@ -55,6 +55,9 @@ set_tests_properties(sim_survival PROPERTIES COST 30)
 add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
 add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)
 set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
+# Voters stay away until no further one may fail, and the others get long leases.
+add_test(NAME sim_long_leases COMMAND sim --long-leases --faults 100 --seeds 1..80)
+set_tests_properties(sim_long_leases PROPERTIES COST 40)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
 add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
 add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)

@@ -385,6 +385,7 @@ void fsm_found(struct sim_node *node)
     command.found.settings = (struct settings){.announce_count = 3, .announce_interval_ms = 200, .announce_refresh_ms = 5000,
                                                .rebalance = world.seed % 5 != 4};
     TEXT_COPY(command.found.settings.arbiter, pair_get_first_arbiter());
+    command.found.settings.long_lease_ms = long_leases_get_setting_ms();
     command.found.n_nodes = (uint8_t)n;
     command.found.nodes = nodes;
     node->found_proposed = true;

@@ -35,6 +35,7 @@ static const char *USAGE =
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
+    "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
@@ -298,7 +299,8 @@ int main(int argc, char **argv)
         {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
-        {"pair", no_argument, NULL, 'p'},          {NULL, 0, NULL, 0},
+        {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
+        {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
     uint64_t from = 1, to = 100, trace = 0, twice = 0, like = 0;
@@ -363,6 +365,9 @@ int main(int argc, char **argv)
             break;
         case 'p':
             options.pair = true;
+            break;
+        case 'G':
+            options.long_leases = true;
             break;
         case 'R':
             options.reach = true;

@@ -64,6 +64,10 @@
     X(READ_ROUND, "a leader answers what it is asked without a majority's word that it still is one")                 \
     X(REPEAT_ONCE, "a request that was done before is done again")                                                     \
     X(REPEAT_INDEX, "a repeated request is answered with its own index, not with that of the first time")              \
+    X(L8_LENGTH, "a long promise is shorter than the long lease")                                                      \
+    X(L8_RESTART, "a restarted voter begins without long promises")                                                    \
+    X(L8_WITHDRAW, "an owner goes on using long promises after their withdrawal")                                      \
+    X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_PROGRAM, "a node keeps its lease alone though a program may let the other one take over")                     \
     X(P2_WITHDRAW, "the voters of a pair are changed while its terms are in force")                                    \

@@ -173,6 +173,9 @@ static void dispatch(struct timer *timer)
     case TIMER_PAIR:
         pair_handle_timer(timer);
         break;
+    case TIMER_LONG_LEASE:
+        long_leases_handle_timer(timer);
+        break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
         break;
@@ -275,9 +278,9 @@ static void plan_loss(struct schedule *schedule, const struct options *options)
     schedule->list[0] = (struct fault){.kind = FAULT_LOSS, .at = world.now + FORMED, .for_ns = seconds * 1000 * MS, .arg = options->loss * 10};
 }
 
-static bool is_any_pair_rule_broken(void)
+static bool is_any_rule_broken(int first, int last)
 {
-    for (int rule = SIM_RULE_P1_CONTINUE; rule <= SIM_RULE_PLANNED_STOP; rule++) {
+    for (int rule = first; rule <= last; rule++) {
         if (sim_broken[rule]) {
             return true;
         }
@@ -300,7 +303,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.script_done = false;
     world.reach = options->reach || sim_broken[SIM_RULE_R1];
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
-    world.pair = options->pair || is_any_pair_rule_broken();
+    world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
+    world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -342,6 +346,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     if (world.pair) {
         script_reset_state();
         pair_start_mode();
+    }
+    if (world.long_leases) {
+        long_leases_start_mode();
     }
     prober_start_mode();
     reader_start_mode();

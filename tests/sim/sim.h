@@ -405,6 +405,7 @@ struct world
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
     bool slow_disks, survival; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
+    bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
     bool slow_kernel; /* it keeps some additions waiting */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
@@ -482,6 +483,7 @@ enum timer_kind
     TIMER_RESTART,
     TIMER_SCRIPT,
     TIMER_PAIR,
+    TIMER_LONG_LEASE,
 };
 struct timer
 {
@@ -535,6 +537,11 @@ uint32_t disk_sync_ms(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* long_leases.c */
+void long_leases_start_mode(void);
+uint32_t long_leases_get_setting_ms(void);
+void long_leases_handle_timer(const struct timer *timer);
 
 /* pair.c */
 void pair_start_mode(void);
@@ -719,7 +726,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

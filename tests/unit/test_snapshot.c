@@ -635,6 +635,9 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_PAIR:
         command->pair = (struct pair_command){(enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
+    case COMMAND_LONG_LEASE:
+        command->long_lease.index = table.long_lease.index;
+        break;
     case COMMAND_RESTART:
         command->restart.promise_ms = below(1000000);
         break;

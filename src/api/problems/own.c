@@ -57,6 +57,12 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
     int n_silent = __builtin_popcountll(silent);
     const char *names = api_join_node_names(call, silent, LISTED_SILENT_NODES_MAX);
 
+    uint32_t long_lease_ms = core_get_long_lease_ms(call->core, call->now);
+    if (long_lease_ms > 0) {
+        return api_format(
+            call, "This node keeps its VIPs for another %u s, by its long lease. The other VIPs may be down.",
+            long_lease_ms / 1000);
+    }
     if (n_silent < n_needed) {
         return api_format(call, "All VIPs may be down, because no majority is possible without %s.", names);
     }

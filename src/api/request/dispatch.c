@@ -150,6 +150,7 @@ static bool is_noop_command(const struct table *table, const struct command *com
     case COMMAND_RESTART:
     case COMMAND_PAIR:
     case COMMAND_ALARM:
+    case COMMAND_LONG_LEASE:
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
 #endif

@@ -48,6 +48,9 @@ static void finish(const struct call_takeover *handler, struct call *call, const
     struct value *result =
         value_row(&arena, "changed %d, node %s, peer %s", has_changed, handler->context->name, peer);
 
+    if (handler->token == call->token && handler->peer.terms.number == 0) {
+        value_put_bool(&arena, result, "long_lease", true);
+    }
     if (call->request.dry_run) {
         value_put_bool(&arena, result, "dry_run", true);
     }
@@ -167,17 +170,92 @@ static void decide(struct call_takeover *handler, struct call *call)
     }
 }
 
+/* Returns the slot of the named node if the cluster may be waiting for the end of its long lease, and
+ * otherwise SLOT_NONE. */
+static int find_node_with_long_lease(const struct context *context, const char *name)
+{
+    int named = table_node_find(context->table, name);
+
+    if (named == SLOT_NONE || context->table->long_lease.phase == LONG_LEASE_NONE ||
+        context->table->nodes[named].status != NODE_FENCED) {
+        return SLOT_NONE;
+    }
+    return core_has_quorum(context->core, daemon_now()) ? named : SLOT_NONE;
+}
+
+/* Proposes the entry which says that the fenced node's lease has ended. */
+static bool propose_clear(struct call_takeover *handler, const struct call *call, int slot)
+{
+    const struct node *node = &handler->context->table->nodes[slot];
+    struct command command = {
+        .type = COMMAND_CLEAR,
+        .at_ms = daemon_wall_ms(),
+        .node = {.node = (int8_t)slot, .fence = node->fence, .since = node->since},
+    };
+
+    TEXT_PRINT(command.who, "uid %u on %.13s", call->uid, call_origin(call));
+    return raft_node_propose(handler->deps.raft, &command) != 0;
+}
+
+static void advance_end_of_long_lease(struct call_takeover *handler, struct call *call, int slot)
+{
+    const struct node *node = &handler->context->table->nodes[slot];
+
+    if (!core_is_leader(handler->context->core)) {
+        if (!call->local || !call_forward_to_leader(call, NULL)) {
+            call_no_quorum(call);
+        }
+        return;
+    }
+    if (handler->token != call->token) {
+        struct pair_peer peer = {.id = node->id};
+        TEXT_COPY(peer.name, node->name);
+        begin(handler, call, &peer);
+    }
+    if (handler->has_taken_over || refuse_if_peer_answers(handler, call)) {
+        return;
+    }
+    if (daemon_now_ms() < handler->begun_ms + TEST_MS) {
+        presence_solicit(handler->deps.presence, node->id);
+    } else if (call->request.dry_run) {
+        finish(handler, call, node->name, true);
+    } else {
+        handler->has_taken_over = propose_clear(handler, call, slot);
+    }
+}
+
+/* Returns whether the begun call has nothing left to wait for. */
+static bool is_complete(const struct call_takeover *handler)
+{
+    const struct node *peer = context_find_node(handler->context, handler->peer.id);
+
+    if (handler->peer.terms.number != 0) {
+        return leads_alone(handler->context);
+    }
+    return peer == NULL || peer->status == NODE_CLEARED;
+}
+
 static void advance(struct call_takeover *handler, struct call *call)
 {
     const char *name = value_get_string(call->request.args, "peer", "");
+    int leased = find_node_with_long_lease(handler->context, name);
     bool is_begun = handler->token == call->token;
     struct pair_peer peer;
 
+    if (leased != SLOT_NONE) {
+        advance_end_of_long_lease(handler, call, leased);
+        return;
+    }
+    if (!call->local && !is_begun) {
+        call_refuse(call, CONTROL_UNSAFE, "vipctl status shows the state",
+                    "the cluster does not wait for node %.63s", name);
+        return;
+    }
     /* Without terms, either this call or the arbiter has taken over meanwhile, or the other node is back. */
     if (!pair_peer_find(handler->context, handler->deps.raft, &peer)) {
         if (!is_begun) {
             answer_without_terms(handler, call, name);
-        } else if (leads_alone(handler->context)) {
+        } else if (is_complete(handler)) {
             finish(handler, call, handler->peer.name, handler->has_taken_over);
         } else if (!handler->has_taken_over) {
             (void)refuse_if_peer_answers(handler, call);
@@ -206,10 +284,6 @@ void call_takeover_handle(struct call_takeover *handler, struct call *call)
 {
     const struct call *current = call_find(call->calls, handler->token);
 
-    if (!call->local) {
-        call_refuse(call, CONTROL_USAGE, NULL, "a takeover is requested at the node that takes over");
-        return;
-    }
     call_again(call, POLL_MS);
     if (current != NULL && current != call && current->state != CALL_DONE) {
         return; /* Calls are handled one after the other. */

@@ -1,8 +1,9 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 #define VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 
-/* Handles the request `takeover`: a person says that the other node of a pair is off. The node that receives
- * the request first tests that in every way that it can. */
+/* Handles the request `takeover`, by which a person says that a node is off. A node of a pair then becomes
+ * the only voter. In a larger cluster, the leader stops waiting for that node's long lease. Either first
+ * tests in every way that it can whether the node answers. */
 
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
@@ -14,7 +15,7 @@ struct call_takeover;
 
 struct call_takeover_deps
 {
-    const struct raft_node *raft;
+    struct raft_node *raft;
     const struct members *members;
     struct presence *presence;
     struct arbiter *arbiter;

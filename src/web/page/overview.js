@@ -132,7 +132,7 @@ function createNodePageLink({ name, address }) {
 
 /* Returns a sentence about which node failures the cluster would survive, or null if one of the problems
  * already states this. */
-function describeRedundancy({ survives, losses, problems }) {
+function describeRedundancy({ survives, losses, problems, pair }) {
   if (problems.some((problem) => (problem.effect || "").startsWith("until "))) {
     return null;
   }
@@ -140,6 +140,9 @@ function describeRedundancy({ survives, losses, problems }) {
     return survives
       ? "Any one node may fail without losing a VIP."
       : "It is not known now whether a node may fail.";
+  }
+  if (pair && losses.some((loss) => loss.quorum === false)) {
+    return "If one of the two nodes fails, its VIPs are down until vipctl takeover.";
   }
   const names = formatNameList(
     losses.map((loss) => loss.node),

@@ -1,0 +1,38 @@
+/* Applies the entries that grant and withdraw long leases. See long_lease.h. */
+
+#include "table/long_lease.h"
+
+#include "table/apply.h"
+#include "table/detail.h"
+
+void long_lease_fill_default(struct settings *settings, uint32_t format)
+{
+    if (format < LONG_LEASE_FORMAT) {
+        settings->long_lease_ms = LONG_LEASE_DEFAULT_MS;
+    }
+}
+
+void apply_long_lease(const struct apply *apply)
+{
+    struct long_lease *state = &apply->table->long_lease;
+
+    if (state->index != apply->command->long_lease.index) {
+        refuse(apply, OUTCOME_STALE, "the long leases were changed meanwhile");
+        return;
+    }
+    switch (state->phase) {
+    case LONG_LEASE_NONE:
+        state->phase = LONG_LEASE_GRANTED;
+        state->granted_index = apply->index;
+        state->lease_ms = apply->table->settings.long_lease_ms;
+        break;
+    case LONG_LEASE_GRANTED:
+        state->phase = LONG_LEASE_WITHDRAWN;
+        break;
+    case LONG_LEASE_WITHDRAWN:
+        state->phase = LONG_LEASE_NONE;
+        break;
+    }
+    state->index = apply->index;
+    apply_mark_table_changed(apply);
+}

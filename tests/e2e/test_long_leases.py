@@ -1,0 +1,96 @@
+"""Tests long leases: while no further voter may fail, an owner keeps its VIPs when the majority is lost."""
+
+import time
+
+from cluster import UNSAFE, Cluster, wait_until
+
+WAIT_S = 30
+LEASES_S = 2  # four ordinary leases
+
+
+def get_status_text(node):
+    return " ".join(node.vipctl_raw("status").stdout.split())
+
+
+def power_off(node):
+    node.carry(False)
+    node.kill()
+
+
+def power_on(node):
+    node.carry(True)
+    node.start()
+
+
+def lose_one_voter(cluster, long_lease):
+    """Gives a VIP to `a`, kills `c`, and waits until `a` has a long lease. Returns the VIP."""
+    a, _, c = cluster.start().wait_formed()
+    a.vipctl("settings", "set", f"long-lease={long_lease}")
+    vip = cluster.vip4(0)
+    cluster.add_vip(vip)
+    cluster.move(vip, a)
+    power_off(c)
+    wait_until(lambda: a.vipctl("status")["long_leases"], WAIT_S, "a has a long lease", every=0.1)
+    return vip
+
+
+def test_the_owner_keeps_its_vip_while_its_last_peer_is_down():
+    with Cluster(3) as cluster:
+        a, b, _ = cluster
+        vip = lose_one_voter(cluster, "20s")
+        with cluster.witness(vip) as witness:
+            cluster.wait_served(witness, vip)
+            power_off(b)
+            wait_until(lambda: "This node keeps its VIPs for another" in get_status_text(a), WAIT_S, "a says so", every=0.1)
+            assert witness.answering(vip) == ["a"]
+            power_on(b)
+            cluster.wait_formed()
+            witness.assert_single()
+        assert "lease-lost" not in a.log_text()
+
+
+def test_a_long_lease_ends():
+    with Cluster(3) as cluster:
+        a, b, _ = cluster
+        vip = lose_one_voter(cluster, "4s")
+        power_off(b)
+        wait_until(lambda: not a.has(vip), WAIT_S, "a releases the VIP")
+
+
+def test_failover_is_fast_again_when_the_voter_is_back():
+    with Cluster(3) as cluster:
+        a, _, c = cluster
+        vip = lose_one_voter(cluster, "3m")
+        power_on(c)
+        cluster.wait_formed()
+        wait_until(lambda: not a.vipctl("status")["long_leases"], WAIT_S, "the long leases are withdrawn", every=0.1)
+        power_off(a)
+        cluster.wait_held(vip, but=["a"])
+
+
+def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
+    with Cluster(3) as cluster:
+        a, b, c = cluster
+        vip = lose_one_voter(cluster, "40s")
+        with cluster.witness(vip) as witness:
+            cluster.isolate("a")
+            power_on(c)
+            wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, WAIT_S, "b names the way out", every=0.1)
+            time.sleep(LEASES_S)  # What is tested is that nothing changes.
+            assert not b.has(vip) and not c.has(vip) and a.has(vip)
+            follower = c if cluster.leader(at=b) is b else b
+            assert follower.vipctl_raw("takeover", "a").returncode == UNSAFE
+
+            power_off(a)
+            assert follower.vipctl("takeover", "a")["long_lease"] is True
+            cluster.wait_served(witness, vip, but=["a"])
+            witness.assert_single()
+
+
+def test_the_setting_has_a_default_and_can_be_switched_off():
+    with Cluster(1) as cluster:
+        (a,) = cluster.start().wait_formed()
+        assert a.vipctl("settings")["long_lease_ms"] == 180000
+        assert "long-lease" not in a.vipctl_raw("export").stdout
+        a.vipctl("settings", "set", "long-lease=0")
+        assert "long-lease: 0s" in a.vipctl_raw("export").stdout

@@ -1,0 +1,128 @@
+/* Tests the rules of a pair (ownership/pair.h) that the simulator seldom reaches. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "core_bed.h"
+
+#define NODE_B 1
+
+static int set_up_pair_with_gateway(void **state)
+{
+    struct bed *bed = bed_open_up(2);
+    struct command command = {
+        .type = COMMAND_PAIR,
+        .format = FORMAT_LAST,
+        .pair.terms = {.arbiter = PAIR_GATEWAY_ARBITER,
+                       .gateway = {.family = 4, .bytes = {10, 0, 0, 254}},
+                       .promise_ms = 515},
+    };
+
+    bed->table->format = FORMAT_LAST;
+    bed_commit(bed, &command);
+    bed_applied(bed);
+    *state = bed;
+    return 0;
+}
+
+static int tear_down_core(void **state)
+{
+    bed_close(*state);
+    return 0;
+}
+
+static bool is_heartbeat_acked(struct bed *bed, uint64_t applied)
+{
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+
+    beat.applied = applied;
+    bed_hear(bed, &beat);
+    assert_non_null(bed_find(bed, ACT_ANSWER));
+    return bed->answer.acked;
+}
+
+static void test_other_node_gets_no_ack_until_it_has_applied_the_takeover(void **state)
+{
+    static const struct server AFTER_TAKEOVER[] = {{.id = 1, .voter = true}, {.id = 2}};
+    struct bed *bed = *state;
+    uint64_t before = bed->table->applied;
+
+    assert_true(is_heartbeat_acked(bed, before));
+    bed_step(bed, (struct event){.type = EV_ARBITER, .arbiter = {bed->table->pair.number, true}});
+    assert_false(is_heartbeat_acked(bed, before));
+
+    table_configure(bed->table, before + 1, AFTER_TAKEOVER, LENGTH(AFTER_TAKEOVER));
+    bed_applied(bed);
+    assert_false(is_heartbeat_acked(bed, before));
+    assert_true(is_heartbeat_acked(bed, before + 1));
+}
+
+/* Lets the time pass in steps of 10 ms, and has the gateway reply to each solicitation if `has_gateway` says
+ * so. Returns the time at which the node takes over, or 0. */
+static uint64_t run_until_takeover(struct bed *bed, uint64_t from_ms, uint64_t until_ms, bool has_gateway)
+{
+    for (uint64_t ms = from_ms; ms < until_ms; ms += 10) {
+        bed_at(bed, ms);
+        if (bed_find(bed, ACT_TAKE_OVER) != NULL) {
+            return ms;
+        }
+        if (has_gateway && bed_find(bed, ACT_SOLICIT) != NULL) {
+            bed_step(bed, (struct event){.type = EV_PRESENCE, .presence.is_gateway = true});
+        }
+    }
+    return 0;
+}
+
+static void get_lease_from_other_node(struct bed *bed)
+{
+    bed_at(bed, 100);
+    bed_heard(bed, NODE_B);
+    bed_acked(bed, NODE_B);
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
+static void test_node_takes_over_one_promise_after_the_first_round(void **state)
+{
+    get_lease_from_other_node(*state);
+    assert_in_range(run_until_takeover(*state, 110, 2000, true), 250 + 515, 250 + 515 + 100);
+}
+
+static void test_a_round_without_the_gateway_restarts_the_wait(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    assert_int_equal(run_until_takeover(bed, 110, 600, true), 0);
+    assert_int_equal(run_until_takeover(bed, 600, 700, false), 0);
+    assert_in_range(run_until_takeover(bed, 700, 2000, true), 700 + 515, 700 + 515 + 100);
+}
+
+static void test_node_whose_lease_has_ended_does_not_take_over(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    assert_int_equal(run_until_takeover(bed, 110, 700, false), 0);
+    assert_int_equal(run_until_takeover(bed, 700, 3000, true), 0);
+    assert_false(core_is_leased(bed->core, bed->now));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_other_node_gets_no_ack_until_it_has_applied_the_takeover,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_takes_over_one_promise_after_the_first_round,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_round_without_the_gateway_restarts_the_wait,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_node_whose_lease_has_ended_does_not_take_over,
+                                        set_up_pair_with_gateway, tear_down_core),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
