@@ -492,9 +492,10 @@ static void tell_stopped(struct cli *cli, const struct vipd_value *row)
     while (node != NULL && at != NULL && !has_text(at, "name", node)) {
         at = vipd_next(at);
     }
-    say(cli, "%s\n", COLOURED(FORMAT_TEMP(node != NULL ? "stopped at %s: %s" : "stopped: %s%s", node != NULL ? node : why,
-             node != NULL ? why : ""), COLOUR_BAD));
-    if (node == NULL) {
+    if (node != NULL) {
+        say(cli, "%s\n", COLOURED(FORMAT_TEMP("stopped at %s: %s", node, why), COLOUR_BAD));
+    } else {
+        say(cli, "%s\n", COLOURED(FORMAT_TEMP("stopped: %s", why), COLOUR_BAD));
         say(cli, "when that is mended: vipctl maintenance resume; or vipctl maintenance abort\n");
         return;
     }
