@@ -30,14 +30,14 @@ static void test_supported_file_kinds_are_detected(void **state)
     assert_int_equal(detect_source_kind("192.168.0.1\n#192.168.0.2\n"), SOURCE_CTDB_NODES);
     assert_int_equal(detect_source_kind("10.0.0.50/24 eth0,eth1\n"), SOURCE_CTDB_ADDRESSES);
     assert_int_equal(detect_source_kind("<cib epoch=\"1\"/>\n"), SOURCE_CIB);
+    assert_int_equal(detect_source_kind("node 1: a\nprimitive vip IPaddr2 \\\n\tparams ip=10.0.0.50\n"),
+                     SOURCE_CRM);
 }
 
 static void test_unsupported_files_are_rejected(void **state)
 {
     assert_int_equal(detect_source_kind(" \n"), REJECTED);
     assert_int_equal(detect_source_kind("Cluster Name: prod\n"), REJECTED);
-    assert_int_equal(detect_source_kind("node 1: a\nprimitive vip IPaddr2 \\\n\tparams ip=10.0.0.50\n"),
-                     REJECTED);
     assert_int_equal(detect_source_kind("frontend web\n    bind :80\n"), REJECTED);
     assert_int_equal(detect_source_kind("vips:\n  web: {address: 10.0.0.50/24}\n"), REJECTED);
 }
