@@ -156,6 +156,11 @@ static void show_voters(struct cli *cli, const struct vipd_value *result)
     bool quorum = vipd_bool(vipd_get(result, "quorum"), true);
     uint64_t left = get_uint(result, "voters_left"), voters = get_uint(result, "voters");
 
+    if (get_bool(result, "pair") && left == 1) {
+        say(cli, "%s\n", quorum ? "the other node of the pair would take over, if the arbiter agrees"
+                                : COLOURED("the other node of the pair would keep its VIPs; these moves would wait for vipctl takeover", COLOUR_BAD));
+        return;
+    }
     say(cli, "%s (%ju of %ju left)\n",
            quorum ? "a majority of the voters would remain"
                   : COLOURED("the majority of the voters would be lost: nothing would be held", COLOUR_BAD),

@@ -29,7 +29,10 @@ static void print_cluster_summary(struct cli *cli, const struct vipd_value *stat
     const struct vipd_value *vips = vipd_get(status, "vips");
     const struct vipd_value *timing = vipd_get(status, "timing");
     bool has_quorum = get_bool(daemon, "quorum");
-    const char *quorum_text = has_quorum ? "quorum" : "no quorum: this node holds nothing";
+    /* A node of a pair, or one with a long lease, keeps its VIPs without a quorum. */
+    const char *no_quorum_text =
+        get_uint(vips, "held") > 0 ? "no quorum" : "no quorum: this node holds nothing";
+    const char *quorum_text = has_quorum ? "quorum" : no_quorum_text;
     uint64_t n_vips = get_uint(vips, "total");
     uint64_t n_unknown = get_uint(vips, "unknown");
 
@@ -151,7 +154,7 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
     }
     if (gateway != NULL) {
         say(cli, "arbiter: the gateway %s\n", gateway);
-        say(cli, "  This assumes that both nodes receive each other's ARP packets while they reach it.\n");
+        say(cli, "  This assumes that two nodes that reach it receive each other's ARP packets.\n");
         return 2;
     }
     if (arbiter[0] == '\0') {

@@ -133,6 +133,7 @@ void apply_fence(const struct apply *apply)
     if (node->status != NODE_ADMITTED || (RULE(L0) && node->gen != apply->command->fence.gen)) {
         return stale_node(apply, slot);
     }
+    apply_takeover_to_history(apply); /* The takeover is the cause of this fence, so it comes first. */
     set_status(apply, slot, NODE_FENCED, HISTORY_FENCE);
     node->fence = apply->index;
     (void)apply_moves(apply, apply->command->fence.moves, apply->command->fence.n_moves);

@@ -55,6 +55,7 @@ def test_a_node_keeps_its_vips_while_the_other_one_is_down(survivor_leads):
             pair.power_off(failed)
             wait_for_status(survivor, "This node keeps its VIPs")
             assert f"vipctl takeover {failed.name}" in get_problem_texts(survivor)
+            assert "holds nothing" not in get_problem_texts(survivor)
             assert_stays_answered(witness, vip, [survivor.name], seconds=4)
             pair.power_on(failed)
             pair.wait_paired()
@@ -80,7 +81,8 @@ def test_a_person_takes_over_and_the_other_node_returns():
             pair.power_on(a)
             pair.wait_paired()
             assert get_voters(a) == {"a", "b"}
-            assert "takeover" in get_event_kinds(a)
+            kinds = get_event_kinds(a)
+            assert kinds[kinds.index("takeover") + 1] == "fence"
             pair.move(later, a)
             witness.assert_single()
 

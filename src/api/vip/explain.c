@@ -428,6 +428,9 @@ struct value *api_preview_moves(const struct api_call *call)
     struct value *result = value_row(call->arena, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
                                      survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
                                      api_predict_move_effects_on_services(call, call->scratch->moves, n, call->scratch->taken, failed));
+    if (call->table->pair.number != 0) {
+        value_put_bool(call->arena, result, "pair", true);
+    }
     api_put_warnings(call->arena, result, api_warn_of_split_groups(call->table, call->arena, NULL));
     return result;
 }
