@@ -77,10 +77,10 @@ class Keepalived:
 
     FAULTS = ["power", "killed", "stopped", "partitioned", "SIGTERM"]  # a deaf one goes on: VRRP asks nothing of it
 
-    def __init__(self, advert_s):
+    def __init__(self, advert_s, nodes=NODES):
         shown = "its defaults" if advert_s is None else f"advert_int {advert_s:g}"
         self.name, self.slow = f"keepalived, {shown}", advert_s is None
-        self.cluster = clusters.Cluster(NODES)
+        self.cluster = clusters.Cluster(nodes)
         self.vip = self.cluster.vip4(0)
         self.all = [rival.Keepalived(node, self.vip, 100 - i, advert_s) for i, node in enumerate(self.cluster)]
         for one in self.all:

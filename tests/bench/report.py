@@ -40,6 +40,12 @@ def troubles_table(rows):
     return columns, [[r[key] for key in keys] for r in rows]
 
 
+def pair_table(rows):
+    columns = ["system", "rounds", "outage ms", "worst ms", "arbiter ms", "target ms", "holders, firewall", "holders, isolated ports"]
+    keys = ["system", "rounds", "median_ms", "worst_ms", "arbiter_ms", "target_ms", "holders_filtered", "holders_isolated"]
+    return columns, [[r.get(key) for key in keys] for r in rows]
+
+
 def scale_table(rows):
     columns = ["VIPs", "add ms", "fail over ms", "drain ms", "floor: add ms", "floor: move ms", "late ms"]
     keys = ["vips", "add_ms", "failover_ms", "drain_ms", "floor_add_ms", "floor_move_ms", "late_ms"]
@@ -79,7 +85,7 @@ def services_table(rows):
 
 TABLES = {"outage": outage_table, "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
-          "ipvs": services_table, "troubles": troubles_table}  # fmt: skip
+          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table}  # fmt: skip
 
 
 def as_text(part, result):
