@@ -22,6 +22,9 @@ SAYS = {
                 "whose check passes; the customer got no page for", "a check that it requires fails there: haproxy"],
     "load-balancer": ["New connections go to s2 and s3", "24 of 24 films were seen to the end, each over the connection that it began with",
                       "can be switched off now"],
+    "pair": ["Both nodes were rebooted. The longest time between two answers was", "kept the VIP", "after the takeover by hand",
+             "took over by itself; the client missed web for", "is back and votes again", "still answers on the link",
+             "holds the VIP. The longest time between two answers was"],
     "postgresql": ["db went from a to b; nobody could write for", "db went from b to a; nobody could write for",
                    "pg-failover on a: started PostgreSQL as a standby", "acknowledged rows 0 are missing", "| streaming | sync"],
     "routers": ["gateway 10.0.0.254, name server 10.0.0.254", "default via fe80::1 dev eth0 proto ra",
@@ -37,7 +40,8 @@ TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
 ELSEWHERE = ["container", "monitoring"]  # test_container.py and so on
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
-ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}}
+# A node of a pair that loses its lease while the other node is off does not get it back.
+ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}}
 
 
 def text_of(tour):
