@@ -13,6 +13,7 @@
  * it is likely to happen again. */
 
 #include "ownership/core_private.h"
+#include "ownership/pair.h"
 
 /* The longest delays are kept for two measuring windows of this length: the current one and the
  * previous one. */
@@ -141,6 +142,10 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
     bool was_listening = previous_at >= h->since && previous_at > core->delays.awake;
+    /* In a pair, the other node's restart interrupts the acks, which says nothing about the network. */
+    if (h->last.run != heartbeat->run && pair_get_peer(core) == node) {
+        core->delays.awake = now;
+    }
     if (is_consecutive && was_listening && now >= core->pace.brisk_by && now - previous_at > interval) {
         record_delay(core, core->delays.seen, now - previous_at - interval, DELAY_SILENCE, node);
     }

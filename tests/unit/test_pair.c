@@ -111,6 +111,19 @@ static void test_node_whose_lease_has_ended_does_not_take_over(void **state)
     assert_false(core_is_leased(bed->core, bed->now));
 }
 
+static void test_restart_of_the_other_node_is_no_delay_of_the_network(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    assert_int_equal(run_until_takeover(bed, 110, 560, false), 0);
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+    beat.run++;
+    bed_hear(bed, &beat);
+    bed_acked(bed, NODE_B);
+    assert_true(bed->core->delays.own[0].ms < 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +134,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_round_without_the_gateway_restarts_the_wait,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_node_whose_lease_has_ended_does_not_take_over,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_restart_of_the_other_node_is_no_delay_of_the_network,
                                         set_up_pair_with_gateway, tear_down_core),
     };
 

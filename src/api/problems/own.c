@@ -84,13 +84,15 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     const char *since = api_format_since_time(call, since_ms);
     struct finding finding = {.check = "quorum", .since_ms = since_ms};
 
-    if (n_reached < n_needed && daemon->pair.peer[0] != '\0') {
+    if (api_is_pair_peer_silent(call)) {
         api_add_silent_peer_problem(call, since_ms);
         return;
     }
     if (n_reached >= n_needed) {
         finding.effect =
-            "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
+            core_is_leased(call->core, call->now)
+                ? "This node keeps its lease for now. The VIPs of the other nodes may be down."
+                : "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
         finding.command =
             api_format(call, "vipctl status, on %s", api_join_node_names(call, others, SUGGESTED_NODES_MAX));
         api_add_finding(call,

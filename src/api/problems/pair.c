@@ -69,32 +69,60 @@ const char *api_describe_pair_wait(const struct api_pair *pair, char *ret, size_
         pair->peer, describe_missing_takeover(pair, false, reason), pair->peer, pair->peer, pair->peer);
 }
 
-void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
+bool api_is_pair_peer_silent(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
-    const char *node = call->daemon->node;
+    int slot = table_node_by_id(call->table, pair->peer_id);
+
+    if (pair->peer[0] == '\0') {
+        return false;
+    }
+    return slot == SLOT_NONE || !has_bit(call->daemon->heard, slot) ||
+           core_node_state(call->core, slot, call->now) == NODE_STATE_DOWN;
+}
+
+static const char *describe_effect_of_silent_peer(const struct api_call *call, bool is_leased)
+{
+    const char *peer = call->daemon->pair.peer;
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    if (is_leased && self != SLOT_NONE && has_bit(core_owners(call->core), self)) {
+        return api_format(call, "This node keeps its VIPs. If %s is down, the VIPs of %s are down.", peer,
+                          peer);
+    }
+    return api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", peer);
+}
+
+static const char *advise_on_silent_peer(const struct api_call *call)
+{
+    const struct api_pair *pair = &call->daemon->pair;
+
+    /* A takeover would be refused now. */
+    if (pair->state == API_ARBITER_REFUSED) {
+        return api_format(call, "Start vipd on %s, or repair the network between the nodes.", pair->peer);
+    }
+    return api_format(call, "Start %s, or repair the network. If %s is off, run vipctl takeover %s here.",
+                      pair->peer, pair->peer, pair->peer);
+}
+
+void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
+{
     bool is_leased = core_is_leased(call->core, call->now);
     char reason[REASON_SIZE];
-    const char *effect =
-        api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", pair->peer);
 
-    if (is_leased) {
-        effect = api_format(call, "This node keeps its VIPs. If %s is down, the VIPs of %s are down.",
-                            pair->peer, pair->peer);
-    }
+    /* `since_ms` is the end of the lease, and so says nothing while the lease continues. */
+    int64_t known_since_ms = is_leased ? 0 : since_ms;
     api_add_finding(
         call,
-        api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", node,
-                   is_leased ? "" : api_format_since_time(call, since_ms)),
+        api_format(call, "%s has no quorum%s: it reaches 1 of 2 voters, and needs 2", call->daemon->node,
+                   api_format_since_time(call, known_since_ms)),
         &(struct finding){
             .check = "quorum",
-            .since_ms = is_leased ? 0 : since_ms,
-            .effect = api_format(call, "%s It does not take over, because %s.", effect,
-                                 describe_missing_takeover(pair, is_leased, reason)),
-            .command = api_format(call, "vipctl status, on %s", pair->peer),
-            .advice = api_format(
-                call, "Start %s, or repair the network. If %s is off, run vipctl takeover %s here.",
-                pair->peer, pair->peer, pair->peer),
+            .since_ms = known_since_ms,
+            .effect = api_format(call, "%s It does not take over, because %s.",
+                                 describe_effect_of_silent_peer(call, is_leased),
+                                 describe_missing_takeover(&call->daemon->pair, is_leased, reason)),
+            .advice = advise_on_silent_peer(call),
         });
 }
 

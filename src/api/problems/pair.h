@@ -37,6 +37,9 @@ struct api_pair
 /* Writes why a node that has just started waits for the other node of its pair. Returns `ret`. */
 const char *api_describe_pair_wait(const struct api_pair *pair, char *ret, size_t size);
 
+/* Returns whether this node is one of a pair, and receives no heartbeats from the other one. */
+bool api_is_pair_peer_silent(const struct api_call *call);
+
 /* Adds the problem that this node of a pair has no quorum, with its effect and the way out. */
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms);
 

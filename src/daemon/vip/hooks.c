@@ -367,6 +367,9 @@ void hooks_check_programs(struct hooks *h)
             (void)fit(h, vip->settings.attach, why, sizeof why);
         }
     }
+    if (pair_get_arbiter_kind(&h->context->table->pair) == ARBITER_PROGRAM) {
+        (void)fit(h, h->context->table->pair.arbiter, why, sizeof why);
+    }
 }
 
 struct api_hooks hooks_get_api_callbacks(struct hooks *h)
