@@ -100,7 +100,7 @@ LIBC_PURE = {
     "strlen", "strnlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strspn", "strcspn", "strcpy", "strncpy", "stpcpy",
     "explicit_bzero", "strpbrk", "strchrnul",
     "strcasecmp", "strncasecmp", "snprintf", "vsnprintf", "strerrordesc_np", "qsort", "bsearch", "abort",
-    "__ctype_b_loc", "__ctype_tolower_loc", "tolower", "toupper", "strtoul", "strtoull", "strtol", "strtoll",
+    "__ctype_b_loc", "__ctype_tolower_loc", "__ctype_toupper_loc", "tolower", "toupper", "strtoul", "strtoull", "strtol", "strtoll",
     "inet_pton", "inet_ntop", "htonl", "htons", "ntohl", "ntohs", "__assert_fail",
 }  # fmt: skip
 LIBC_MEMORY = {"malloc", "calloc", "realloc", "free", "reallocarray"}
