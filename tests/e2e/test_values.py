@@ -18,6 +18,7 @@ TIMES = ["", "soon", "5parsecs", "-1s", "99d", "1ms", "\uff15s", "1\ts", LONG]
 WORDS = ["", "maybe", "ke\u0435p", "a\tb", LONG]
 NODES = ["z", "a,a", "a,z", "\u0430", "a\tb", LONG]
 NAMES = ["-x", "a b", "a/b", "w\u0435b", "a\tb", "x" * 64, LONG]
+FILE_NAMES = ["../ca.pem", "a b", "a\tb", LONG]
 CHECK = {"file": "/run"}
 
 # Each row has the kind of object, the attribute's three names (in documents, as a vipctl option and in
@@ -51,15 +52,24 @@ INVALID_VALUES = [
     ("check", "weight", "weight", "weight", NUMBERS),
     ("check", "scope", "scope", "scope", WORDS),
     ("check", "all-failed", "all-failed", "all_failed", WORDS),
+    ("check", "ca", "ca", "ca", FILE_NAMES),
+    ("check", "insecure", "insecure", "insecure", WORDS),
+    ("check", "role", "role", "role", WORDS),
     ("check", "file", "file", "file", ["relative", "/a b", "/a\tb", LONG]),
     ("service", "vips", "vip", "vips", ["nosuch", "other,other"]),
     ("service", "ports", "port", "ports", ["0", "70000", "8003-8000", "80/icmp", "http", "80,80", "\u0663", "a\tb"]),
     ("service", "to", "to", "to", ["web2", "10.77.5.1=0", "10.77.5.1:99999", "10.77.5.1,10.77.5.1", "a\tb"]),
+    ("service", "backup", "backup", "backup", ["web2", "10.77.5.1:99999", "10.77.5.1,10.77.5.1", "a\tb"]),
+    ("service", "all-failed", "all-failed", "all-failed", WORDS[1:]),
     ("service", "mode", "mode", "mode", WORDS[1:]),
     ("service", "sticky", "sticky", "sticky", WORDS[1:]),
     ("service", "on-fail", "on-fail", "on-fail", WORDS[1:]),
     ("service", "allow", "allow", "allow", ["10.77.0.0/33", "nowhere", "10.77.0.0/16,10.77.0.0/16", "a\tb"]),
     ("service", "http", "http", "http", ["healthz", "/a b", "/a\tb", LONG]),
+    ("service", "https", "https", "https", ["healthz", "/a b", "/a\tb", LONG]),
+    ("service", "ca", "ca", "ca", FILE_NAMES),
+    ("service", "insecure", "insecure", "insecure", WORDS[1:]),
+    ("service", "role", "role", "role", WORDS[1:]),
     ("service", "exec", "exec", "exec", ["../sh", "a b", "a\tb", LONG]),
     ("service", "port", "check-port", "port", ["x", "70000", "-1", "\u0663", "a\tb"]),
     ("service", "every", "every", "every", TIMES[1:]),
@@ -114,7 +124,7 @@ VALID_VALUES = [
 ]
 OPTIONS = {"timeout": "time"}
 # These attributes of a service are keys within its `check`.
-SERVICE_CHECK_KEYS = ("http", "tcp", "exec", "port", "every", "timeout", "fall", "rise")
+SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role")
 
 
 @pytest.fixture(scope="module")
@@ -141,7 +151,7 @@ def convert_option_value(text, key):
     if key in ("prefer", "hooks"):
         pairs = (item.split("=") for item in text.split(","))
         return {name: int(value) if value.isdigit() else value for name, value in pairs}
-    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "vips", "ports", "to", "allow"):
+    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "vips", "ports", "to", "backup", "allow"):
         return text.split(",")
     return int(text) if re.fullmatch("[0-9]+", text) else text
 
