@@ -24,6 +24,7 @@ add_dependencies(manual libvipd libvipd_archive) # with vipd and vipctl, all tha
 
 install(TARGETS vipd DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS vipctl DESTINATION ${CMAKE_INSTALL_BINDIR})
+install(DIRECTORY DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd) # The packages take this folder, even if it is empty.
 foreach(program vipd-web vipd-notify vipd-https) # vipctl and vipd look there, seen from themselves
   if(TARGET ${program})
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
@@ -42,7 +43,9 @@ foreach(file ${placed})
   get_filename_component(name ${file} NAME_WLE)
   configure_file(${file} ${name} @ONLY)
 endforeach()
+# The lock keeps concurrent installations with different prefixes from installing each other's files.
 install(CODE "
+  file(LOCK ${CMAKE_CURRENT_BINARY_DIR}/placed.lock)
   set(VIPD_VERSION ${VIPD_VERSION})
   set(CMAKE_INSTALL_FULL_SBINDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_SBINDIR})
   set(CMAKE_INSTALL_FULL_BINDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR})
