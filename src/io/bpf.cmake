@@ -16,7 +16,7 @@ function(bpf_skeleton name)
   add_custom_command(
     OUTPUT ${dir}/${name}.bpf.o
     COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${VIPD_CLANG} -target bpf -O2 -g -Wall -Wextra -Wno-unused-parameter -Werror -I${PROJECT_SOURCE_DIR}/src ${bpf_includes}
-      -ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -fdebug-compilation-dir=.
+      -DHOST_POINTER_SIZE=${CMAKE_SIZEOF_VOID_P} -ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -fdebug-compilation-dir=.
       -c ${source} -o ${dir}/${name}.bpf.o
     DEPENDS ${source} ${headers}
     COMMENT "Compiling the kernel's program ${name}"

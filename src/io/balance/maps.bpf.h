@@ -245,11 +245,19 @@ struct
     __type(value, __u64);
 } counters SEC(".maps");
 
-/* The number of flows ever started to each backend, by the backend's id. */
+/*
+ * The number of flows ever started to each backend, by the backend's id.
+ *
+ * The values are incremented atomically, so they must be aligned to 8 bytes. Since Linux 6.1, an element that
+ * is allocated on demand follows a pointer, which misaligns it on a 32-bit host. On ARM the increment then
+ * panics the kernel. Preallocated elements are aligned, and cost 1 MB.
+ */
 struct
 {
     __uint(type, BPF_MAP_TYPE_HASH);
+#if HOST_POINTER_SIZE == 8
     __uint(map_flags, BPF_F_NO_PREALLOC);
+#endif
     __uint(max_entries, BALANCE_TABLES_MAX *BALANCE_POOL_MAX);
     __type(key, __u64);
     __type(value, __u64);
