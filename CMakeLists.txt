@@ -193,5 +193,6 @@ foreach(dir ${test_folders})
   endif()
 endforeach()
 include(tests/next.cmake)
+include(tests/vm/new-clang.cmake)
 
 include(src/packages/install.cmake)

@@ -4,18 +4,19 @@
 # <asm/types.h> lies in the folder of the host's architecture, which -target bpf does not search.
 set(bpf_includes)
 if(CMAKE_C_LIBRARY_ARCHITECTURE)
-  set(bpf_includes -I/usr/include/${CMAKE_C_LIBRARY_ARCHITECTURE})
+  set(bpf_includes -I${CMAKE_SYSROOT}/usr/include/${CMAKE_C_LIBRARY_ARCHITECTURE})
 endif()
 
-# src/io/NAME/NAME.bpf.c; further arguments: the headers of src/ that it includes.
-function(bpf_skeleton name)
+# Makes TARGET_skeleton of src/io/NAME/NAME.bpf.c. Further arguments are the headers of src/ that it includes.
+# -mcpu=v1 was the default before clang 20. Linux 6.1 and 6.12 reject the code of later instruction sets from a process without CAP_PERFMON.
+function(bpf_skeleton target clang name)
   set(source ${PROJECT_SOURCE_DIR}/src/io/${name}/${name}.bpf.c)
-  set(dir ${PROJECT_BINARY_DIR}/${name})
+  set(dir ${PROJECT_BINARY_DIR}/${target})
   file(MAKE_DIRECTORY ${dir})
   list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/src/ OUTPUT_VARIABLE headers)
   add_custom_command(
     OUTPUT ${dir}/${name}.bpf.o
-    COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${VIPD_CLANG} -target bpf -O2 -g -Wall -Wextra -Wno-unused-parameter -Werror -I${PROJECT_SOURCE_DIR}/src ${bpf_includes}
+    COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${clang} -target bpf -mcpu=v1 -O2 -g -Wall -Wextra -Wno-unused-parameter -Werror -I${PROJECT_SOURCE_DIR}/src ${bpf_includes}
       -DHOST_POINTER_SIZE=${CMAKE_SIZEOF_VOID_P} -ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -fdebug-compilation-dir=.
       -c ${source} -o ${dir}/${name}.bpf.o
     DEPENDS ${source} ${headers}
@@ -29,15 +30,20 @@ function(bpf_skeleton name)
     DEPENDS ${dir}/${name}.bpf.o
     COMMENT "Generating the skeleton of ${name}"
     VERBATIM)
-  add_custom_target(${name}_skeleton_header DEPENDS ${dir}/${name}.skel.h)
+  add_custom_target(${target}_skeleton_header DEPENDS ${dir}/${name}.skel.h)
 
-  add_library(${name}_skeleton INTERFACE)
-  target_include_directories(${name}_skeleton SYSTEM INTERFACE ${dir})
-  add_dependencies(${name}_skeleton ${name}_skeleton_header)
+  add_library(${target}_skeleton INTERFACE)
+  target_include_directories(${target}_skeleton SYSTEM INTERFACE ${dir})
+  add_dependencies(${target}_skeleton ${target}_skeleton_header)
 
   # It matches src/io/*.c, but is not for the host's compiler.
   set_source_files_properties(${source} PROPERTIES HEADER_FILE_ONLY ON)
 endfunction()
-bpf_skeleton(fence io/fence/map.h io/fence/lease.bpf.h)
-file(GLOB parts RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
-bpf_skeleton(balance io/balance/map.h ${parts} io/fence/map.h io/fence/lease.bpf.h placement/slot_hash.h)
+
+# Makes the targets PREFIXfence_skeleton and PREFIXbalance_skeleton with that compiler.
+function(bpf_skeletons prefix clang)
+  bpf_skeleton(${prefix}fence ${clang} fence io/fence/map.h io/fence/lease.bpf.h)
+  file(GLOB parts RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
+  bpf_skeleton(${prefix}balance ${clang} balance io/balance/map.h ${parts} io/fence/map.h io/fence/lease.bpf.h placement/slot_hash.h)
+endfunction()
+bpf_skeletons("" ${VIPD_CLANG})
