@@ -92,6 +92,9 @@ if(VIPD_HARDEN)
     $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-U_FORTIFY_SOURCE> $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-D_FORTIFY_SOURCE=2>)
   target_link_options(vipd_options INTERFACE -Wl,-z,relro,-z,now -Wl,-z,noexecstack $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie>)
 endif()
+if(CMAKE_SIZEOF_VOID_P EQUAL 4) # Without this, stat() and readdir() fail on file systems with large inode numbers.
+  target_compile_definitions(vipd_options INTERFACE _FILE_OFFSET_BITS=64)
+endif()
 
 # One static library a folder; a folder links only what it may use (docs/architecture.md). io/net becomes io_net.
 function(layer folder)

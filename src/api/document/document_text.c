@@ -164,7 +164,8 @@ struct value *api_list_revisions(const struct api_call *call)
     for (uint64_t i = table->n_kept > KEPT_MAX ? table->n_kept - KEPT_MAX : 0; i < table->n_kept; i++) {
         const struct kept_document *kept = &table->kept[i % KEPT_MAX];
 
-        value_push(call->arena, rows, value_row(call->arena, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms, deflated_get_text_len(kept->text, kept->size)));
+        value_push(call->arena, rows, value_row(call->arena, "revision %ju, until_ms %jd, bytes %ju", kept->revision, kept->until_ms,
+                                                (uintmax_t)deflated_get_text_len(kept->text, kept->size)));
     }
     value_push(call->arena, rows, value_row(call->arena, "revision %ju, current %d", table->revision, true));
     return value_row(call->arena, "rows %p", rows);
