@@ -68,7 +68,7 @@ endif()
 include(src/io/raft/libraft.cmake)
 pkg_check_modules(MICROHTTPD IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka)
-pkg_check_modules(CURL IMPORTED_TARGET libcurl>=7.85)
+pkg_check_modules(CURL IMPORTED_TARGET libcurl>=7.76)
 
 add_library(vipd_options INTERFACE)
 target_include_directories(vipd_options INTERFACE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)

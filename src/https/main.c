@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+/* The successor of CURLOPT_PROTOCOLS needs libcurl 7.85. Older versions would allow every protocol. */
+#define CURL_DISABLE_DEPRECATION
 #include <curl/curl.h>
 
 #define STATUS_SWITCHING_PROTOCOLS 101
@@ -68,7 +70,7 @@ static bool request_url(CURL *curl, const char *url, const char *ca_path)
     char error[CURL_ERROR_SIZE] = "";
 
     curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_PROXY, "");

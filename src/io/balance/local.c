@@ -7,6 +7,8 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "io/balance/private.h"
 
@@ -57,14 +59,15 @@ static int open_mounted_cgroup_root(void)
 }
 
 /* Opens the cgroup root through a detached mount, which disappears with its descriptor. This is for a process
- * that may mount but sees no cgroup v2 mount, as under `ip netns exec`. */
+ * that may mount but sees no cgroup v2 mount, as under `ip netns exec`. glibc has no wrappers for these
+ * system calls before 2.36. */
 static int open_detached_cgroup_root(void)
 {
-    AUTO_CLOSE int context = fsopen("cgroup2", FSOPEN_CLOEXEC);
-    if (context < 0 || fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0) {
+    AUTO_CLOSE int context = (int)syscall(SYS_fsopen, "cgroup2", FSOPEN_CLOEXEC);
+    if (context < 0 || syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) != 0) {
         return -1;
     }
-    AUTO_CLOSE int mount = fsmount(context, FSMOUNT_CLOEXEC, 0);
+    AUTO_CLOSE int mount = (int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, 0);
     if (mount < 0) {
         return -1;
     }
