@@ -78,7 +78,11 @@ static void close_all(void *ud)
     prober_close(modules->prober);
     arbiter_close(modules->arbiter);
     backends_close(modules->backends);
-    hooks_close(modules->hooks, kernel_has_remaining_vip_addresses(modules->kernel));
+    bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
+    hooks_close(modules->hooks, has_addresses_left);
+    if (!d->context.is_restart && !has_addresses_left) {
+        owed_releases_settle(modules->owed_releases, storage_store(modules->storage));
+    }
     notifications_close(modules->notifications);
     resets_close(modules->resets);
     requests_close(modules->requests);

@@ -377,6 +377,7 @@ static void poll_modules(struct dispatcher *dispatcher)
     const struct modules *modules = dispatcher->modules;
 
     bootstrap_propose_initial_table(modules->bootstrap);
+    owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
     health_poll(modules->health);
     backends_poll(modules->backends);
     backends_report_poll(modules->backends_report);

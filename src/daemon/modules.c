@@ -382,6 +382,7 @@ static void create_vip_modules(struct modules *modules)
                                                        .links = modules->links},
                                  &KERNEL_OPS, modules);
     modules->hooks = hooks_new(context);
+    modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->resets = resets_new(context);
     modules->health = health_new(context, modules->host);
 }
@@ -502,6 +503,7 @@ void modules_free(struct modules *modules)
     prober_free(modules->prober);
     health_free(modules->health);
     resets_free(modules->resets);
+    owed_releases_free(modules->owed_releases);
     hooks_free(modules->hooks);
     kernel_free(modules->kernel);
     links_free(modules->links);

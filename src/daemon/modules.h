@@ -44,6 +44,7 @@
 #include "daemon/vip/host.h"
 #include "daemon/vip/kernel.h"
 #include "daemon/vip/links.h"
+#include "daemon/vip/owed_releases.h"
 #include "daemon/vip/resets.h"
 #include "daemon/vip/routes.h"
 
@@ -90,6 +91,7 @@ struct modules
     struct links *links;
     struct kernel *kernel;
     struct hooks *hooks;
+    struct owed_releases *owed_releases;
     struct resets *resets;
     struct health_checks *health;
     struct prober *prober;

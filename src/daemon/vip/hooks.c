@@ -247,6 +247,26 @@ static void end_attach(struct hooks *h, uint16_t vip)
     }
 }
 
+/* Appends a copy of the job to the queue, or records that it is not run. */
+static void enqueue_job(struct hooks *h, struct hook_job asked)
+{
+    asked.by_ms = daemon_now_ms() + (is_awaited(&asked) ? asked.within_ms : HOOKS_PATIENCE_MS);
+    struct hook_job *job = NULL;
+    if (h->n - h->n_running < HOOKS_QUEUED_MAX && h->pending[asked.event.vip] < UINT8_MAX) {
+        job = malloc(sizeof *job);
+    }
+    if (!job) {
+        conclude(&asked, ATTACH_LATE, "not run: too many hooks are waiting");
+        return;
+    }
+    *job = asked;
+    TAILQ_INSERT_TAIL(&h->queue, job, in_queue);
+    h->n++;
+    h->n_awaited += is_awaited(job);
+    h->pending[asked.event.vip]++;
+    timer_start(&h->next, on_next, NEXT_TURN);
+}
+
 void hooks_queue(struct hooks *h, const struct action *action)
 {
     const struct vip *vip = &h->context->table->vips[action->hook.vip];
@@ -263,21 +283,20 @@ void hooks_queue(struct hooks *h, const struct action *action)
     TEXT_COPY(asked.program, hook ? hook->program : vip->settings.attach);
     asked.event.stopping = h->context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(h->context);
     hook_describe(h->context->table, action->hook.vip, core_link_for(h->context->core, action->hook.vip), h->context->name, &asked.event);
-    asked.by_ms = daemon_now_ms() + (is_awaited(&asked) ? asked.within_ms : HOOKS_PATIENCE_MS);
-    struct hook_job *job = NULL;
-    if (h->n - h->n_running < HOOKS_QUEUED_MAX && h->pending[action->hook.vip] < UINT8_MAX) {
-        job = malloc(sizeof *job);
-    }
-    if (!job) {
-        conclude(&asked, ATTACH_LATE, "not run: too many hooks are waiting");
-        return;
-    }
-    *job = asked;
-    TAILQ_INSERT_TAIL(&h->queue, job, in_queue);
-    h->n++;
-    h->n_awaited += is_awaited(job);
-    h->pending[action->hook.vip]++;
-    timer_start(&h->next, on_next, NEXT_TURN);
+    enqueue_job(h, asked);
+}
+
+void hooks_queue_event(struct hooks *h, const struct hook_event *event, const struct hook *hook)
+{
+    struct hook_job asked = {.hooks = h, .event = *event, .within_ms = hook->timeout_ms};
+
+    TEXT_COPY(asked.program, hook->program);
+    enqueue_job(h, asked);
+}
+
+bool hooks_are_pending(const struct hooks *h, int vip)
+{
+    return h->pending[vip] > 0;
 }
 
 /* ---------------------------------------------------------------- for people */

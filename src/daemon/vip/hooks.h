@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "api/api.h"
+#include "api/vip/hook_event.h"
 #include "daemon/context.h"
 
 #define HOOKS_NO_PROGRAM "this is not the name of a program in hooks-dir"
@@ -27,6 +28,12 @@ void hooks_close(struct hooks *hooks, bool has_addresses_left);
  * EV_HOOK.
  */
 void hooks_queue(struct hooks *hooks, const struct action *action);
+
+/* Queues `hook` with an event that does not come from the table, whose VIP may be gone. */
+void hooks_queue_event(struct hooks *hooks, const struct hook_event *event, const struct hook *hook);
+
+/* Returns whether a hook of the VIP in that slot is queued or running. */
+bool hooks_are_pending(const struct hooks *hooks, int vip);
 
 /* Starts to check whether the hook programs that VIPs name can be run, for `vipctl doctor`. */
 void hooks_check_programs(struct hooks *hooks);
