@@ -145,6 +145,12 @@ else()
   message(WARNING "HTTPS checks and notifications by mail and webhook are left out: libcurl is missing. ${prepare}")
 endif()
 
+# The only program that runs as root: it starts and stops the systemd units that follow VIPs.
+layer(units USES base)
+add_executable(vipd-units src/units/main.c)
+target_link_libraries(vipd-units PRIVATE units)
+add_dependencies(vipd vipd-units)
+
 # `vipctl init` writes the documented file.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS docs/vipd.yaml.example)
 file(READ docs/vipd.yaml.example VIPD_YAML)

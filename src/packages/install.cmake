@@ -25,7 +25,7 @@ add_dependencies(manual libvipd libvipd_archive) # with vipd and vipctl, all tha
 install(TARGETS vipd DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS vipctl DESTINATION ${CMAKE_INSTALL_BINDIR})
 install(DIRECTORY DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd) # The packages take this folder, even if it is empty.
-foreach(program vipd-web vipd-notify vipd-https) # vipctl and vipd look there, seen from themselves
+foreach(program vipd-web vipd-notify vipd-https vipd-units) # vipctl and vipd look there, seen from themselves
   if(TARGET ${program})
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()
@@ -38,7 +38,7 @@ configure_file(src/client/libvipd.pc.in libvipd.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/libvipd.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
 # Made twice: for the build directory, where tests look, and for the place of the installation.
-set(placed src/daemon/vipd.service.in src/daemon/vipd.8.in src/cli/vipd-metrics.service.in src/web/vipd-web.service.in)
+set(placed src/daemon/vipd.service.in src/daemon/vipd.8.in src/cli/vipd-metrics.service.in src/web/vipd-web.service.in src/units/vipd-units.service.in)
 foreach(file ${placed})
   get_filename_component(name ${file} NAME_WLE)
   configure_file(${file} ${name} @ONLY)
@@ -49,6 +49,7 @@ install(CODE "
   set(VIPD_VERSION ${VIPD_VERSION})
   set(CMAKE_INSTALL_FULL_SBINDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_SBINDIR})
   set(CMAKE_INSTALL_FULL_BINDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR})
+  set(CMAKE_INSTALL_FULL_LIBEXECDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBEXECDIR})
   set(CMAKE_INSTALL_FULL_DOCDIR \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR})
   foreach(file ${placed})
     get_filename_component(name \${file} NAME_WLE)
@@ -56,6 +57,7 @@ install(CODE "
   endforeach()")
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd.service ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd-metrics.service
   ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd-web.service src/cli/vipd-metrics.timer src/cli/vipd-metrics-file.service
+  ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd-units.service src/units/vipd-units.socket
   src/io/bgp/vipd-bgp.service src/io/bgp/vipd-bgp.path DESTINATION lib/systemd/system)
 install(FILES src/daemon/vipd.sysusers DESTINATION lib/sysusers.d RENAME vipd.conf)
 

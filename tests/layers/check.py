@@ -35,6 +35,7 @@ MAY_INCLUDE = {
     "import": {"base", "table"},
     "notify": {"base"},
     "https": set(),
+    "units": {"base"},
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
 }
@@ -53,7 +54,7 @@ for folder, others in {
     "api": ("document",),
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
-MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "web"}
+MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "units", "web"}
 LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {
@@ -82,7 +83,8 @@ THIRD_PARTY = {
     r"seccomp\.h": ("libseccomp", None),
     r"libsmartcols/.*": ("libsmartcols", None),
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),
-    r"systemd/sd-daemon\.h": ("libsystemd's readiness", None),
+    r"systemd/sd-daemon\.h": ("libsystemd's readiness", re.compile(r"^(io/process/manager|units/main)\.c$")),
+    r"systemd/sd-bus\.h": ("libsystemd's D-Bus client", None),
     r"curl/.*": ("libcurl", re.compile(r"^(notify|https)/main\.c$")),
     r"openssl/.*": ("OpenSSL", re.compile(r"^io/peers/(tls|tls_key|seal)\.c$")),
     r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),

@@ -1,0 +1,421 @@
+/*
+ * vipd-units starts and stops systemd units for the daemon, and stops them when the daemon's lease ends
+ * (docs/design/units.md). It is the only part of vipd that runs as root. It trusts the daemon with nothing
+ * but the units that have a file in UNITS_PERMIT_DIR.
+ *
+ * systemd starts it with the listening socket. It ends when it has no client and no unit to stop.
+ */
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <systemd/sd-daemon.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/buffer.h"
+#include "base/unit_message.h"
+#include "units/systemd.h"
+
+/* Each unit that was started has a file here, so that vipd-units.service can stop it if this process dies. */
+#define STARTED_DIR "/run/vipd-units"
+
+#define NS_PER_MS UINT64_C(1000000)
+#define REFRESH_NS (2000 * NS_PER_MS) /* No signal tells of a permit or of `systemctl enable`. */
+#define RETRY_NS (100 * NS_PER_MS)    /* while a unit starts or stops, and after an error */
+#define WATCHDOG_INTERVAL_NS (1000 * NS_PER_MS)
+
+/* Units that the daemon no longer lists stay in the table until they have stopped. */
+#define TABLE_SIZE (2 * UNITS_MAX)
+
+struct unit
+{
+    char name[UNIT_NAME_SIZE];
+    enum unit_order order;
+    enum unit_state state;
+    uint64_t lease_end_ns;
+    uint64_t refresh_ns; /* when reconcile_unit() is due */
+    bool is_listed;      /* The daemon's last message has the unit. */
+    bool is_enabled;
+    bool is_recorded; /* The unit has a file in STARTED_DIR. */
+    bool is_start_queued;
+    bool is_stop_queued;
+};
+
+struct server
+{
+    int client; /* the daemon's connection, or -1 */
+    struct sd_bus *bus;
+    uint64_t generation;  /* of the daemon's last message */
+    uint64_t watchdog_ns; /* when systemd's watchdog is notified next */
+    struct unit_message last_reply;
+    unsigned n_units;
+    struct unit units[TABLE_SIZE];
+};
+
+static uint64_t get_now_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 * NS_PER_MS + (uint64_t)now.tv_nsec;
+}
+
+static struct unit *find_unit(struct server *server, const char *name)
+{
+    for (unsigned i = 0; i < server->n_units; i++) {
+        if (streq(server->units[i].name, name)) {
+            return &server->units[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- Files */
+
+static bool is_controlled_by_root(const char *path)
+{
+    struct stat file;
+
+    return stat(path, &file) == 0 && file.st_uid == 0 && (file.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+}
+
+static bool is_unit_permitted(const char *name)
+{
+    return is_controlled_by_root(UNITS_PERMIT_DIR) &&
+           is_controlled_by_root(FORMAT_TEMP(UNITS_PERMIT_DIR "/%s", name));
+}
+
+static int record_start(struct unit *unit)
+{
+    if (mknod(FORMAT_TEMP(STARTED_DIR "/%s", unit->name), S_IFREG | S_IRUSR, 0) < 0 && errno != EEXIST) {
+        return -errno;
+    }
+    unit->is_recorded = true;
+    return 0;
+}
+
+static void remove_start_record(struct unit *unit)
+{
+    if (unit->is_recorded) {
+        /* A file that remains causes only a needless stop. */
+        (void)unlink(FORMAT_TEMP(STARTED_DIR "/%s", unit->name));
+        unit->is_recorded = false;
+    }
+}
+
+/* ---------------------------------------------------------------- The daemon's connection */
+
+static void store_order(struct server *server, const struct unit_item *item, uint64_t lease_end_ns)
+{
+    struct unit *unit = find_unit(server, item->name);
+
+    if (unit == NULL && server->n_units == TABLE_SIZE) {
+        return; /* The unit is added by a later message, when others have stopped. */
+    }
+    if (unit == NULL) {
+        unit = &server->units[server->n_units];
+        server->n_units++;
+        *unit = (struct unit){.state = UNIT_STATE_UNKNOWN};
+        TEXT_COPY(unit->name, item->name);
+    }
+    if (unit->order != item->order) {
+        unit->order = item->order;
+        unit->state = UNIT_STATE_UNKNOWN;
+        unit->refresh_ns = 0;
+    }
+    unit->is_listed = true;
+    switch (unit->order) {
+    case UNIT_ORDER_KEEP:
+        break;
+    case UNIT_ORDER_RUN:
+        unit->lease_end_ns = lease_end_ns;
+        break;
+    case UNIT_ORDER_STOP:
+        unit->lease_end_ns = 0;
+        break;
+    }
+}
+
+static void unlist_all_units(struct server *server)
+{
+    for (unsigned i = 0; i < server->n_units; i++) {
+        server->units[i].is_listed = false;
+    }
+}
+
+/* Closes the daemon's connection. Its units run until their lease ends, unless another daemon renews it. */
+static void close_client(struct server *server)
+{
+    if (server->client >= 0) {
+        close(server->client);
+    }
+    server->client = -1;
+    server->generation = 0;
+    server->last_reply.version = 0;
+    unlist_all_units(server);
+}
+
+/* Reads all messages that wait in the daemon's connection. */
+static void receive_from_client(struct server *server)
+{
+    static struct unit_message message;
+
+    while (server->client >= 0) {
+        ssize_t size = recv(server->client, &message, sizeof message, MSG_DONTWAIT | MSG_TRUNC);
+        if (size < 0 && errno == EAGAIN) {
+            return;
+        }
+        if (size <= 0 || !unit_message_is_valid(&message, (size_t)size)) {
+            close_client(server);
+            return;
+        }
+        server->generation = message.generation;
+        unlist_all_units(server);
+        for (uint32_t i = 0; i < message.n_items; i++) {
+            store_order(server, &message.items[i], message.lease_end_ns);
+        }
+    }
+}
+
+/* Reads the daemon's messages. A new connection is that of a restarted daemon, and replaces the old one. */
+static void receive_orders(struct server *server)
+{
+    receive_from_client(server);
+
+    int client = accept4(SD_LISTEN_FDS_START, NULL, NULL, SOCK_CLOEXEC);
+    if (client >= 0) {
+        close_client(server);
+        server->client = client;
+        receive_from_client(server);
+    }
+}
+
+static void send_states_if_changed(struct server *server)
+{
+    struct unit_message reply = {.version = UNIT_MESSAGE_VERSION, .generation = server->generation};
+
+    for (unsigned i = 0; i < server->n_units; i++) {
+        const struct unit *unit = &server->units[i];
+        if (!unit->is_listed) {
+            continue;
+        }
+        struct unit_item *item = &reply.items[reply.n_items];
+        reply.n_items++;
+        TEXT_COPY(item->name, unit->name);
+        item->state = (uint8_t)unit->state;
+        item->is_enabled = unit->is_enabled;
+    }
+    size_t size = unit_message_get_size(&reply);
+    if (reply.n_items == 0 || memcmp(&reply, &server->last_reply, size) == 0) {
+        return;
+    }
+    /* If the daemon does not read, the reply is sent again in the next round. */
+    if (send(server->client, &reply, size, MSG_DONTWAIT | MSG_NOSIGNAL) > 0) {
+        server->last_reply = reply;
+    }
+}
+
+/* ---------------------------------------------------------------- Units */
+
+static int connect_to_systemd(struct server *server)
+{
+    if (server->bus != NULL) {
+        return 0;
+    }
+    return systemd_open(&server->bus);
+}
+
+static bool is_at_rest(const struct systemd_unit_status *status, enum systemd_activity activity)
+{
+    return status->activity == activity && !status->has_job;
+}
+
+static int start_unit_once(struct server *server, struct unit *unit)
+{
+    if (unit->is_start_queued) {
+        return 0;
+    }
+    int err = record_start(unit);
+    if (err < 0) {
+        return err;
+    }
+    fprintf(stderr, "starting %s\n", unit->name);
+    err = systemd_start_unit(server->bus, unit->name);
+    if (err < 0) {
+        return err;
+    }
+    unit->is_start_queued = true;
+    unit->is_stop_queued = false;
+    return 0;
+}
+
+static int stop_unit(struct server *server, struct unit *unit, const struct systemd_unit_status *status)
+{
+    unit->state = UNIT_STATE_STOPPING;
+    if (unit->is_stop_queued && status->activity == SYSTEMD_DEACTIVATING) {
+        return 0;
+    }
+    if (!unit->is_stop_queued) {
+        bool was_ordered = unit->order == UNIT_ORDER_STOP;
+        fprintf(stderr, "stopping %s: %s\n", unit->name,
+                was_ordered ? "vipd does not want it on this node" : "vipd has not renewed its lease");
+    }
+    int err = systemd_stop_unit(server->bus, unit->name);
+    if (err < 0) {
+        return err;
+    }
+    unit->is_stop_queued = true;
+    return 0;
+}
+
+/* Starts or stops the unit as its lease requires, and updates its state. Returns 0 or -errno. */
+static int reconcile_unit(struct server *server, struct unit *unit, bool has_lease)
+{
+    struct systemd_unit_status status;
+
+    if (!unit->is_recorded && !is_unit_permitted(unit->name)) {
+        unit->state = UNIT_STATE_FORBIDDEN;
+        return 0;
+    }
+    int err = connect_to_systemd(server);
+    if (err < 0) {
+        return err;
+    }
+    if (has_lease) {
+        err = start_unit_once(server, unit);
+        if (err < 0) {
+            return err;
+        }
+    }
+    err = systemd_get_status(server->bus, unit->name, &status);
+    if (err < 0) {
+        return err;
+    }
+    unit->is_enabled = status.is_enabled;
+    if (is_at_rest(&status, SYSTEMD_INACTIVE)) {
+        enum unit_state state = has_lease ? UNIT_STATE_FAILED : UNIT_STATE_STOPPED;
+        unit->state = status.is_loaded ? state : UNIT_STATE_MISSING;
+        unit->is_stop_queued = false;
+        if (!has_lease) {
+            remove_start_record(unit);
+        }
+        return 0;
+    }
+    if (!has_lease && (unit->is_recorded || unit->order == UNIT_ORDER_STOP)) {
+        return stop_unit(server, unit, &status);
+    }
+    unit->state = is_at_rest(&status, SYSTEMD_ACTIVE) ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
+    return 0;
+}
+
+static void reconcile_unit_if_due(struct server *server, struct unit *unit)
+{
+    /* The calls for other units may have taken long. A renewal that waits in the socket must count. */
+    uint64_t now_ns = get_now_ns();
+    receive_orders(server);
+
+    bool has_lease = now_ns < unit->lease_end_ns;
+    bool has_lease_ended = unit->is_start_queued && !has_lease;
+    bool has_lease_begun =
+        has_lease && (unit->state == UNIT_STATE_STOPPED || unit->state == UNIT_STATE_STOPPING);
+    if (now_ns < unit->refresh_ns && !has_lease_ended && !has_lease_begun) {
+        return;
+    }
+    if (has_lease_ended) {
+        unit->is_start_queued = false;
+    }
+    int err = reconcile_unit(server, unit, has_lease);
+    if (err < 0) {
+        fprintf(stderr, "%s cannot be controlled now: %s\n", unit->name, strerror(-err));
+        unit->state = UNIT_STATE_UNKNOWN;
+    }
+    bool is_changing = err < 0 || unit->state == UNIT_STATE_STARTING || unit->state == UNIT_STATE_STOPPING;
+    unit->refresh_ns = now_ns + (is_changing ? RETRY_NS : REFRESH_NS);
+}
+
+static void forget_finished_units(struct server *server)
+{
+    unsigned n_kept = 0;
+
+    for (unsigned i = 0; i < server->n_units; i++) {
+        if (server->units[i].is_listed || server->units[i].is_recorded) {
+            server->units[n_kept] = server->units[i];
+            n_kept++;
+        }
+    }
+    server->n_units = n_kept;
+}
+
+/* ---------------------------------------------------------------- The loop */
+
+static void on_unit_changed(void *ud, const char *name)
+{
+    struct unit *unit = find_unit(ud, name);
+
+    if (unit != NULL) {
+        unit->refresh_ns = 0;
+    }
+}
+
+static void notify_watchdog_if_due(struct server *server)
+{
+    uint64_t now_ns = get_now_ns();
+
+    if (now_ns >= server->watchdog_ns) {
+        (void)sd_notify(0, "WATCHDOG=1"); /* If that keeps failing, systemd ends this process. */
+        server->watchdog_ns = now_ns + WATCHDOG_INTERVAL_NS;
+    }
+}
+
+/* Waits for a message, for a signal of systemd, or until a unit is due. */
+static void wait_for_work(struct server *server)
+{
+    if (server->bus != NULL && systemd_read_signals(server->bus, on_unit_changed, server) < 0) {
+        systemd_close(server->bus); /* systemd closes its connections when it executes itself again. */
+        server->bus = NULL;
+    }
+    uint64_t now_ns = get_now_ns();
+    uint64_t due_ns = server->watchdog_ns;
+    for (unsigned i = 0; i < server->n_units; i++) {
+        const struct unit *unit = &server->units[i];
+        due_ns = MIN(due_ns, unit->refresh_ns);
+        if (unit->is_start_queued) {
+            due_ns = MIN(due_ns, unit->lease_end_ns);
+        }
+    }
+    struct pollfd sources[] = {
+        {.fd = SD_LISTEN_FDS_START, .events = POLLIN},
+        {.fd = server->client, .events = POLLIN},
+        {.fd = server->bus != NULL ? systemd_get_fd(server->bus) : -1, .events = POLLIN},
+    };
+    uint64_t delay_ns = MAX(due_ns, now_ns) - now_ns;
+    /* An error only makes the next round begin early. */
+    (void)poll(sources, LENGTH(sources), (int)((delay_ns + NS_PER_MS - 1) / NS_PER_MS));
+}
+
+int main(void)
+{
+    static struct server server = {.client = -1};
+
+    if (sd_listen_fds(0) != 1 || fcntl(SD_LISTEN_FDS_START, F_SETFL, O_NONBLOCK) < 0) {
+        fprintf(stderr, "vipd-units: only vipd-units.socket starts this program; see docs/units.md\n");
+        return 2;
+    }
+    for (;;) {
+        receive_orders(&server);
+        /* A VIP's units are in the order of their start, so they are stopped in reverse. */
+        for (unsigned i = server.n_units; i > 0; i--) {
+            reconcile_unit_if_due(&server, &server.units[i - 1]);
+            notify_watchdog_if_due(&server);
+        }
+        notify_watchdog_if_due(&server);
+        send_states_if_changed(&server);
+        forget_finished_units(&server);
+        if (server.client < 0 && server.n_units == 0) {
+            return 0;
+        }
+        wait_for_work(&server);
+    }
+}

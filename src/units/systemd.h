@@ -1,0 +1,56 @@
+#ifndef VIPD_UNITS_SYSTEMD_H
+#define VIPD_UNITS_SYSTEMD_H
+
+/*
+ * The calls that vipd-units makes to systemd, over systemd's private D-Bus socket. Each call blocks for a
+ * second at most.
+ */
+
+#include "base/base.h"
+
+struct sd_bus;
+
+/* The groups of a unit's ActiveState that matter here. */
+enum systemd_activity
+{
+    SYSTEMD_INACTIVE, /* includes "failed" */
+    SYSTEMD_ACTIVATING,
+    SYSTEMD_ACTIVE, /* includes "reloading" */
+    SYSTEMD_DEACTIVATING,
+};
+
+struct systemd_unit_status
+{
+    enum systemd_activity activity;
+    bool has_job; /* A start or a stop is queued or under way. */
+    bool is_loaded;
+    bool is_enabled;
+};
+
+/* Connects to systemd. Returns 0 or -errno. The caller ends the connection with systemd_close(). */
+NODISCARD int systemd_open(struct sd_bus **ret);
+
+/* Closes the connection, which may be NULL. */
+void systemd_close(struct sd_bus *bus);
+
+/* Returns the descriptor that becomes readable when systemd has sent a signal, or -errno. */
+int systemd_get_fd(struct sd_bus *bus);
+
+/*
+ * Reads the pending signals, and calls on_changed() with the name of each unit whose state has changed.
+ * Returns 0, or -errno if the connection is lost.
+ */
+NODISCARD int systemd_read_signals(struct sd_bus *bus, void (*on_changed)(void *ud, const char *name),
+                                   void *ud);
+
+/* Queries the state of a unit. Returns 0 or -errno. */
+NODISCARD int systemd_get_status(struct sd_bus *bus, const char *name, struct systemd_unit_status *ret);
+
+/*
+ * These queue a job for a unit. They return 0 if systemd has replied, and log the reply if it is an error.
+ * They return -errno if there was no reply.
+ */
+NODISCARD int systemd_start_unit(struct sd_bus *bus, const char *name);
+NODISCARD int systemd_stop_unit(struct sd_bus *bus, const char *name);
+
+#endif
