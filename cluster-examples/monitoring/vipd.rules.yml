@@ -21,6 +21,14 @@ groups:
           summary: "VIP {{ $labels.vip }} is held, and gives other nodes no answer"
           action: "vipctl explain vip {{ $labels.vip }}; vipctl vip move {{ $labels.vip }}"
 
+      - alert: VipUnitFails
+        expr: max by (cluster, vip) (vipd_vip_unit_failed) == 1
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "VIP {{ $labels.vip }} is held, but its systemd unit does not run"
+          action: "vipctl doctor; journalctl -u vipd on the VIP's node"
+
       - alert: VipdNoMajority
         expr: max by (cluster) (vipd_quorum) == 0
         for: 15s

@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/vip/units.h"
 #include "api/cluster/metrics.h"
 #include "api/problems/pair.h"
 #include "api/service/service.h"
@@ -114,6 +115,7 @@ struct api_daemon
     const struct api_counter *counters;
     const struct api_check *checks; /* CHECKS_MAX, by slot; NULL = none */
     const struct api_hooks *hooks;  /* NULL = none */
+    struct api_units units;
     const char *no_reset;           /* why connections cannot be reset here, or NULL */
     const struct api_services *services; /* NULL = none */
     const struct api_metrics *metrics;   /* NULL = none */

@@ -129,6 +129,16 @@ static void show_vips(struct metrics *metrics, const struct vipd_value *rows, co
     }
 }
 
+static void show_unit_states(struct metrics *metrics, const struct vipd_value *rows)
+{
+    family(metrics, "vip_unit_failed", "gauge", "Whether a unit that follows the VIP fails on the node that holds it.");
+    FOR_EACH (row, rows) {
+        if (vipd_get(row, "unit_state") != NULL) {
+            sample(metrics, "vip", get_text(row, "name"), has_text(row, "unit_state", "failed"));
+        }
+    }
+}
+
 /* Of many VIPs a node tells its own: else there were as many series as VIPs times nodes. */
 static void show_reached(struct metrics *metrics, const struct vipd_value *rows, const struct vipd_value *own)
 {
@@ -311,6 +321,7 @@ static void show(struct metrics *metrics, const struct vipd_value *own, const st
         show_counters(metrics, vipd_get(own, "counters"));
         show_families(metrics, vipd_get(counted, "families"));
         show_reached(metrics, vips, own);
+        show_unit_states(metrics, vips);
     }
     if (array) {
         print_close(metrics->cli);

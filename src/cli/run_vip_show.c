@@ -108,7 +108,7 @@ static void show(struct cli *cli, const struct vipd_value *row)
         fields_show(cli, "nodes:nodes", row, field);
     }
     show_attributes(cli, row);
-    fields_show(cli, "failing:failing other_host:foreign", row, field);
+    fields_show(cli, "unit_state:unit_state failing:failing other_host:foreign", row, field);
     if (cli->format == FORMAT_WIDE) {
         fields_show(cli, "moved_at:moved", row, field);
     }

@@ -78,6 +78,7 @@ static void close_all(void *ud)
     prober_close(modules->prober);
     arbiter_close(modules->arbiter);
     backends_close(modules->backends);
+    units_close(modules->units);
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
     hooks_close(modules->hooks, has_addresses_left);
     if (!d->context.is_restart && !has_addresses_left) {

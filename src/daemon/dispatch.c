@@ -5,6 +5,7 @@
 #include "daemon/core_log.h"
 #include "daemon/pair/split_brain.h"
 #include "daemon/timer.h"
+#include "io/process/manager.h"
 #include "io/process/priority.h"
 
 /* The actions that result from one event cannot cause more events than this. */
@@ -213,6 +214,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->writing_since = storage_writing_since(modules->storage, raft_node_writing_since_ms(modules->raft));
     event->waits = requester_has_late_request(dispatcher->context->requester);
     event->has_unreported_errors = own_report_has_unreported_errors(modules->own_report);
+    event->starts_units = units_are_starting(modules->units);
     event->unconnected = members_unconnected_voters(modules->members);
     event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;
     event->wall_ms = daemon_wall_ms();
@@ -362,6 +364,9 @@ static void run_self_checks(void *ud)
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
         hooks_check_programs(modules->hooks);
     }
+    if (dispatcher->context->phase == PHASE_SHUTTING_DOWN && core_prepares_release(dispatcher->core)) {
+        manager_extend_stop_timeout();
+    }
 }
 
 void dispatcher_start_self_checks(struct dispatcher *dispatcher)
@@ -377,6 +382,7 @@ static void poll_modules(struct dispatcher *dispatcher)
     const struct modules *modules = dispatcher->modules;
 
     bootstrap_propose_initial_table(modules->bootstrap);
+    units_poll(modules->units);
     owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
     health_poll(modules->health);
     backends_poll(modules->backends);

@@ -383,6 +383,7 @@ static void create_vip_modules(struct modules *modules)
                                  &KERNEL_OPS, modules);
     modules->hooks = hooks_new(context);
     modules->owed_releases = owed_releases_new(context, modules->hooks);
+    modules->units = units_new(context);
     modules->resets = resets_new(context);
     modules->health = health_new(context, modules->host);
 }
@@ -449,6 +450,7 @@ static void create_control_modules(struct modules *modules)
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,
                                                      .hooks = modules->hooks,
+                                                     .units = modules->units,
                                                      .resets = modules->resets,
                                                      .health = modules->health,
                                                      .arbiter = modules->arbiter,
@@ -503,6 +505,7 @@ void modules_free(struct modules *modules)
     prober_free(modules->prober);
     health_free(modules->health);
     resets_free(modules->resets);
+    units_free(modules->units);
     owed_releases_free(modules->owed_releases);
     hooks_free(modules->hooks);
     kernel_free(modules->kernel);

@@ -47,6 +47,7 @@
 #include "daemon/vip/owed_releases.h"
 #include "daemon/vip/resets.h"
 #include "daemon/vip/routes.h"
+#include "daemon/vip/units.h"
 
 /*
  * The callbacks by which modules ask daemon.c, the only writer of the context, to change the context. Their
@@ -92,6 +93,7 @@ struct modules
     struct kernel *kernel;
     struct hooks *hooks;
     struct owed_releases *owed_releases;
+    struct units *units;
     struct resets *resets;
     struct health_checks *health;
     struct prober *prober;

@@ -19,6 +19,7 @@
 #include "table/target.h"
 #include "table/timing.h"
 #include "table/track.h"
+#include "table/units.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -520,6 +521,50 @@ static int validate_tracked_interface(struct config_reader *reader, const struct
     return 0;
 }
 
+/* Appends one item of the attribute `unit` to `list`. As for systemctl, a name without a type is a service.
+ */
+static int append_unit(struct config_reader *reader, const struct document_node *item, struct buffer *list)
+{
+    int err = cluster_read_scalar(reader, item, "the name of a systemd unit");
+    if (err != 0) {
+        return err;
+    }
+    if (strcasecmp(item->text, "none") == 0) {
+        return config_refuse(reader, item, "'%s' means that there is none: expected it alone", item->text);
+    }
+    const char *name = FORMAT_TEMP("%s%s", item->text, unit_name_has_type(item->text) ? "" : ".service");
+    if (!unit_name_is_valid(name)) {
+        return config_refuse(reader, item,
+                             "'%.60s' is not the name of a systemd unit: expected one like app.service",
+                             item->text);
+    }
+    if (units_list_contains(list->bytes, name)) {
+        return config_refuse(reader, item, "'%.60s' is listed twice", name);
+    }
+    buffer_append(buffer_append_separator(list, ","), name);
+    if (list->lost > 0) {
+        return config_refuse(reader, item, "'%.60s' makes the list longer than %zu characters", name,
+                             list->size - 1);
+    }
+    return 0;
+}
+
+/* Parses a list of systemd units, and stores it as one comma-separated string. */
+static int parse_unit_list(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    char *field = get_attribute_field(reader, object);
+
+    memset(field, 0, UNITS_SIZE);
+    struct buffer list = buffer_from_array(field, UNITS_SIZE);
+    FOR_LISTED(item, value) {
+        int err = append_unit(reader, item, &list);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
 /* Parses a list of tracked interfaces, routes or rules, and stores it as one comma-separated string. */
 static int parse_interface_or_route_list(struct config_reader *reader, const struct document_node *value,
                                          void *object)
@@ -947,6 +992,9 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
     case ATTRIBUTE_DEV:
         return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_interface,
                                          "an interface's name, like eth0"};
+    case ATTRIBUTE_UNITS:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_unit_list,
+                                         "a list of systemd units, like [app.service]"};
     case ATTRIBUTE_LINKS:
         return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE,
                                          parse_interface_or_route_list, "a list of interfaces, like [eth0]"};

@@ -322,6 +322,10 @@ static void update_released(struct core *core)
     if (!core->caught_up || released <= core->agent.released) {
         return;
     }
+    released = units_limit_released(core, released);
+    if (released <= core->agent.released) {
+        return;
+    }
     FOR_VIP_BITS(vip, core, core->agent.present[w]) {
         if (RULE(N3_KERNEL) && right_denied(core, vip)) {
             uint64_t until = given_until(core, vip);
@@ -375,7 +379,11 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
         return;
     }
     bool waits_for_disk = core->handover.waits || disk_any_voter_writes(core, now);
-    if (core->agent.n_present < core->agent.n_leaving || waits_for_disk) { /* it is getting on */
+    bool is_preparing = core_prepares_release(core);
+    if (is_preparing) {
+        core->agent.shutdown_since = now; /* Hooks and units have limits of their own. */
+    }
+    if (core->agent.n_present < core->agent.n_leaving || waits_for_disk || is_preparing) { /* it is getting on */
         time_ns by = now + 4 * core_promise(core), last = core->agent.shutdown_since + SHUTDOWN_MAX;
         core->agent.n_leaving = core->agent.n_present;
         core->agent.shutdown_by = MIN(by, last);
@@ -386,7 +394,7 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
     }
     bool led = core->lead.role == RAFT_ROLE_LEADER;
     bool quorum = core_is_leased(core, now);
-    if ((owns || led || core->agent.n_present > 0) && quorum && now < core->agent.shutdown_by) {
+    if ((owns || led || core->agent.n_present > 0 || is_preparing) && quorum && now < core->agent.shutdown_by) {
         core->agent.idle_since = now;
         core_deadline(actions, core->agent.shutdown_by);
         return;

@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "table/units.h"
 
 #define PROBE_AGAIN (5000 * MS)
 #define PROBE_LOST (2000 * MS)
@@ -153,6 +154,9 @@ void contest_table_changed(struct core *core, time_ns now)
             c->clear = true;
         } else if (v->used && c->kind == CONFLICT_DEFENDED && v->settings.yield && !c->probing) {
             c->at = core->agent.contest_at = 0; /* given up if the host is still there: it is asked now */
+        }
+        if (conflict_is_unit_failure(c->kind, c->error) && !units_follow_vip(core->table, v)) {
+            contest_set_unit_failure(core, (unsigned)i, false, now);
         }
         watch_attached(core, (unsigned)i);
     }
@@ -313,7 +317,7 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
 {
     struct contest *c = &core->agent.contests[vip];
     bool refused = conflict_is_refusal(c->kind), attaching = c->kind == CONFLICT_ATTACHING;
-    if (!is_current(core, vip) || event->kernel.late) {
+    if (!is_current(core, vip) || event->kernel.late || conflict_is_unit_failure(c->kind, c->error)) {
         return;
     }
     if (event->kernel.present && (refused || attaching)) {
@@ -329,6 +333,22 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
             set_kind(core, vip, CONFLICT_REFUSED);
             core_log(actions, LOG_VIP_REFUSED, core->slot, (int)vip, c->error);
         }
+    }
+}
+
+void contest_set_unit_failure(struct core *core, unsigned vip, bool has_failed, time_ns now)
+{
+    struct contest *c = &core->agent.contests[vip];
+    if (!is_current(core, vip)) {
+        return;
+    }
+    if (has_failed && (c->kind == CONFLICT_NONE || c->kind == CONFLICT_DEFENDED)) {
+        c->error = CONFLICT_UNIT_FAILED;
+        c->heard = now;
+        set_kind(core, vip, CONFLICT_REFUSED);
+    } else if (!has_failed && conflict_is_unit_failure(c->kind, c->error)) {
+        c->error = 0;
+        set_kind(core, vip, CONFLICT_NONE);
     }
 }
 

@@ -28,6 +28,7 @@ void core_init(struct core *core, uint64_t self, uint64_t run, const struct tabl
     core->started = core->last_now = now;
     core->agent.dirty = core->settle_dirty = true;
     core->seen_changed = core->hook.due = NEVER;
+    core->hook.prepares = NEVER;
     for (int i = 0; i < NODES_MAX; i++) {
         core->hearing[i].since = now;
     }
@@ -215,6 +216,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_RESET:
         hook_reset_done(core, event);
         return;
+    case EV_UNITS:
+        units_handle_event(core, event);
+        return;
     case EV_REACHED:
         core->agent.beat_now = true; /* it may wait for one: the first lease, the admission */
         election_reached(core, event);
@@ -253,6 +257,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     disk_note(core, event->writing_since, now, actions);
     core->agent.waits = event->waits;
     core->agent.has_unreported_errors = event->has_unreported_errors;
+    core->units.are_starting = event->starts_units;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;
     if (changed) {

@@ -223,6 +223,16 @@ enum damping_verdict core_own_check(const struct core *core, int check);
 
 /* Whether the VIP counts as taken by this node: after-take was asked for, and after-release was not yet. */
 bool core_took(const struct core *core, int vip);
+/* Returns whether a VIP that leaves this node waits for its before-release hook, or for its units to stop. */
+bool core_prepares_release(const struct core *core);
+/* Returns whether the VIP's units should run on this node now. */
+bool core_may_run_units(const struct core *core, int vip, time_ns now);
+/* Returns whether the table says that a unit of the VIP does not run on its owner. */
+bool core_units_fail(const struct core *core, int slot);
+/* Returns whether the VIP has units, and its owner is still starting those or another VIP's. */
+bool core_units_are_starting(const struct core *core, int slot);
+/* Returns the end of this node's lease, or 0 if it has none. */
+time_ns core_get_lease_end(const struct core *core, time_ns now);
 /* The before-take program that this node waits for before it takes the VIP; NULL: none. */
 const char *core_waits_for_hook(const struct core *core, int vip, time_ns now);
 

@@ -80,6 +80,15 @@ bool disk_any_voter_writes(const struct core *core, time_ns now);
 /* Returns whether the node's disk may be the reason why it has not applied an entry of the time `since`. */
 bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now);
 
+/* units.c */
+void units_handle_event(struct core *core, const struct event *event);
+/* Returns whether the VIP has units that are not known to have stopped on this node. */
+bool units_may_be_running(const struct core *core, unsigned vip);
+/* Returns `released`, lowered to before the first move of a VIP whose units may still be running here. */
+uint64_t units_limit_released(struct core *core, uint64_t released);
+/* contest.c: begins or ends the refusal by which the table learns that a VIP's units fail on this node. */
+void contest_set_unit_failure(struct core *core, unsigned vip, bool has_failed, time_ns now);
+
 /* handover.c */
 #define HANDOVER_FORMAT 6         /* An older leader would fence a node that waits. */
 #define HANDOVER_MAX (12000 * MS) /* two syncs of the slowest disk that is supported, and a margin */
@@ -170,6 +179,10 @@ bool hook_prepare_take(struct core *core, unsigned vip, unsigned *n, time_ns now
 bool hook_prepare_drop(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions);
 void hook_ended(struct core *core, const struct event *event);
 void hook_reset_done(struct core *core, const struct event *event);
+/* Returns whether this node keeps a VIP that has moved away, because a hook or a unit is not finished. */
+bool hook_keeps_vip(const struct core *core, unsigned vip, time_ns now);
+/* Returns how long the previous owner of a VIP may keep it for its before-release hook and its units. */
+time_ns hook_get_longest_preparation(const struct table *table, const struct vip *vip);
 /* The hooks of what was taken and released since. */
 void hook_step(struct core *core, time_ns now, struct actions *actions);
 

@@ -310,7 +310,15 @@ struct core
         bool forwards;               /* core_forwards() */
         time_ns due;                 /* the first `until`; NEVER = nothing waits */
         uint64_t holds;              /* the first move that a before-release is at work for; NEVER = none */
+        uint64_t prepares;           /* the first move that waits for a user's hook or for units; NEVER = none */
     } hook;
+
+    struct /* units.c */
+    {
+        uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
+        bool delay_release;          /* `released` waits for units to stop. */
+        bool are_starting;           /* from the last event */
+    } units;
 
     struct /* leader.c */
     {

@@ -43,6 +43,7 @@ enum event_type
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
     EV_HOOK,      /* a before-take or before-release hook has ended, whatever came of it; or the program of `attach` */
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
+    EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
@@ -96,6 +97,7 @@ struct event
     time_ns writing_since; /* when the oldest write that Raft waits for was given to the disk; 0 = it waits for none */
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
+    bool starts_units;          /* A VIP of this node has units that are not active yet. */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
     bool has_two_voters;  /* Raft's newest configuration has this node and exactly one other voter. */
     int64_t wall_ms;  /* Unix; copied into commands, never compared */
@@ -177,6 +179,12 @@ struct event
             uint64_t moved; /* as in the ACT_RESET */
             bool more;      /* another EV_RESET follows at once: decide nothing yet */
         } reset;
+        struct
+        {
+            uint16_t vip;
+            bool have_stopped; /* None of them runs, and none is about to be started. */
+            bool have_failed;  /* One of them failed while it should run, and they have not recovered. */
+        } units;
         struct
         {
             const struct asked_vip *list; /* valid until the event was stepped */

@@ -3,19 +3,21 @@
  *
  * Happy path of a take: the move gives the VIP to this node, before-take is asked for at once, beside all else that the take
  * waits for; when it has ended the address is added, and when it is announced after-take is asked for. Of a planned move
- * away: before-release is asked for while the address still answers, then the connections are reset, then it is removed and
+ * away: before-release is asked for while the address still answers, then the VIP's units are stopped, then the connections are reset, then it is removed and
  * after-release asked for. Failure modes: a hook that does not end in time is waited for no longer (its `until`); the
  * lease ends, the node is fenced, or the move follows from a fence: nothing is waited for. The new owner needs `released`, which
  * is told when the kernel has nothing left (N3), so that waiting costs time and never safety. */
 
 #include "ownership/core_private.h"
+#include "table/units.h"
 
 #define ROOM 480 /* actions of a step beyond which hooks wait for the next one */
 #define BATCH 128
 
-/* How long a planned release may wait for its hook, and then for its connections. A leader fences who does not release
+/* How long a planned release may wait for the flows of services, and then for its connections. A leader fences who does not release
  * within a lease (L1), and some of that is needed for the removal itself; and an address that is not renewed lives for at
- * least two seconds more (daemon/vip/kernel.c). */
+ * least two seconds more (daemon/vip/kernel.c). A user's hook and units get longer: meanwhile the address is renewed, and the
+ * heartbeats tell the leader why the node waits. Before HANDOVER_FORMAT a leader does not know that, and the hook has this limit, too. */
 #define RELEASE_MAX (1500 * MS)
 #define RESET_MAX (250 * MS)
 
@@ -92,18 +94,90 @@ bool core_still_has(const struct core *core, int vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
     const struct waiting *w = &core->hook.leaving[vip];
+    if (hook_keeps_vip(core, (unsigned)vip, now)) {
+        return true;
+    }
     return core->slot != SLOT_NONE && bit_get(core->agent.present, (unsigned)vip) && bit_get(core->hook.taken, (unsigned)vip) &&
            addr_equal(&v->address.addr, &core->agent.where[vip]) && planned(core, v, now) &&
            (w->moved != v->moved || !w->reset || now < w->until);
+}
+
+/* Returns the VIP's before-release hook if the release may wait for its whole timeout, and otherwise NULL. */
+static const struct hook *get_awaited_release_hook(const struct table *table, const struct vip *vip)
+{
+    return table->format >= HANDOVER_FORMAT ? table_hook(table, vip, HOOK_BEFORE_RELEASE) : NULL;
+}
+
+time_ns hook_get_longest_preparation(const struct table *table, const struct vip *vip)
+{
+    const struct hook *hook = get_awaited_release_hook(table, vip);
+    time_ns longest = units_follow_vip(table, vip) ? UNIT_STOP_MAX_MS * MS : 0;
+
+    if (hook != NULL) {
+        longest += 2 * (hook->timeout_ms * MS); /* The flows of services are copied before the hook runs. */
+    }
+    return longest;
+}
+
+/* Returns whether a VIP that leaves this node has a before-release hook or units that are not finished. */
+static bool needs_preparation(const struct core *core, unsigned vip, time_ns now)
+{
+    const struct vip *v = &core->table->vips[vip];
+    const struct waiting *w = &core->hook.leaving[vip];
+    bool has_begun = w->moved == v->moved;
+
+    if (has_begun && w->reset) {
+        return false;
+    }
+    if (units_may_be_running(core, vip)) {
+        return true;
+    }
+    return get_awaited_release_hook(core->table, v) != NULL && (!has_begun || now < w->until);
+}
+
+bool hook_keeps_vip(const struct core *core, unsigned vip, time_ns now)
+{
+    const struct vip *v = &core->table->vips[vip];
+    const struct waiting *w = &core->hook.leaving[vip];
+
+    if (core->slot == SLOT_NONE || !planned(core, v, now) || !addr_equal(&v->address.addr, &core->agent.where[vip])) {
+        return false;
+    }
+    if (!bit_get(core->agent.present, vip) || bit_get(core->agent.late, vip) || !bit_get(core->hook.taken, vip)) {
+        return false;
+    }
+    if (w->moved == v->moved && w->reset) {
+        return false;
+    }
+    /* `released` is one index for all VIPs, so nobody could take a VIP that left with the awaited one, or later. */
+    return v->moved >= core->hook.prepares || needs_preparation(core, vip, now);
+}
+
+bool core_prepares_release(const struct core *core)
+{
+    return core->hook.prepares != NEVER || core->units.delay_release;
+}
+
+bool core_may_run_units(const struct core *core, int slot, time_ns now)
+{
+    const unsigned vip = (unsigned)slot;
+    const struct waiting *w = &core->hook.leaving[vip];
+
+    /* The gate does not count here: it also closes for a moment when another host announces a VIP (N6). */
+    if (!bit_get(core->hook.taken, vip) || !core_is_leased(core, now)) {
+        return false;
+    }
+    if (right_allowed(core, vip, now) || handover_waits_for_next_owner(core, vip, now)) {
+        return true;
+    }
+    bool has_hook_ended = w->moved == core->table->vips[vip].moved && now >= w->until;
+    return !has_hook_ended && hook_keeps_vip(core, vip, now);
 }
 
 static bool runs_before_release(const struct core *core, unsigned vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
     const struct waiting *w = &core->hook.leaving[vip];
-    if (!planned(core, v, now) || handover_waits_for_next_owner(core, vip, now)) {
-        return false;
-    }
     if (w->moved == v->moved) {
         return !w->reset && now < w->until;
     }
@@ -113,11 +187,20 @@ static bool runs_before_release(const struct core *core, unsigned vip, time_ns n
 void hook_look(struct core *core, time_ns now)
 {
     core->hook.due = core->hook.holds = NEVER;
+    core->hook.prepares = NEVER;
     FOR_VIP_BITS(vip, core, core->agent.present[w] & core->hook.taken[w] & ~core->agent.late[w]) {
+        const struct vip *v = &core->table->vips[vip];
+        if (!planned(core, v, now) || handover_waits_for_next_owner(core, vip, now)) {
+            continue;
+        }
         if (runs_before_release(core, vip, now)) {
-            core->hook.holds = least(core->hook.holds, core->table->vips[vip].moved);
+            core->hook.holds = least(core->hook.holds, v->moved);
+        }
+        if (needs_preparation(core, vip, now)) {
+            core->hook.prepares = least(core->hook.prepares, v->moved);
         }
     }
+    core->hook.holds = least(core->hook.holds, core->hook.prepares);
 }
 
 bool hook_prepare_drop(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions)
@@ -134,6 +217,10 @@ bool hook_prepare_drop(struct core *core, unsigned vip, unsigned *n, time_ns now
         if ((hook || served) && bit_get(core->hook.taken, vip) && !bit_get(core->agent.late, vip)) { /* one that is being put back does not answer */
             time_ns within = least(least(served ? RELEASE_MAX : hook->timeout_ms * MS, core_lease(core) / 2), RELEASE_MAX);
             w->until = now + within;
+            if (get_awaited_release_hook(core->table, v) != NULL) {
+                within = MAX(within, hook->timeout_ms * MS);
+                w->until = now + within + (served ? within / 2 : 0); /* The flows may take half as long before it. */
+            }
             ask(vip, HOOK_BEFORE_RELEASE, HOOK_MOVED, v->moved, within, actions);
             ++*n;
         }

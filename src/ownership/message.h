@@ -95,7 +95,8 @@ struct heartbeat
     /* Since format 6: */
     uint32_t sync_ms;    /* the shortest of its last three syncs */
     uint16_t disk_error; /* the errno of its last test write, or 0 */
-    bool hands_over;     /* It keeps a VIP until the next owner has applied the move (handover.c). */
+    bool hands_over;     /* It keeps a VIP until the next owner has applied the move (handover.c), or for a hook or unit (hook.c). */
+    bool starts_units;   /* One of its VIPs has units that are not active yet. */
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
     bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
     struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */

@@ -56,6 +56,7 @@ static void follow(const struct core *core, int node, struct lag *lag, uint64_t 
 void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
 {
     uint64_t least[NODES_MAX];
+    time_ns preparation[NODES_MAX] = {0};
     memset(least, 0xff, sizeof least);
     memset(core->lead.unsettled, 0, sizeof core->lead.unsettled);
     uint64_t before = core->lead.any_unsettled;
@@ -66,6 +67,10 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
         }
         bit_put(core->lead.unsettled, (unsigned)i, RULE(L3));
         core->lead.any_unsettled++;
+        if (core->hearing[v->prev].last.hands_over) {
+            time_ns longest = hook_get_longest_preparation(core->table, v);
+            preparation[v->prev] = MAX(preparation[v->prev], longest);
+        }
         if (v->moved < least[v->prev]) {
             least[v->prev] = v->moved;
         }
@@ -77,7 +82,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
         struct lag *lag = &core->lead.unreleased[i];
         follow(core, i, lag, least[i], core->hearing[i].last.n_held < lag->n_held, RELEASES_LATE, now);
         /* The node's wait began when it applied the move, which its own disk may have delayed. */
-        if (core->hearing[i].last.hands_over && now < lag->told + 2 * HANDOVER_MAX) {
+        if (core->hearing[i].last.hands_over && now < lag->told + 2 * HANDOVER_MAX + preparation[i]) {
             lag->since = now;
             lag->excused = true;
         }

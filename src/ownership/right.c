@@ -51,5 +51,6 @@ bool core_may_hold(const struct core *core, int vip, time_ns now)
     if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
-    return right_allowed(core, (unsigned)vip, now) || handover_waits_for_next_owner(core, (unsigned)vip, now);
+    return right_allowed(core, (unsigned)vip, now) || handover_waits_for_next_owner(core, (unsigned)vip, now) ||
+           hook_keeps_vip(core, (unsigned)vip, now);
 }

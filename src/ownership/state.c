@@ -8,6 +8,7 @@
 #include "ownership/departure.h"
 
 #include "table/track.h"
+#include "table/units.h"
 #include "table/vmac.h"
 
 uint64_t core_leader(const struct core *core)
@@ -153,6 +154,9 @@ bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
     if (v->owner == SLOT_NONE || !conflict_is_refusal(own ? own->kind : v->conflict.kind)) {
         return false;
     }
+    if ((own ? own->error : v->conflict.error) == CONFLICT_UNIT_FAILED) {
+        return false; /* The address is held. */
+    }
     FOR_BITS(node, v->refused | 1ull << v->owner) {
         const char *name = core->table->nodes[node].name;
         if (len + strlen(name) + sizeof ", ..." >= sizeof names) {
@@ -287,6 +291,8 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
         const struct node *prev = &core->table->nodes[v->prev];
         if (prev->status == NODE_FENCED && core->table->long_lease.phase != LONG_LEASE_NONE) {
             snprintf(ret_why, 192, "waits until the long lease of %.50s has ended; if that host is off: vipctl takeover %.50s", prev->name, prev->name);
+        } else if (prev->status == NODE_ADMITTED && units_follow_vip(core->table, v)) {
+            snprintf(ret_why, 192, "waits until %.63s has stopped %.80s and released it", prev->name, units_get_list(core->table, v));
         } else {
             snprintf(ret_why, 192, "waits until %.63s has certainly released it", prev->name);
         }
@@ -350,12 +356,18 @@ uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now)
     return lease > age ? (uint32_t)(lease - age) : 0;
 }
 
-/* Whether a VIP that left the node is not held at its new owner yet. */
+/* Returns whether the VIP has units that do not run on its owner. */
+static bool units_are_pending(const struct core *core, int vip)
+{
+    return core_units_are_starting(core, vip) || core_units_fail(core, vip);
+}
+
+/* Whether a VIP that left the node is not held at its new owner yet, or its units do not run there. */
 static bool coming_from(const struct core *core, int node, time_ns now)
 {
     char why[192];
     FOR_USED_VIPS(i, v, core->table) {
-        if (v->prev == node && v->owner != SLOT_NONE && vip_state_moves(core_vip_state(core, i, now, why))) {
+        if (v->prev == node && v->owner != SLOT_NONE && (vip_state_moves(core_vip_state(core, i, now, why)) || units_are_pending(core, i))) {
             return true;
         }
     }
@@ -382,6 +394,9 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now)
         }
         enum vip_state state = core_vip_state(core, i, now, why);
         if (vip_state_moves(state) || state == VIP_UNKNOWN || (state == VIP_UNHELD && v->settings.enabled)) {
+            return false;
+        }
+        if (units_are_pending(core, i)) {
             return false;
         }
         if (state == VIP_DISABLED && !core_previous_owner_has_released(core, i, now)) {

@@ -25,6 +25,17 @@ static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind
     return conflict_is_refusal(was) ? HISTORY_ACCEPTED : HISTORY_CONFLICT_END;
 }
 
+static enum history_kind choose_history_kind(const struct conflict *was, const struct conflict_item *item)
+{
+    if (conflict_is_unit_failure(item->kind, item->error)) {
+        return HISTORY_UNIT_FAILS;
+    }
+    if (conflict_is_unit_failure(was->kind, was->error) && item->kind == CONFLICT_NONE) {
+        return HISTORY_UNIT_RUNS;
+    }
+    return kind_of(was->kind, item->kind);
+}
+
 /* L0: the owner, by the very move by which it owned the VIP when it saw the other host. */
 static bool is_void(const struct apply *apply, const struct conflict_item *item)
 {
@@ -87,7 +98,7 @@ void apply_conflict(const struct apply *apply)
         }
         bool taking = item->kind == CONFLICT_ATTACHING || (vip->conflict.kind == CONFLICT_ATTACHING && item->kind == CONFLICT_NONE);
         if (item->kind != CONFLICT_REFUSED_LONG && !taking) { /* the beginning of it was told; a provider that does its part is no event */
-            apply_add_history_event(apply, kind_of(vip->conflict.kind, item->kind), vip->reason, SLOT_NONE, node, vip->name);
+            apply_add_history_event(apply, choose_history_kind(&vip->conflict, item), vip->reason, SLOT_NONE, node, vip->name);
             memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, item->mac, MAC_SIZE);
         }
         memset(&vip->conflict, 0, sizeof vip->conflict);

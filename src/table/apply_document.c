@@ -7,6 +7,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/units.h"
 
 #define WORDS (VIPS_MAX / 64)
 
@@ -170,7 +171,7 @@ static bool all_may(const struct apply *apply)
             return false;
         }
     }
-    return true;
+    return units_validate_for_document(apply);
 }
 
 /* ------------------------------------------------------------------ what can be taken back */

@@ -6,6 +6,7 @@
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/lookup.h"
+#include "table/units.h"
 #include "table/vip_texts.h"
 
 /* ------------------------------------------------------------------ attributes */
@@ -28,6 +29,9 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
         apply_forget_refusal(vip, strncmp(vip->settings.dev, settings->dev, DEV_SIZE) == 0 ? 0 : UINT64_MAX);
     }
     if ((set & VIP_SET_ATTACH) != 0 && strncmp(vip->settings.attach, settings->attach, HOOK_PROGRAM_SIZE) != 0) {
+        apply_forget_refusal(vip, UINT64_MAX);
+    }
+    if ((set & VIP_SET_UNIT) != 0) {
         apply_forget_refusal(vip, UINT64_MAX);
     }
     if ((set & VIP_SET_PINNED) != 0) {
@@ -65,6 +69,9 @@ static bool set_attributes(const struct apply *apply, struct vip *vip, int slot,
         return false;
     }
     if ((set & VIP_SET_NAME) != 0 && !check_vip_name(apply, vip, slot, spec->name)) {
+        return false;
+    }
+    if ((set & VIP_SET_UNIT) != 0 && !units_validate_for_vip(apply, slot, spec->texts.unit)) {
         return false;
     }
     if (!check_vip_vmac(apply, vip, slot, spec, set)) {
@@ -264,6 +271,10 @@ void apply_vip_set(const struct apply *apply)
     }
     uint32_t told = table->format >= 4 ? differing(table, slot, &vip, &command->vip_set.spec, command->vip_set.set) : command->vip_set.set;
     bool changed = set_apart(table, slot, &command->vip_set.spec, command->vip_set.set);
+    if ((command->vip_set.set & VIP_SET_UNIT) != 0 && table->vips[slot].refused != vip.refused) {
+        table->vips[slot].refused = vip.refused; /* Giving the same units again forgets where they have failed. */
+        apply_mark_table_changed(apply);
+    }
     if (same_attributes(&table->vips[slot], &vip) && !changed) {
         return;
     }

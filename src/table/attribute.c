@@ -64,6 +64,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "with --bgp: all nodes in its node's network announce it, and forward connections of its services (default: no)"},
     {"attach", VIP_SET_ATTACH, ATTRIBUTE_PROGRAM, SETTING_FIELD(attach), .since = 3, .value = "PROGRAM",
      .help = "a file in the nodes' hooks-dir that has a cloud send the VIP to its node: it needs no subnet; \"none\" ends that"},
+    {"unit", VIP_SET_UNIT, ATTRIBUTE_UNITS, STRING_FIELD(unit), .since = 6, .value = "UNIT,..",
+     .help = "systemd units that run on its node and nowhere else, in the order of their start; \"none\" ends that"},
     {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "where vip move took it"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
@@ -309,6 +311,7 @@ const char *attribute_describe_valid_values(const struct attribute *attribute,
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_UNITS:
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:
@@ -363,6 +366,7 @@ static enum setting_layout get_setting_layout(const struct attribute *attribute)
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_UNITS:
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:

@@ -38,6 +38,7 @@ enum attribute_type
     ATTRIBUTE_LINKS,  /* a list of tracked interfaces in a char[TRACK_SIZE] */
     ATTRIBUTE_ROUTES, /* a list of routes in a char[ROUTES_SIZE] */
     ATTRIBUTE_RULES,  /* a list of policy routing rules in a char[RULES_SIZE] */
+    ATTRIBUTE_UNITS,  /* a list of systemd units in a char[UNITS_SIZE] */
 
     /* The fields of the following types are in struct vip_spec. */
     ATTRIBUTE_ADDRESS,

@@ -8,6 +8,7 @@
 #include "table/route.h"
 #include "table/target.h"
 #include "table/track.h"
+#include "table/units.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -158,6 +159,14 @@ bool check_rules(const struct apply *apply, const char *rules)
     return true;
 }
 
+static bool check_units(const struct apply *apply, const char *units)
+{
+    if (!units_list_is_valid(units)) {
+        return refuse(apply, OUTCOME_INVALID, "%s is no list of systemd units", units);
+    }
+    return true;
+}
+
 static bool check_attach(const struct apply *apply, const char *program)
 {
     if (program[0] != '\0' && !target_is_program(program)) {
@@ -180,6 +189,8 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
         return check_routes(apply, spec->texts.route);
     case ATTRIBUTE_RULES:
         return check_rules(apply, spec->texts.rule);
+    case ATTRIBUTE_UNITS:
+        return check_units(apply, spec->texts.unit);
     case ATTRIBUTE_PROGRAM:
         return check_attach(apply, settings->attach);
     case ATTRIBUTE_NODES:

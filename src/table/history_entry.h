@@ -88,8 +88,10 @@ enum history_kind
     HISTORY_ROLE_MISSING_END,
     HISTORY_ROLE_SPLIT,
     HISTORY_ROLE_SPLIT_END,
+    HISTORY_UNIT_FAILS, /* A unit of the VIP does not run on its owner `to`. */
+    HISTORY_UNIT_RUNS,
 };
-#define HISTORY_KINDS_N 77
+#define HISTORY_KINDS_N 79
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */

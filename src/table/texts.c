@@ -281,6 +281,10 @@ const char *history_kind_text(enum history_kind kind)
         return "role-split";
     case HISTORY_ROLE_SPLIT_END:
         return "role-split-end";
+    case HISTORY_UNIT_FAILS:
+        return "unit-fails";
+    case HISTORY_UNIT_RUNS:
+        return "unit-runs";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:

@@ -6,6 +6,7 @@
 
 #include "table/apply.h"
 #include "table/track.h"
+#include "table/units.h"
 #include "table/vip_texts.h"
 
 static bool validate_node_names(const struct apply *apply)
@@ -71,6 +72,9 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
         return false;
     }
     if (!track_is_valid_interface_list(texts.track)) {
+        return false;
+    }
+    if (!units_list_is_valid(texts.unit)) {
         return false;
     }
     if (!check_routes(apply, texts.route)) {

@@ -147,6 +147,14 @@ static inline bool conflict_is_refusal(enum conflict_kind kind)
 #define ATTACH_LATE 0x3000
 #define ATTACH_UNFIT 0x4000 /* it could not be run */
 
+/* The error of a refusal that is not the kernel's: the owner holds the address, but a unit of the VIP does not run there. */
+#define CONFLICT_UNIT_FAILED 0xf000
+
+static inline bool conflict_is_unit_failure(enum conflict_kind kind, uint16_t error)
+{
+    return conflict_is_refusal(kind) && error == CONFLICT_UNIT_FAILED;
+}
+
 struct conflict
 {
     int64_t at_ms;         /* Unix, by the proposer's wall clock: to show */
@@ -185,6 +193,7 @@ struct vip_texts
     char route[ROUTES_SIZE]; /* that come and go with it: "default via 10.0.0.1" (table/route.h) */
     char rule[RULES_SIZE];   /* likewise: "from 10.0.0.50 table 100" */
     char track[TRACK_SIZE]; /* interfaces that its node needs besides the one that carries it: "eth0,eth1" (table/track.h) */
+    char unit[UNITS_SIZE];  /* systemd units that run on its owner: "data.mount,app.service" (table/units.h) */
 };
 
 /* The texts of all VIPs, for table/vip_texts.c alone. What is never touched takes no memory. */

@@ -89,6 +89,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, unreachable, .since = 6),
     UINT(heartbeat, claimed_number, .since = 6),
     UINT(heartbeat, takeover_number, .since = 6),
+    BOOL(heartbeat, starts_units, .since = 6),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

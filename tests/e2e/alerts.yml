@@ -92,6 +92,7 @@ tests:
       - {series: 'vipd_vip_held{cluster="p", instance="a", vip="web"}', values: '1x200'}
       - {series: 'vipd_vip_held{cluster="p", instance="b", vip="web"}', values: '1x200'}
       - {series: 'vipd_vip_reached{cluster="p", instance="a", vip="web"}', values: '0x200'}
+      - {series: 'vipd_vip_unit_failed{cluster="p", instance="a", vip="web"}', values: '1x200'}
       - {series: 'node_textfile_mtime_seconds{cluster="p", instance="a", file="/var/lib/prometheus/node-exporter/vipd.prom"}', values: '0x200'}
       - {series: 'vipd_fences_total{cluster="p", instance="a", node="b"}', values: '0+0.1x200'}
       - {series: 'vipd_elections_total{cluster="p", instance="a"}', values: '0+0.1x200'}
@@ -110,6 +111,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="VipHeldTwice"}', value: 1}
           - {labels: '{alertname="VipUnreached"}', value: 1}
+          - {labels: '{alertname="VipUnitFails"}', value: 1}
           - {labels: '{alertname="VipdFiguresOld"}', value: 1}
           - {labels: '{alertname="VipdNodeFlaps"}', value: 1}
           - {labels: '{alertname="VipdLeaderFlaps"}', value: 1}

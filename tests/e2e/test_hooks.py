@@ -41,7 +41,7 @@ echo "{{\\"json\\": $json, \\"here\\": $here, \\"env\\": \\"$(env | grep ^VIPD_ 
 
 @pytest.fixture(scope="module")
 def cluster():
-    with with_hooks(CALM) as made:  # a hook before a release has half of a lease
+    with with_hooks(CALM) as made:
         yield made
 
 
@@ -162,10 +162,10 @@ def test_those_that_go_wrong_hold_up_nothing(clean, say):
 
 
 def test_before_take_is_waited_for_beside_the_release(clean):
-    """A hanging before-release holds up a planned move for half of a lease, a hanging before-take for its timeout; neither is fenced."""
+    """A hanging before-release and a hanging before-take hold up a planned move for their timeouts; neither node is fenced."""
     node = clean.any()
     node.vipctl("vip", "add", clean.vip4(4), "--name", "five", "--prefer", "a=100", "--hook",
-                "before-release=hang,timeout=30s,before-take=hang,timeout=1500ms", "--wait")  # fmt: skip
+                "before-release=hang,timeout=2s,before-take=hang,timeout=1500ms", "--wait")  # fmt: skip
     assert clean.wait_held("five")[0].name == "a"
     before = since(clean)
     node.vipctl("vip", "move", "five", "--to", "b", "--wait")

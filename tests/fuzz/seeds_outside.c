@@ -5,11 +5,27 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/unit_message.h"
 #include "seeds.h"
 #include "wire/arp_nd.h"
 #include "wire/control.h"
 
 #define ARENA ((size_t)1 << 16)
+
+/* ------------------------------------------------------------------ units */
+
+static void seed_unit_message(void)
+{
+    static const struct unit_message ORDERS = {
+        .version = UNIT_MESSAGE_VERSION,
+        .n_items = 2,
+        .generation = 7,
+        .lease_end_ns = 5000000000,
+        .items = {{.name = "app.service", .order = UNIT_ORDER_RUN}, {.name = "srv-a\\x2db.mount", .order = UNIT_ORDER_STOP}},
+    };
+
+    seed("unit_message", "orders", &ORDERS, unit_message_get_size(&ORDERS));
+}
 
 /* ------------------------------------------------------------------ control */
 
@@ -193,6 +209,7 @@ static void lines(void)
     seed("secret", "each", SECRETS, sizeof SECRETS - 1);
     seed("http_status", "ok", "HTTP/1.1 200 OK", 15);
     seed("http_status", "short", "HTTP/1.0 404", 12);
+    seed_unit_message();
     seed("bird", "up", BIRD_UP, sizeof BIRD_UP - 1);
     seed("bird", "refused", BIRD_REFUSED, sizeof BIRD_REFUSED - 1);
     seed("key_text", "two", KEYS, sizeof KEYS - 1);

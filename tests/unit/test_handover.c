@@ -1,4 +1,7 @@
-/* Tests ownership/handover.c: how long node a keeps a VIP that a planned move has given to another node. */
+/*
+ * Tests how long node a keeps a VIP that a planned move has given to another node: for the next owner
+ * (ownership/handover.c), for a before-release hook (hook.c) and for units (units.c).
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,6 +11,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "table/vip_texts.h"
 
 #define NODE_A 0
 #define NODE_B 1
@@ -134,6 +138,84 @@ static void test_vip_is_released_at_once_in_an_older_table_format(void **state)
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
 }
 
+static void give_first_vip_a_unit(struct bed *bed)
+{
+    assert_true(
+        table_set_vip_strings(bed->table, 0, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
+    assert_true(core_may_run_units(bed->core, 0, bed->now));
+}
+
+static void move_first_vip_to_node_b(struct bed *bed)
+{
+    bed_move(bed, 0, NODE_B);
+    bed_applied(bed);
+    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 0);
+}
+
+static void report_units_stopped(struct bed *bed)
+{
+    bed_step(bed, (struct event){.type = EV_UNITS, .units = {.vip = 0, .have_stopped = true}});
+}
+
+static void test_vip_stays_until_its_units_have_stopped(void **state)
+{
+    struct bed *bed = *state;
+
+    give_first_vip_a_unit(bed);
+    move_first_vip_to_node_b(bed);
+    assert_int_equal(run_cluster_for_ms(bed, 60000), 0);
+    assert_false(core_may_run_units(bed->core, 0, bed->now));
+    assert_true(core_may_hold(bed->core, 0, bed->now));
+    assert_true(bed->core->agent.told.hands_over);
+
+    report_units_stopped(bed);
+    assert_true(bed_count(bed, ACT_ADDR_DEL) + run_cluster_for_ms(bed, 300) > 0);
+    assert_false(core_may_hold(bed->core, 0, bed->now));
+}
+
+static void test_release_is_not_reported_while_units_run_without_the_address(void **state)
+{
+    struct bed *bed = *state;
+
+    give_first_vip_a_unit(bed);
+    move_first_vip_to_node_b(bed);
+    bed_kernel(bed, 0, false);
+    bed_rest(bed);
+    run_cluster_for_ms(bed, 5000);
+    assert_true(bed->core->agent.told.released < bed->table->vips[0].moved);
+    assert_true(bed->core->agent.told.hands_over);
+
+    report_units_stopped(bed);
+    run_cluster_for_ms(bed, 200);
+    assert_true(bed->core->agent.told.released >= bed->table->vips[0].moved);
+    assert_false(bed->core->agent.told.hands_over);
+}
+
+static void test_units_may_not_run_after_the_lease(void **state)
+{
+    struct bed *bed = *state;
+    time_ns lease_end = core_get_lease_end(bed->core, bed->now);
+
+    give_first_vip_a_unit(bed);
+    assert_true(core_may_run_units(bed->core, 0, lease_end - 1));
+    assert_false(core_may_run_units(bed->core, 0, lease_end));
+}
+
+static void test_units_stop_after_the_hook_which_gets_its_whole_timeout(void **state)
+{
+    struct bed *bed = *state;
+    const struct hook hooks[HOOK_POINTS_N] = {
+        [HOOK_BEFORE_RELEASE] = {.program = "flush", .timeout_ms = 20000}};
+
+    give_first_vip_a_unit(bed);
+    table_set_vip_hooks(bed->table, 0, hooks);
+    move_first_vip_to_node_b(bed);
+    assert_int_equal(run_cluster_for_ms(bed, 19900), 0);
+    assert_true(core_may_run_units(bed->core, 0, bed->now));
+    assert_int_equal(run_cluster_for_ms(bed, 300), 0);
+    assert_false(core_may_run_units(bed->core, 0, bed->now));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +230,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_waiting_vip_is_removed_when_the_lease_ends,
                                         set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_vip_is_released_at_once_in_an_older_table_format,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_vip_stays_until_its_units_have_stopped,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_release_is_not_reported_while_units_run_without_the_address,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_units_may_not_run_after_the_lease, set_up_node_with_two_vips,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_units_stop_after_the_hook_which_gets_its_whole_timeout,
                                         set_up_node_with_two_vips, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -188,6 +188,16 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_WARNING,
         .alert = "VipdServicesRefused",
     },
+    [HISTORY_UNIT_FAILS] = {
+        .message = "a unit of VIP $ has failed on @",
+        .flags = VIP_ON_NODE,
+        .severity = SEVERITY_WARNING,
+    },
+    [HISTORY_UNIT_RUNS] = {
+        .message = "no unit of VIP $ fails on @ any more",
+        .flags = VIP_ON_NODE,
+        .severity = SEVERITY_WARNING,
+    },
     [HISTORY_TAKEOVER] = {
         .message = "node $ took over: it is the only voter until the other node returns",
         .flags = EVENT_NOTIFIED,
@@ -324,7 +334,8 @@ static const struct history *find_fault_before_move(const struct table *table, i
             table_service_of_vip(table, slot) != NULL) {
             return entry;
         }
-        if ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED) &&
+        if ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED ||
+             entry->kind == HISTORY_UNIT_FAILS) &&
             streq(entry->subject, vip)) {
             return entry;
         }
@@ -354,6 +365,9 @@ static const char *describe_fault(const struct history *fault, const char *node,
     }
     if (fault->kind == HISTORY_REFUSED) {
         return text_format(buf, API_MOVE_REASON_SIZE, "%.63s could not take it", node);
+    }
+    if (fault->kind == HISTORY_UNIT_FAILS) {
+        return text_format(buf, API_MOVE_REASON_SIZE, "a unit of it failed on %.63s", node);
     }
     if (fault->kind == HISTORY_UNREACHED) {
         return text_format(buf, API_MOVE_REASON_SIZE, "it was not reached on %.63s", node);

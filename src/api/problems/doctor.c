@@ -581,6 +581,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_foreign(call);
         find_checks(call);
         find_unheld(call);
+        api_add_unit_findings(call);
         find_restless(call);
         find_others(call);
         api_add_reachability_findings(call);

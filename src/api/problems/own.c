@@ -406,6 +406,7 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     diagnose_unfinished_key_rotation(&call);
     diagnose_interfaces(&call);
     api_add_hook_findings(&call);
+    api_add_own_unit_findings(&call);
     api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
     api_move_findings_to_rows(&call, false, rows);

@@ -246,6 +246,9 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
                   api_vip_state_to_string(state), vip->moved_ms, api_get_vip_state_start_ms(call, slot, state), reason_text(vip->reason));
     enum reached reached = api_get_vip_reachability(call, slot, state, why);
     api_put_reachability(call, row, reached);
+    if (state == VIP_HELD) {
+        value_fill(call->arena, row, "unit_state %s?", api_describe_units_state(call, slot));
+    }
     if ((reached == REACHED_NO || (state != VIP_HELD && state != VIP_DISABLED)) && why[0] != '\0') {
         value_fill(call->arena, row, "why %s", why);
     } else if (state == VIP_HELD && vip_is_everywhere(vip)) {

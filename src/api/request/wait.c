@@ -18,6 +18,7 @@
 #include "api/service/service_rows.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "table/units.h"
 #include "table/zone.h"
 #include "wire/value.h"
 
@@ -131,6 +132,11 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
     }
     if (state != VIP_HELD) {
         snprintf(why, WHY_SIZE, "%.63s: %.120s", vip->name, state_why);
+        return false;
+    }
+    if (core_units_fail(view->core, slot) || core_units_are_starting(view->core, slot)) {
+        snprintf(why, WHY_SIZE, "%.63s is held by %.63s, but %.120s %s there", vip->name, api_get_node_name(view->table, vip->owner),
+                 units_get_list(view->table, vip), core_units_fail(view->core, slot) ? "does not run" : "is not active yet");
         return false;
     }
     if (to != SLOT_NONE && vip->owner != to) {

@@ -182,6 +182,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .counters = r->counters,
         .checks = health_results(r->deps.health),
         .hooks = &r->hooks,
+        .units = units_get_states(r->deps.units),
         .no_reset = resets_why_unsupported(r->deps.resets),
         .services = &r->services,
         .metrics = r->context->metrics,

@@ -24,6 +24,7 @@
 #include "daemon/vip/hooks.h"
 #include "daemon/vip/kernel.h"
 #include "daemon/vip/resets.h"
+#include "daemon/vip/units.h"
 
 struct view_source;
 
@@ -41,6 +42,7 @@ struct view_deps
     struct vip_routes *routes;
     const struct kernel *kernel;
     struct hooks *hooks;
+    struct units *units;
     const struct resets *resets;
     const struct health_checks *health;
     const struct arbiter *arbiter;

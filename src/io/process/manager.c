@@ -16,6 +16,11 @@ void manager_stopping(void)
     (void)sd_notify(0, "STOPPING=1");
 }
 
+void manager_extend_stop_timeout(void)
+{
+    (void)sd_notify(0, "EXTEND_TIMEOUT_USEC=20000000");
+}
+
 /* epoll reports an error for every table of the kernel's programs, and a service manager that polls closes what has one: FDPOLL=0. */
 void manager_keep(const char *name, int fd)
 {

@@ -6,6 +6,8 @@
 
 void manager_ready(void);    /* Type=notify: start-up is over */
 void manager_stopping(void); /* orderly shutdown has begun */
+/* Gives the daemon another 20 seconds, the TimeoutStopSec= of its unit, to finish an orderly shutdown. */
+void manager_extend_stop_timeout(void);
 
 /* The service manager keeps a descriptor for the next run of this unit (FileDescriptorStoreMax=), under a name. */
 void manager_keep(const char *name, int fd);

@@ -1,0 +1,166 @@
+/* Makes the findings about the systemd units that follow VIPs. */
+
+#include "api/vip/units.h"
+
+#include "api/api.h"
+#include "api/problems/finding.h"
+#include "api/request/call.h"
+#include "table/units.h"
+
+#define CATEGORY "units"
+
+const char *api_describe_unit_fault(enum unit_state state)
+{
+    switch (state) {
+    case UNIT_STATE_FAILED:
+        return "it has ended, or could not be started";
+    case UNIT_STATE_MISSING:
+        return "systemd has no such unit, or it is masked";
+    case UNIT_STATE_FORBIDDEN:
+        return "root has not permitted it";
+    case UNIT_STATE_UNREACHABLE:
+        return "vipd cannot connect to vipd-units.socket";
+    case UNIT_STATE_UNKNOWN:
+    case UNIT_STATE_STOPPED:
+    case UNIT_STATE_STARTING:
+    case UNIT_STATE_ACTIVE:
+    case UNIT_STATE_STOPPING:
+        break;
+    }
+    return NULL;
+}
+
+const char *api_describe_units_state(const struct api_call *call, int slot)
+{
+    if (!units_follow_vip(call->table, &call->table->vips[slot])) {
+        return NULL;
+    }
+    if (core_units_fail(call->core, slot)) {
+        return "failed";
+    }
+    return core_units_are_starting(call->core, slot) ? "starting" : "active";
+}
+
+static bool may_node_hold(const struct table *table, int node, const struct vip *vip)
+{
+    if (node == SLOT_NONE || table->nodes[node].witness || !vip_is_there(vip)) {
+        return false;
+    }
+    return vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node);
+}
+
+static void add_own_problem(const struct api_call *call, const struct api_unit *unit, const char *message,
+                            const char *effect, const char *command)
+{
+    api_add_finding(call, message,
+                    &(struct finding){.check = CATEGORY,
+                                      .vip = call->table->vips[unit->vip].name,
+                                      .effect = effect,
+                                      .command = command});
+}
+
+/* Returns the unit's name as a word for a shell. */
+static const char *quote_unit_name(const struct api_call *call, const char *name)
+{
+    return strchr(name, '\\') != NULL ? api_format(call, "'%s'", name) : name;
+}
+
+/* Returns the command that mends or explains a fault which keeps a unit from starting, or NULL if it has
+ * none. */
+static const char *get_remedy(const struct api_call *call, const struct api_unit *unit)
+{
+    const char *name = quote_unit_name(call, unit->name);
+
+    switch (unit->state) {
+    case UNIT_STATE_FORBIDDEN:
+        return api_format(call, "install -D -m 644 /dev/null " UNITS_PERMIT_DIR "/%s", name);
+    case UNIT_STATE_MISSING:
+        return api_format(call, "systemctl status %s", name);
+    case UNIT_STATE_UNREACHABLE:
+        return "systemctl start vipd-units.socket";
+    case UNIT_STATE_UNKNOWN:
+    case UNIT_STATE_STOPPED:
+    case UNIT_STATE_STARTING:
+    case UNIT_STATE_ACTIVE:
+    case UNIT_STATE_STOPPING:
+    case UNIT_STATE_FAILED: /* api_add_unit_findings() reports it from the table. */
+        break;
+    }
+    return NULL;
+}
+
+static void diagnose_own_unit(const struct api_call *call, const struct api_unit *unit)
+{
+    const char *vip = call->table->vips[unit->vip].name;
+    const char *remedy = get_remedy(call, unit);
+
+    if (remedy != NULL) {
+        const char *fault = api_describe_unit_fault(unit->state);
+        if (unit->state == UNIT_STATE_UNREACHABLE) {
+            fault = api_format(call, "%s (%s)", fault, strerror(call->daemon->units.connect_error));
+        }
+        add_own_problem(call, unit,
+                        api_format(call, "unit %s of VIP %s cannot run here: %s", unit->name, vip, fault),
+                        "the VIP's service does not work on this node", remedy);
+    } else if (unit->is_enabled) {
+        add_own_problem(call, unit, api_format(call, "unit %s of VIP %s is enabled here", unit->name, vip),
+                        "systemd starts it at boot, while it may be running on another node",
+                        api_format(call, "systemctl disable %s", quote_unit_name(call, unit->name)));
+    }
+}
+
+void api_add_own_unit_findings(const struct api_call *call)
+{
+    const struct api_units *units = &call->daemon->units;
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    for (unsigned i = 0; i < units->n; i++) {
+        const struct api_unit *unit = &units->units[i];
+        if (may_node_hold(call->table, self, &call->table->vips[unit->vip])) {
+            diagnose_own_unit(call, unit);
+        }
+    }
+}
+
+static void diagnose_units_of_vip(const struct api_call *call, int slot, const struct vip *vip)
+{
+    const char *list = units_get_list(call->table, vip);
+    const char *owner = call->table->nodes[vip->owner].name;
+    uint64_t failed_elsewhere = vip->refused & ~(UINT64_C(1) << vip->owner);
+
+    if (core_units_fail(call->core, slot)) {
+        api_add_finding(
+            call, api_format(call, "node %s holds VIP %s, but %s does not run there", owner, vip->name, list),
+            &(struct finding){.check = CATEGORY,
+                              .node = owner,
+                              .vip = vip->name,
+                              .since_ms = vip->conflict.at_ms,
+                              .effect = "the VIP's service is down",
+                              .advice = api_format(call,
+                                                   "journalctl -u vipd on %s names the unit and "
+                                                   "the reason; vipd tries again by itself",
+                                                   owner)});
+    } else if (failed_elsewhere != 0) {
+        const char *nodes = api_join_node_names(call, failed_elsewhere, NODES_MAX);
+        const char *command =
+            api_format(call, "vipctl vip set %s --unit %s", vip->name, quote_unit_name(call, list));
+        api_add_finding(
+            call, api_format(call, "VIP %s has failed on %s", vip->name, nodes),
+            &(struct finding){
+                .check = CATEGORY,
+                .vip = vip->name,
+                .effect = "it goes there only if no other node can hold it",
+                .advice = api_format(call, "journalctl -u vipd there has the reason; after the repair: %s",
+                                     command),
+                .command = command});
+    }
+}
+
+void api_add_unit_findings(const struct api_call *call)
+{
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->owner != SLOT_NONE && units_follow_vip(call->table, vip)) {
+            diagnose_units_of_vip(call, slot, vip);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+#ifndef VIPD_DAEMON_VIP_UNITS_H
+#define VIPD_DAEMON_VIP_UNITS_H
+
+/* Has vipd-units start and stop the systemd units that follow VIPs (docs/design/units.md). */
+
+#include "api/vip/units.h"
+#include "daemon/context.h"
+
+struct units;
+
+struct units *units_new(const struct context *context);
+void units_free(struct units *units);
+
+/* Closes the connection to vipd-units. Units that still run are stopped when their lease ends. */
+void units_close(struct units *units);
+
+/* Brings the orders up to date with the table and the lease. Call it after the core has processed events. */
+void units_poll(struct units *units);
+
+/* Returns whether a VIP of this node has units that are not active yet, and not known to fail. */
+bool units_are_starting(const struct units *units);
+
+/* Returns the units' states on this node, for `vipctl doctor`. They are valid until the loop's next
+ * iteration. */
+struct api_units units_get_states(const struct units *units);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * What the ownership of VIPs needs to know about their systemd units (docs/design/units.md): whether they
+ * have stopped on this node, whether they fail on the owner, and whether the owner is still starting them.
+ */
+
+#include "table/units.h"
+#include "ownership/core_private.h"
+
+void units_handle_event(struct core *core, const struct event *event)
+{
+    bit_put(core->units.stopped, event->units.vip, event->units.have_stopped);
+    contest_set_unit_failure(core, event->units.vip, event->units.have_failed, event->now);
+    core->agent.dirty = true;
+}
+
+bool units_may_be_running(const struct core *core, unsigned vip)
+{
+    return !bit_get(core->units.stopped, vip) && units_follow_vip(core->table, &core->table->vips[vip]);
+}
+
+uint64_t units_limit_released(struct core *core, uint64_t released)
+{
+    core->units.delay_release = false;
+    if (core->slot == SLOT_NONE || core->moved <= core->agent.released) {
+        return released;
+    }
+    FOR_USED_VIPS(slot, vip, core->table) {
+        bool has_left = vip->prev == core->slot && vip->owner != core->slot;
+        if (has_left && vip->moved > core->agent.released && units_may_be_running(core, (unsigned)slot)) {
+            released = MIN(vip->moved - 1, released);
+            core->units.delay_release = true;
+        }
+    }
+    return released;
+}
+
+bool core_units_fail(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    return vip->owner != SLOT_NONE && conflict_is_unit_failure(vip->conflict.kind, vip->conflict.error);
+}
+
+bool core_units_are_starting(const struct core *core, int slot)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (vip->owner == SLOT_NONE || !units_follow_vip(core->table, vip)) {
+        return false;
+    }
+    return vip->owner == core->slot ? core->units.are_starting : core->hearing[vip->owner].last.starts_units;
+}
+
+time_ns core_get_lease_end(const struct core *core, time_ns now)
+{
+    return core_is_leased(core, now) ? core->agent.lease_end : 0;
+}
