@@ -84,6 +84,8 @@ struct draft_vip
     uint32_t hook_timeout_ms;    /* timeout of both user hooks */
     const char **track;          /* other interfaces that must be up on the node that holds the VIP */
     size_t n_track;
+    const char **units; /* systemd units that follow the VIP, in the order of their start */
+    size_t n_units;
     struct draft_route_list routes;
     struct draft_route_list rules;
     const char *apart[APART_MAX]; /* names of the VIPs that must be on other nodes than this VIP */

@@ -254,6 +254,7 @@ static void write_vip_line(struct import *import, const struct draft_vip *vip)
         add_placement_attributes(import, &line, &vip->wish);
     }
     add_attribute(&line, "track", format_string_list(import, vip->track, vip->n_track));
+    add_attribute(&line, "unit", format_string_list(import, vip->units, vip->n_units));
     add_attribute(&line, "route", format_string_list(import, vip->routes.of, vip->routes.n));
     add_attribute(&line, "rule", format_string_list(import, vip->rules.of, vip->rules.n));
     add_number_if_nonzero(&line, "vmac", vip->vmac);

@@ -230,6 +230,7 @@ static void convert_cib_to_draft(struct cib *cib)
     if (import->failed) {
         return;
     }
+    cib_convert_services(cib);
     cib_read_negative_colocations(cib);
     FOR_FIRST(resource, cib->resources, cib->n_resources) {
         if (xml_has_tag(resource->element, "primitive") && !resource->is_multiple &&

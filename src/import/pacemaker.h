@@ -8,6 +8,7 @@
  *     pacemaker_crm.c          parses the output of `crm configure show`
  *     pacemaker_resource.c     reads the nodes, options and resources from the tree
  *     pacemaker_constraint.c   reads the constraints
+ *     pacemaker_service.c      converts the resources that are no addresses
  *     pacemaker.c              converts the result to VIPs and groups
  *
  * A failover unit is a set of resources that run on the same node, because of a group or a colocation. */
@@ -55,6 +56,7 @@ struct cib
     const struct xml_element **constraints;
     size_t n_constraints;
     struct disjoint_sets units; /* the failover units, as sets of indexes in `resources` */
+    size_t n_systemd_units;     /* how many resources have become systemd units of VIPs */
     bool lists_nodes; /* The file has the list of nodes. Otherwise only those in constraints are known. */
     bool is_opt_in; /* A resource runs only where a location constraint enables it (symmetric-cluster=false).
                      */
@@ -73,6 +75,9 @@ const struct xml_element *cib_find_element(const struct cib *cib, const char *id
 
 /* Returns the type of a primitive's agent, such as "IPaddr2". */
 const char *cib_get_agent_type(const struct cib *cib, const struct cib_resource *resource);
+
+/* Returns the class of a primitive's agent, such as "ocf" or "systemd". */
+const char *cib_get_agent_class(const struct cib *cib, const struct cib_resource *resource);
 
 /* Returns a parameter that a resource has itself or from its template, or "" if it is not set. */
 const char *cib_get_parameter(const struct cib *cib, const struct cib_resource *resource, const char *name);
@@ -98,6 +103,11 @@ void cib_read_placement_constraints(struct cib *cib);
 
 /* Converts negative colocations to `apart-from`. The draft must have the VIPs already. */
 void cib_read_negative_colocations(struct cib *cib);
+
+/* ------------------------------------------------------------------ pacemaker_service.c */
+
+/* Converts services to `unit` of their VIP, and reports the other resources. The draft must have the VIPs. */
+void cib_convert_services(struct cib *cib);
 
 /* ------------------------------------------------------------------ text notations */
 

@@ -120,6 +120,8 @@ static void parse_primitive(struct crm_parser *parser, const struct crm_statemen
         xml_add_attribute(import, primitive, "template", agent + 1);
     } else {
         xml_add_attribute(import, primitive, "type", colon != NULL ? colon + 1 : agent);
+        xml_add_attribute(import, primitive, "class",
+                          colon != NULL ? IMPORT_COPY(import, agent, strcspn(agent, ":")) : "ocf");
     }
     parse_attribute_sections(import, statement, 3, primitive, "instance_attributes");
 }

@@ -186,6 +186,7 @@ static void parse_resource_line(struct pcs_parser *parser, const struct pcs_line
     }
     struct xml_element *element = xml_add_element(import, parent, tag, line->number);
     const char *type = find_line_value(import, line, "type");
+    const char *class = find_line_value(import, line, "class");
 
     parser->open[parser->n_open++] = (struct open_element){element, line->indent};
     if (is_attribute_set(element)) {
@@ -193,6 +194,7 @@ static void parse_resource_line(struct pcs_parser *parser, const struct pcs_line
     } else if (is_resource) {
         xml_add_attribute(import, element, "id", line->words[1]);
         xml_add_attribute(import, element, "type", type != NULL ? type : "");
+        xml_add_attribute(import, element, "class", class != NULL ? class : "");
     }
 }
 

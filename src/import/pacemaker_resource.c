@@ -218,6 +218,13 @@ const char *cib_get_agent_type(const struct cib *cib, const struct cib_resource 
     return xml_get_attribute(template != NULL ? template : resource->element, "type");
 }
 
+const char *cib_get_agent_class(const struct cib *cib, const struct cib_resource *resource)
+{
+    const struct xml_element *template = find_template(cib, resource);
+
+    return xml_get_attribute(template != NULL ? template : resource->element, "class");
+}
+
 const char *cib_get_parameter(const struct cib *cib, const struct cib_resource *resource, const char *name)
 {
     const struct xml_element *pair = find_resource_pair(cib, resource, PARAMETERS, name);
@@ -411,11 +418,7 @@ static void read_primitive(struct cib *cib, struct cib_resource *resource)
     bool has_address_agent = word_list_contains("IPaddr2 IPaddr IPv6addr", type);
 
     if (!has_address_agent && !streq(type, "IPsrcaddr")) {
-        import_add_note(cib->import, IMPORT_LOST, at, resource->name,
-                        "%s stays with Pacemaker, or systemd starts it on every node; a check that the "
-                        "VIP requires takes it away where the service is not well",
-                        type);
-        return;
+        return; /* cib_convert_services() handles it. */
     }
     if (resource->is_multiple) {
         import_add_note(cib->import, IMPORT_LOST, at, resource->name,

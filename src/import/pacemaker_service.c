@@ -1,0 +1,170 @@
+/*
+ * Converts the resources that are no addresses. Services of systemd that run with an address become the
+ * `unit` of its VIP. Every other resource gets a note that says what to do with it.
+ */
+
+#include "base/unit_message.h"
+#include "import/pacemaker.h"
+
+/* What runs with the addresses of one failover unit. */
+struct companions
+{
+    const struct cib_resource *address;     /* the first address, or NULL if the failover unit has none */
+    const struct cib_resource *unconverted; /* the first resource that cannot become a unit, or NULL */
+    const struct cib_resource *previous;    /* the last service that has become a unit, or NULL */
+    size_t list_len;                        /* of the VIP's units, with a separator after each */
+};
+
+static bool is_service_primitive(const struct cib *cib, const struct cib_resource *resource)
+{
+    return xml_has_tag(resource->element, "primitive") &&
+           !word_list_contains("IPaddr2 IPaddr IPv6addr IPsrcaddr", cib_get_agent_type(cib, resource));
+}
+
+/* Returns the name of the systemd unit that a resource starts, or NULL if it has another kind of agent. */
+static const char *get_systemd_unit(struct cib *cib, const struct cib_resource *resource)
+{
+    const char *type = cib_get_agent_type(cib, resource);
+
+    /* systemd makes a service of each init script, which is what the class "lsb" names. */
+    if (!word_list_contains("systemd service lsb", cib_get_agent_class(cib, resource))) {
+        return NULL;
+    }
+    const char *name = IMPORT_PRINT(cib->import, "%s%s", type, unit_name_has_type(type) ? "" : ".service");
+    return unit_name_is_valid(name) ? name : NULL;
+}
+
+static bool is_run_by_pacemaker(const struct cib *cib, const struct cib_resource *resource)
+{
+    const char *maintenance = cib_get_meta_attribute(cib, resource, "maintenance");
+
+    return strcasecmp(cib_get_meta_attribute(cib, resource, "target-role"), "Stopped") != 0 &&
+           !cib_is_false(cib_get_meta_attribute(cib, resource, "is-managed")) &&
+           (maintenance[0] == '\0' || cib_is_false(maintenance));
+}
+
+/* Returns an array that has the companions of each failover unit at the index that identifies the unit. */
+static struct companions *collect_companions(struct cib *cib)
+{
+    struct companions *all = arena_alloc(&cib->import->arena, cib->n_resources * sizeof *all);
+
+    for (size_t i = 0; i < cib->n_resources; i++) {
+        const struct cib_resource *resource = &cib->resources[i];
+        struct companions *companions = &all[disjoint_sets_find(&cib->units, i)];
+
+        if (resource->is_address && companions->address == NULL) {
+            companions->address = resource;
+        }
+        if (!is_service_primitive(cib, resource) || resource->is_multiple ||
+            companions->unconverted != NULL) {
+            continue;
+        }
+        if (get_systemd_unit(cib, resource) == NULL || !is_run_by_pacemaker(cib, resource)) {
+            companions->unconverted = resource;
+        }
+    }
+    return all;
+}
+
+/* Returns the advice for a resource that does not become a unit by itself. */
+static const char *advise_on_resource(struct cib *cib, const struct cib_resource *resource, bool has_address)
+{
+    const char *type = cib_get_agent_type(cib, resource);
+    const char *class = cib_get_agent_class(cib, resource);
+
+    if (streq(class, "stonith")) {
+        return IMPORT_PRINT(cib->import, "%s is not needed for VIPs, and vipd switches no host off", type);
+    }
+    if (word_list_contains("Filesystem LVM LVM-activate drbd iSCSILogicalUnit iSCSITarget ZFS", type)) {
+        return IMPORT_PRINT(
+            cib->import,
+            "%s stays with Pacemaker: vipd switches no host off, so after a failure two nodes "
+            "could write to the same disk",
+            type);
+    }
+    if (resource->is_multiple) {
+        return IMPORT_PRINT(
+            cib->import,
+            "%s runs on several nodes, and stays with Pacemaker; a check that the VIP requires "
+            "keeps the VIP where the service works",
+            type);
+    }
+    if (!has_address) {
+        return IMPORT_PRINT(cib->import, "%s runs with no address, and stays with Pacemaker", type);
+    }
+    if (!is_run_by_pacemaker(cib, resource)) {
+        return IMPORT_PRINT(cib->import,
+                            "Pacemaker does not start %s now, so the VIP does not start it either", type);
+    }
+    return IMPORT_PRINT(
+        cib->import,
+        "vipd does not run the agent %s: if systemd has a unit for the service, write it into "
+        "`unit` of the VIP",
+        type);
+}
+
+static void add_unit_to_vip(struct cib *cib, const struct cib_resource *service, const char *unit,
+                            struct companions *companions)
+{
+    struct import *import = cib->import;
+    struct draft_vip *vip = &import->draft.vips[companions->address->vip];
+    struct place at = cib_locate_element(cib, service->element);
+
+    if (companions->list_len + strlen(unit) >= UNITS_SIZE || cib->n_systemd_units == UNITS_MAX) {
+        import_add_note(import, IMPORT_LOST, at, service->name, "%s is beyond the limits of `unit`", unit);
+        return;
+    }
+    if (!name_index_add(&import->arena, &import->seen, "systemd unit", unit, 0)) {
+        import_add_note(import, IMPORT_LOST, at, service->name,
+                        "an earlier resource has %s, and a unit can follow only one VIP", unit);
+        return;
+    }
+    import_add_note(
+        import, IMPORT_WARNING, at, service->name,
+        "%s starts once its node holds VIP %s: permit it on each node. After a failure it may still "
+        "be stopping on the old node (docs/units.md)",
+        unit, vip->name);
+    const struct cib_resource *previous = companions->previous;
+    if (previous != NULL && (service->parent == NAME_INDEX_NONE || service->parent != previous->parent)) {
+        import_add_note(import, IMPORT_WARNING, at, service->name,
+                        "it is started after %s, as in the file; compare that with the order constraints",
+                        previous->name);
+    }
+    APPEND(import, vip->units, vip->n_units, unit);
+    companions->previous = service;
+    companions->list_len += strlen(unit) + 1;
+    cib->n_systemd_units++;
+}
+
+static void convert_service(struct cib *cib, const struct cib_resource *service,
+                            struct companions *companions)
+{
+    struct place at = cib_locate_element(cib, service->element);
+    const char *unit = get_systemd_unit(cib, service);
+    bool has_address = companions->address != NULL;
+
+    if (unit == NULL || !has_address || service->is_multiple || !is_run_by_pacemaker(cib, service)) {
+        import_add_note(cib->import, IMPORT_LOST, at, service->name, "%s",
+                        advise_on_resource(cib, service, has_address));
+        return;
+    }
+    if (companions->unconverted != NULL) {
+        import_add_note(
+            cib->import, IMPORT_LOST, at, service->name,
+            "%s may need %s, which is not converted; if it does not, write it into `unit` of the VIP", unit,
+            companions->unconverted->name);
+        return;
+    }
+    add_unit_to_vip(cib, service, unit, companions);
+}
+
+void cib_convert_services(struct cib *cib)
+{
+    struct companions *all = collect_companions(cib);
+
+    for (size_t i = 0; i < cib->n_resources; i++) {
+        if (is_service_primitive(cib, &cib->resources[i])) {
+            convert_service(cib, &cib->resources[i], &all[disjoint_sets_find(&cib->units, i)]);
+        }
+    }
+}
