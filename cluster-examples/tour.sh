@@ -207,7 +207,7 @@ evened() {
 is_of_here() { grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$top" "$top/build/release/CMakeCache.txt"; }
 
 # take FOLDER: the programs of a build. `vipctl web` looks for its own beside it.
-take() { cp "$1/vipd" "$1/vipctl" "$1/vipd-web" "$1/vipd-notify" "$1/vipd-https" "$folder/bin/"; }
+take() { cp "$1/vipd" "$1/vipctl" "$1/vipd-web" "$1/vipd-notify" "$1/vipd-https" "$1/vipd-units" "$folder/bin/"; }
 
 # Brings build/release up to date.
 build_programs() {
@@ -226,6 +226,7 @@ require_packages() {
             from-keepalived) packages=(keepalived haproxy curl) ;;
             monitoring) packages=(prometheus prometheus-alertmanager openssl) ;;
             routers) packages=(nftables conntrackd conntrack dnsmasq-base radvd busybox procps python3) ;;
+            unit) packages=(systemd systemd-container busybox curl procps) ;;
             *) packages=("$list") ;;
         esac
         for package in "${packages[@]}"; do
@@ -243,7 +244,7 @@ build() {
     if [ ! -e "$top/CMakeLists.txt" ]; then
         require_packages "$@"
         mkdir "$folder/bin"
-        cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/vipd-"{web,notify,https} "$folder/bin/"
+        cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/vipd-"{web,notify,https,units} "$folder/bin/"
         return
     fi
     [ -n "${VIPD_BIN:-}" ] || "$top/tests/install" build

@@ -35,13 +35,15 @@ SAYS = {
                     "the longest time between two answers was", "done: 3 nodes", "done, and real", "every VIP is held again"],
     "two-nodes-witness": ["has everything; the client missed web for", "it is a witness: it votes and never holds a VIP",
                           "no quorum: this node holds nothing", "The witness never held anything"],
+    "unit": ["stopped the shop before", "vipd has not renewed its lease", "without the daemon's help", "because its unit failed"],
 }  # fmt: skip
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
 ELSEWHERE = ["container", "monitoring"]  # test_container.py and so on
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
 # A node of a pair that loses its lease while the other node is off does not get it back.
-ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}}
+# A unit is stopped when its node loses the lease.
+ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}, "unit": {"TOUR_TIMING": CALM}}
 
 
 def text_of(tour):

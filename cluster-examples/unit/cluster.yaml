@@ -1,0 +1,2 @@
+vips:
+  web: {address: 10.0.0.50/24, unit: [shop.service]}

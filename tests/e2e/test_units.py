@@ -1,0 +1,343 @@
+"""A systemd unit follows its VIP: three hosts with real systemd, and vipd under its own units."""
+
+import json
+import time
+
+import pytest
+
+from cluster import CALM, FAILED, PATIENCE_S, Cluster, wait_until
+from systemd_hosts import systemd_hosts
+
+pytestmark = [pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
+
+# Each unit appends "TIME UNIT EVENT HOLDS" to /root/events. HOLDS is 1 if the host has the VIP at that moment. All hosts share a clock.
+NOTE = """#!/bin/sh
+echo "$(date +%s.%N) $1 $2 $(ip -o addr show to 10.77.1.1 | grep -c .)" >>/root/events
+"""
+UNIT = """[Unit]
+StartLimitIntervalSec=0
+[Service]
+ExecStartPre=/root/note %N start
+ExecStartPre=/bin/sh -c '! test -e /root/%N.broken'
+ExecStart=/bin/sleep infinity
+ExecStartPost=/bin/sh -c 'while test -e /root/%N.slow-start; do sleep 0.1; done'
+ExecStop=/root/note %N stopping
+ExecStop=/bin/sh -c 'while test -e /root/%N.slow-stop; do sleep 0.1; done'
+ExecStopPost=/root/note %N stopped
+[Install]
+WantedBy=multi-user.target
+"""
+VIP = "10.77.1.1"
+LEASE_S = 3  # of CALM
+
+
+class Scene:
+    """The cluster, and the questions that the tests ask about it."""
+
+    def __init__(self, cluster, hosts):
+        self.cluster = cluster
+        self.hosts = hosts
+        self.a, self.b, self.c = hosts.values()
+
+    def find_hosts_running(self, unit="app"):
+        """Returns the names of the hosts on which the unit has a process."""
+        on = [host for host in self.hosts.values() if host.process is not None]
+        return [host.name for host in on if host.systemctl("show", "-P", "MainPID", unit) != "0"]
+
+    def wait_runs_only_on(self, *names, unit="app"):
+        wait_until(lambda: self.find_hosts_running(unit) == list(names), PATIENCE_S, f"{unit} runs on {names} alone")
+
+    def wait_runs_elsewhere(self, name):
+        """Waits until app runs on one host other than `name`, and returns that host."""
+
+        def find_successor():
+            running = self.find_hosts_running()
+            return len(running) == 1 and running != [name] and self.hosts[running[0]]
+
+        return wait_until(find_successor, PATIENCE_S, f"app runs on one host other than {name}")
+
+    def read_events(self):
+        """Returns all events as (host, unit, event, holds), in the order of time."""
+        rows = []
+        for host in self.hosts.values():
+            for line in host.path("/root/events").read_text().splitlines():
+                at, unit, event, holds = line.split()
+                rows.append((float(at), host.name, unit, event, holds == "1"))
+        return [row[1:] for row in sorted(rows)]
+
+    def forget_events(self):
+        for host in self.hosts.values():
+            host.write("/root/events", "")
+
+    def wait_all_up(self):
+        def are_all_up():
+            done = self.c.run("vipctl", "node", "list", "-o", "json", check=False)
+            rows = json.loads(done.stdout) if done.returncode == 0 else []
+            return len(rows) == 3 and all(row["status"] == "up" and row["lease_ms"] > 0 for row in rows)
+
+        wait_until(are_all_up, PATIENCE_S, "all nodes are up")
+
+    def add_vip_on_a(self, units="app"):
+        self.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", units, "--wait")
+        assert self.find_hosts_running() == ["a"]
+
+    def count_fences(self):
+        return sum(row["kind"] == "fence" for row in self.c.vipctl("history"))
+
+    def wait_doctor_says(self, text):
+        def says_it():
+            return text in " ".join(self.c.run("vipctl", "doctor", check=False).stdout.split())
+
+        wait_until(says_it, PATIENCE_S, f"doctor says {text!r}", every=0.3)
+
+
+@pytest.fixture(scope="module")
+def booted():
+    with systemd_hosts(["a", "b", "c"], CALM) as (cluster, hosts):
+        for host in hosts.values():
+            host.write("/root/note", NOTE, mode=0o755)
+            for unit in ("app", "data", "foreign"):
+                host.write(f"/etc/systemd/system/{unit}.service", UNIT)
+            for unit in ("app", "data"):
+                host.write(f"/etc/vipd/units.d/{unit}.service", "")
+        yield Scene(cluster, hosts)
+
+
+@pytest.fixture
+def scene(booted):
+    """Gives a test three running nodes without a VIP."""
+    booted.cluster.heal()
+    booted.forget_events()
+    for host in booted.hosts.values():
+        for marker in host.path("/root").glob("*.*"):
+            marker.unlink()
+        if host.process is None:
+            host.power_on()
+    for host in booted.hosts.values():
+        host.wait_booted()
+    booted.wait_all_up()
+    if booted.c.vipctl("vip", "list"):
+        booted.c.vipctl("vip", "del", "web", "--wait")
+    booted.wait_runs_only_on()
+    booted.forget_events()
+    yield booted
+    for host in booted.hosts.values():
+        if host.process is not None:
+            print(f"--- {host.name}\n{host.read_journal('-n', '50')}")
+
+
+def test_a_drain_waits_for_the_stop_and_units_keep_their_order(scene):
+    scene.add_vip_on_a("data,app.service")
+    fences = scene.count_fences()
+    scene.a.write("/root/app.slow-stop", "")
+    scene.c.vipctl("drain", "a")
+    wait_until(lambda: ("a", "app", "stopping", True) in scene.read_events(), PATIENCE_S, "app is being stopped")
+
+    # The stop lasts longer than the time after which a leader fences a node that does not release, and than an address's lifetime.
+    until = time.monotonic() + 2 * LEASE_S
+    while time.monotonic() < until:
+        assert scene.cluster["a"].has(VIP)
+        assert not scene.cluster["b"].has(VIP)
+        time.sleep(0.1)
+    assert "has stopped data.service,app.service" in scene.c.vipctl("vip", "show", "web")["why"]
+    scene.a.path("/root/app.slow-stop").unlink()
+    scene.c.vipctl("drain", "a", "--wait")
+
+    assert scene.find_hosts_running() == ["b"]
+    assert scene.read_events() == [
+        ("a", "data", "start", True), ("a", "app", "start", True),
+        ("a", "app", "stopping", True), ("a", "app", "stopped", True),
+        ("a", "data", "stopping", True), ("a", "data", "stopped", True),
+        ("b", "data", "start", True), ("b", "app", "start", True),
+    ]  # fmt: skip
+    assert scene.count_fences() <= fences
+    scene.c.vipctl("undrain", "a", "--wait")
+
+
+def test_wait_returns_only_when_the_unit_is_active(scene):
+    scene.add_vip_on_a()
+    scene.b.write("/root/app.slow-start", "")
+    scene.c.vipctl("vip", "move", "web", "--to", "b")
+    scene.wait_runs_only_on("b")
+    done = scene.c.run("vipctl", "vip", "move", "web", "--to", "b", "--wait", "--timeout", "2s", check=False)
+    assert "app.service is not active yet" in " ".join((done.stdout + done.stderr).split())
+    scene.b.path("/root/app.slow-start").unlink()
+    scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")
+    assert scene.b.systemctl("is-active", "app") == "active"
+
+
+def test_restarts_of_the_daemon_and_of_systemd_leave_the_unit_running(scene):
+    scene.add_vip_on_a()
+    scene.a.systemctl("restart", "vipd")
+    scene.a.systemctl("daemon-reexec")
+    scene.c.vipctl("vip", "move", "web", "--to", "a", "--wait")
+    # A new process that did not renew the lease would lose the unit within this time.
+    until = time.monotonic() + LEASE_S + 1
+    while time.monotonic() < until:
+        assert scene.read_events() == [("a", "app", "start", True)]
+        time.sleep(0.1)
+    scene.c.vipctl("vip", "move", "web", "--to", "b", "--wait")
+    assert scene.find_hosts_running() == ["b"]
+
+
+def test_a_restart_of_the_unit_by_hand_moves_nothing(scene):
+    scene.add_vip_on_a()
+    for _ in range(3):
+        scene.a.systemctl("restart", "app")
+    scene.c.vipctl("vip", "set", "web", "--unit", "app", "--wait")
+    assert scene.find_hosts_running() == ["a"]
+    assert {event[0] for event in scene.read_events()} == {"a"}
+
+
+def test_stopping_the_daemon_hands_the_unit_over(scene):
+    scene.add_vip_on_a()
+    scene.a.systemctl("stop", "vipd")
+    scene.wait_runs_only_on("b")
+    scene.a.systemctl("start", "vipd")
+    assert scene.read_events() == [
+        ("a", "app", "start", True), ("a", "app", "stopping", True), ("a", "app", "stopped", True), ("b", "app", "start", True),
+    ]  # fmt: skip
+
+
+def kill_daemon(scene):
+    """Kills the daemon, and keeps systemd from restarting it."""
+    scene.a.path("/etc/vipd/vipd.yaml").rename(scene.a.path("/etc/vipd/away.yaml"))
+    scene.a.systemctl("kill", "--signal=KILL", "vipd")
+
+
+def revive_daemon(scene):
+    scene.a.path("/etc/vipd/away.yaml").rename(scene.a.path("/etc/vipd/vipd.yaml"))
+    scene.a.systemctl("restart", "vipd")
+
+
+FAULTS = {
+    "kill": (kill_daemon, revive_daemon),
+    "hang": (lambda scene: scene.a.systemctl("kill", "--signal=STOP", "vipd"),
+             lambda scene: scene.a.systemctl("kill", "--signal=CONT", "vipd")),
+    "partition": (lambda scene: scene.cluster.isolate("a"), lambda scene: scene.cluster.heal()),
+    "power-loss": (lambda scene: scene.a.power_off(), lambda scene: scene.a.power_on()),
+}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_the_unit_does_not_stay_on_an_owner_that_fails(scene, fault):
+    begin, end = FAULTS[fault]
+    scene.add_vip_on_a()
+    begin(scene)
+    try:
+        successor = scene.wait_runs_elsewhere("a")
+    finally:
+        end(scene)
+    scene.a.wait_booted()
+    scene.wait_all_up()
+    assert scene.find_hosts_running() == [successor.name]
+    assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", successor.name]
+
+
+def test_systemd_stops_the_unit_if_its_supervisor_dies_with_the_daemon(scene):
+    scene.add_vip_on_a()
+    scene.a.systemctl("kill", "--signal=STOP", "vipd")
+    try:
+        scene.a.systemctl("kill", "--signal=KILL", "--kill-who=main", "vipd-units")
+        scene.wait_runs_elsewhere("a")
+    finally:
+        scene.a.systemctl("kill", "--signal=CONT", "vipd")
+
+
+def test_a_unit_that_fails_moves_the_vip_and_is_retried_on_the_last_node(scene):
+    scene.add_vip_on_a()
+    scene.b.write("/root/app.broken", "")
+    scene.c.write("/root/app.broken", "")
+    scene.a.systemctl("kill", "--signal=KILL", "app")
+    scene.wait_doctor_says("node c holds VIP web, but app.service does not run there")
+    assert scene.cluster["c"].has(VIP)
+    assert 'vipd_vip_unit_failed{vip="web"} 1' in scene.c.run("vipctl", "metrics").stdout
+    assert [row["node"] for row in scene.c.vipctl("history") if row["kind"] == "unit-fails"][-3:] == ["a", "b", "c"]
+
+    scene.c.path("/root/app.broken").unlink()
+    scene.wait_runs_only_on("c")
+    scene.wait_doctor_says("VIP web has failed on a and b")
+    assert scene.c.vipctl("vip", "show", "web")["unit_state"] == "active"
+    scene.c.vipctl("vip", "set", "web", "--unit", "app", "--wait")
+    assert "has failed" not in scene.c.run("vipctl", "doctor", check=False).stdout
+    scene.c.vipctl("drain", "c", "--wait")
+    assert scene.find_hosts_running() == ["a"]
+    scene.c.vipctl("undrain", "c", "--wait")
+
+
+def test_a_node_where_the_unit_has_failed_is_better_than_none(scene):
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--prefer", "a=100", "--unit", "app", "--wait")
+    scene.a.systemctl("stop", "app")
+    scene.wait_runs_only_on("b")
+    scene.b.power_off()
+    scene.wait_runs_only_on("a")
+
+
+def test_a_unit_that_is_started_on_another_node_is_stopped(scene):
+    scene.add_vip_on_a()
+    scene.b.systemctl("enable", "app")
+    try:
+        scene.b.run("systemctl", "start", "app", check=False)  # The stop may cancel the start.
+        scene.wait_runs_only_on("a")
+        scene.wait_doctor_says("unit app.service of VIP web is enabled")
+    finally:
+        scene.b.systemctl("disable", "app")
+
+
+def test_a_running_unit_is_adopted_without_a_restart(scene):
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100", "--wait")
+    scene.a.systemctl("start", "data", "app")
+    scene.forget_events()
+    scene.c.vipctl("vip", "set", "web", "--unit", "data,app", "--wait")
+    assert scene.read_events() == []
+    scene.c.vipctl("vip", "set", "web", "--unit", "none", "--wait")
+    scene.wait_runs_only_on()
+
+
+def test_a_unit_that_root_has_not_permitted_is_neither_started_nor_stopped(scene):
+    scene.b.systemctl("start", "foreign")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "foreign")
+    scene.wait_doctor_says("root has not permitted it")
+    scene.wait_doctor_says("foreign.service does not run there")
+    assert scene.find_hosts_running("foreign") == ["b"]
+    scene.b.systemctl("stop", "foreign")
+
+    scene.a.write("/etc/vipd/units.d/foreign.service", "")
+    try:
+        scene.wait_runs_only_on("a", unit="foreign")
+    finally:
+        scene.a.path("/etc/vipd/units.d/foreign.service").unlink()
+    scene.c.vipctl("vip", "del", "web", "--wait")
+    assert scene.find_hosts_running("foreign") == []
+
+
+def test_only_the_daemons_user_can_connect(scene):
+    assert scene.a.run("stat", "-c", "%U %a", "/run/vipd-units.sock").stdout.split() == ["vipd", "600"]
+
+
+def test_units_are_validated_and_a_host_without_systemd_says_so():
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed()["a"]
+        units = ["srv-my\\x2ddata.mount", "wg-quick@wg0.service"]
+        node.vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--unit", "srv-my\\x2ddata.mount,wg-quick@wg0")
+        node.vipctl("vip", "add", cluster.vip4(1), "--name", "mail")
+        assert node.vipctl("vip", "show", "web")["unit"] == units
+        document = cluster.folder / "cluster.yaml"
+        document.write_text(node.vipctl_raw("export").stdout)
+        assert not node.vipctl("diff", "-f", str(document))["differs"]
+
+        for value, error in {"../app": "is not the name of a systemd unit", "getty@": "is not the name of a systemd unit",
+                             "app,app.service": "is listed twice", "wg-quick@wg0": "follows VIP web already"}.items():  # fmt: skip
+            done = node.vipctl_raw("vip", "set", "mail", "--unit", value)
+            assert done.returncode != 0 and error in " ".join(done.stderr.split()), done.stderr
+
+        vips = f"vips:\n  web: {{address: {cluster.vip4(0)}, unit: %s}}\n  mail: {{address: {cluster.vip4(1)}, unit: %s}}\n"
+        document.write_text(vips % ("app", "app"))
+        assert "app.service follows VIP" in node.vipctl_raw("apply", "-f", document).stderr
+        for pair in (("app", "other"), ("other", "app")):  # One document can exchange the units of two VIPs.
+            document.write_text(vips % pair)
+            node.vipctl("apply", "-f", str(document))
+
+        finding = "cannot connect to vipd-units.socket"
+        wait_until(lambda: finding in " ".join(node.vipctl_raw("doctor").stdout.split()), PATIENCE_S, finding)
+        node.vipctl("doctor", code=FAILED)
