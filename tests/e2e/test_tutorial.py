@@ -1,0 +1,91 @@
+"""Runs the commands of docs/tutorial.md as they are written, on three hosts with systemd and Debian's HAProxy."""
+
+import re
+
+import pytest
+
+from cluster import PATIENCE_S, TOP, wait_until
+from systemd_hosts import systemd_hosts
+
+PAGE = TOP / "docs" / "tutorial.md"
+# A step is a block of commands after "On `lb1`:", or a sentence that switches a host.
+STEP = re.compile(r"^On (?P<hosts>`.+`):\n\n```sh\n(?P<block>(?s:.*?))```|[Ss]witch `(?P<host>\w+)` (?P<power>on|off)", re.MULTILINE)
+EXPECTATION = re.compile(r"(?P<command>.+?) +# prints (?P<output>\w+)")
+
+
+def prepare_host(host):
+    """Gives the host what the packages of vipd and HAProxy leave there, and no cluster."""
+    for name in ("vipd.yaml", "cluster.key"):
+        host.path(f"/etc/vipd/{name}").unlink()
+    for name, line in (("passwd", "haproxy:x:910:910::/var/lib/haproxy:/usr/sbin/nologin\n"), ("group", "haproxy:x:910:\n")):
+        host.write(f"/etc/{name}", host.path(f"/etc/{name}").read_text() + line)
+    host.write("/etc/haproxy/haproxy.cfg", "")
+    host.write("/var/lib/haproxy/dev/log", "")
+    host.path("/etc/systemd/system/multi-user.target.wants/haproxy.service").symlink_to("/usr/lib/systemd/system/haproxy.service")
+
+
+def succeeds(host, *command):
+    return host.run(*command, check=False).returncode == 0
+
+
+def boot(host):
+    host.power_on()
+    wait_until(lambda: succeeds(host, "systemctl", "is-active", "basic.target"), PATIENCE_S, f"{host.name} has booted")
+
+
+def wait_redundant(host):
+    """Waits as a reader would, until the cluster can lose a node."""
+
+    def is_redundant():
+        if not succeeds(host, "vipctl", "check", "list"):
+            return False
+        verdicts = list(host.vipctl("check", "list")[0]["nodes"].values())
+        return verdicts.count("passes") == 2 and succeeds(host, "vipctl", "doctor")
+
+    wait_until(is_redundant, PATIENCE_S, "the cluster is healthy", every=0.3)
+
+
+def run_block(host, block):
+    """Runs a block of the page, and returns its output. A command with "# prints WORD" is repeated until it does."""
+    if "<<" in block:
+        return host.run("sh", "-ec", block).stdout
+    output = ""
+    for line in block.splitlines():
+        expectation = EXPECTATION.fullmatch(line)
+        if expectation is None:
+            output += host.run("sh", "-ec", line).stdout
+            continue
+
+        def prints_it(expected=expectation):
+            return host.run("timeout", "2", "sh", "-c", expected["command"], check=False).stdout == expected["output"] + "\n"
+
+        wait_until(prints_it, PATIENCE_S, line, every=0.2)
+    return output
+
+
+@pytest.mark.slow
+@pytest.mark.limit(400)
+def test_every_step_of_the_tutorial_works():
+    text = PAGE.read_text().replace("10.1.0.", "10.77.0.").replace("/24", "/16")
+    steps = list(STEP.finditer(text))
+    assert sum(step["block"] is not None for step in steps) == text.count("```sh")
+    token = None
+
+    with systemd_hosts(["lb1", "lb2", "third"], "default") as (_, hosts):
+        for host in hosts.values():
+            prepare_host(host)
+            boot(host)
+        for step in steps:
+            if step["power"] == "off":
+                wait_redundant(hosts["third"])
+                hosts[step["host"]].power_off()
+            elif step["power"] == "on":
+                boot(hosts[step["host"]])
+                wait_redundant(hosts["third"])
+            else:
+                for name in re.findall(r"`(\w+)`", step["hosts"]):
+                    output = run_block(hosts[name], step["block"].replace("TOKEN", token or ""))
+                    if "vipctl init" in step["block"]:
+                        token = re.search(r"vipd1:\S+", output)[0]
+                        # On a busy machine, a short lease would move the VIP between two steps.
+                        hosts[name].vipctl("settings", "set", "timing=wan")
