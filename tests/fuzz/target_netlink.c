@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "fuzz.h"
+#include "io/fence/nft_name.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
@@ -22,6 +23,22 @@ static void parse_link(const struct nlmsghdr *message)
     }
 }
 
+static void parse_nft_table(const struct nlmsghdr *message)
+{
+    struct nft_table table;
+    uint32_t run;
+    enum nft_copy copy;
+
+    if (!nft_parse_table(message, &table)) {
+        return;
+    }
+    FUZZ_CHECK(strlen(table.name) < sizeof table.name);
+    if (nft_recognize_table(&table, &run, &copy)) {
+        const struct nft_table named = nft_name_table(table.family, run, copy);
+        FUZZ_CHECK(streq(named.name, table.name));
+    }
+}
+
 static void run_all_netlink_parsers(const struct nlmsghdr *message)
 {
     struct kernel_reason reason;
@@ -37,6 +54,7 @@ static void run_all_netlink_parsers(const struct nlmsghdr *message)
     FUZZ_CHECK(nlparse_ack(message, &reason) <= 0);
     FUZZ_CHECK(strlen(reason.text) < sizeof reason.text);
     parse_link(message);
+    parse_nft_table(message);
     if (nlparse_address(message, &address)) {
         FUZZ_CHECK(address.local.family != 0 && address.peer.family != 0);
     }

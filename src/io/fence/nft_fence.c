@@ -1,0 +1,657 @@
+/* The nftables fence: its start, its lease and its VIPs; see nft_fence.h. */
+
+#include "io/fence/nft_fence.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/random.h>
+
+#include "io/fence/nft_channel.h"
+#include "io/fence/nft_tables.h"
+#include "io/fence/programs.h"
+#include "io/process/clock.h"
+
+#define RENEWAL_CHECK_INTERVAL_NS (UINT64_C(200) * 1000000)
+#define SELF_TEST_LEASE_NS (UINT64_C(10) * 1000000000)
+#define SELF_TEST_TRIES 3 /* A test fails if the host pauses for longer than an acknowledgement lasts. */
+
+static const uint8_t FAMILIES[] = {NFPROTO_INET, NFPROTO_ARP};
+
+struct fenced_vip
+{
+    struct addr addr;
+    uint8_t here; /* enum fence_here */
+};
+
+/* Records what the tables have of the slices of one size. */
+struct slice_record
+{
+    struct nft_slices sent; /* The tables have no later slice. */
+    uint64_t confirmed_end; /* The tables have all slices from sent.first to this one, exclusive. */
+};
+
+struct nft_fence
+{
+    uint32_t run;
+    bool has_spare;
+    bool is_active;
+    bool is_sealed;
+    struct nl_sock *owner;
+    struct nft_channel *channel;
+    uint64_t lease_end_ns;
+    bool is_timer_started;
+    uint64_t next_check_ns; /* The first renewal after this time is checked. */
+    struct slice_record slices[NFT_SLICE_SIZES_N];
+    struct fenced_vip *vips; /* sorted by address */
+    size_t n_vips;
+};
+
+static int describe_command_error(int err)
+{
+    if (err == -ENETDOWN || err == -ENETUNREACH || err == -EADDRNOTAVAIL) {
+        return fence_set_error(err, "the nftables fence needs the interface lo, up and with 127.0.0.1");
+    }
+    if (err == -ETIMEDOUT) {
+        return fence_set_error(err, "the nftables fence does not execute the commands that it gets on lo");
+    }
+    return fence_set_error_if_failed(err, "cannot change the nftables fence");
+}
+
+/* ------------------------------------------------------------------ commands with keys */
+
+enum confirmation
+{
+    CONFIRMATION_AWAITED, /* The writer waits for each command, and stops at the first error. */
+    CONFIRMATION_CHECKED, /* The writer only records whether each command was executed at once. */
+    CONFIRMATION_NONE,    /* The writer only records whether each command was sent. */
+};
+
+/* Collects the keys for one operation on one set, and sends a command whenever it is full. */
+struct key_writer
+{
+    struct nft_channel *channel;
+    struct nft_command command;
+    size_t n_keys;
+    uint64_t timer_end_ns; /* as for nft_channel_execute() */
+    enum confirmation confirmation;
+    int err; /* the first error; -EAGAIN if a command that is not awaited has failed */
+};
+
+static struct key_writer begin_keys(const struct nft_fence *fence, enum nft_operation operation,
+                                    enum nft_set set)
+{
+    return (struct key_writer){.channel = fence->channel,
+                               .command = {.operation = (uint8_t)operation, .target = (uint8_t)set}};
+}
+
+static void send_keys(struct key_writer *writer)
+{
+    switch (writer->confirmation) {
+    case CONFIRMATION_AWAITED:
+        if (writer->err == 0) {
+            writer->err = nft_channel_execute(writer->channel, &writer->command, writer->timer_end_ns);
+        }
+        break;
+    case CONFIRMATION_CHECKED:
+        if (!nft_channel_try(writer->channel, &writer->command, writer->timer_end_ns)) {
+            writer->err = -EAGAIN;
+        }
+        break;
+    case CONFIRMATION_NONE:
+        if (!nft_channel_send(writer->channel, &writer->command, writer->timer_end_ns)) {
+            writer->err = -EAGAIN;
+        }
+        break;
+    }
+    writer->n_keys = 0;
+}
+
+static void write_key(struct key_writer *writer, const void *key)
+{
+    size_t size = nft_get_key_size(writer->command.target);
+    size_t capacity = nft_count_keys_per_command(writer->command.target);
+
+    /* The rule reads all places of a command, so the key also fills those that may stay unused. */
+    for (size_t i = writer->n_keys; i < capacity; i++) {
+        memcpy(writer->command.keys + i * size, key, size);
+    }
+    writer->n_keys++;
+    if (writer->n_keys == capacity) {
+        send_keys(writer);
+    }
+}
+
+/* Sends the remaining keys. Returns the writer's first error, or 0. */
+static int finish_keys(struct key_writer *writer)
+{
+    if (writer->n_keys > 0) {
+        send_keys(writer);
+    }
+    return writer->err;
+}
+
+/* Changes the key 0 of NFT_SET_TIMER or NFT_SET_READY. */
+static int write_flag(const struct nft_fence *fence, enum nft_operation operation, enum nft_set set)
+{
+    const struct nft_command command = {.operation = (uint8_t)operation, .target = (uint8_t)set};
+
+    return nft_channel_execute(fence->channel, &command, 0);
+}
+
+/* ------------------------------------------------------------------ the lease */
+
+static int write_slices(struct key_writer *writer, int size, uint64_t first, uint64_t end)
+{
+    for (uint64_t slice = first; slice < end; slice++) {
+        const uint64_t begin_ns = slice * nft_get_slice_ns(size);
+        write_key(writer, &begin_ns);
+    }
+    return finish_keys(writer);
+}
+
+/* Deletes the slices of one size that end after the lease. There are such slices if the lease has become
+ * shorter, or if the wall clock has been set back. */
+static int delete_late_slices(struct nft_fence *fence, int size, uint64_t wall_ns, uint64_t remaining_ns)
+{
+    struct slice_record *record = &fence->slices[size];
+    const struct nft_slices permitted = nft_cover_with_slices(size, wall_ns, remaining_ns);
+    struct key_writer writer = begin_keys(fence, NFT_OPERATION_DELETE, NFT_SET_SLICES + size);
+
+    int err = write_slices(&writer, size, MAX(record->sent.first, permitted.end), record->sent.end);
+    if (err < 0) {
+        return err;
+    }
+    if (permitted.first < record->sent.first) {
+        record->confirmed_end = 0; /* The wall clock has been set back. */
+    }
+    record->sent.first = permitted.first;
+    record->sent.end = MIN(record->sent.end, permitted.end);
+    record->confirmed_end = MIN(record->confirmed_end, permitted.end);
+    return 0;
+}
+
+/* A renewal that is lost only closes the gate for a moment, so frequent small ones are not all checked. */
+static enum confirmation choose_confirmation(struct nft_fence *fence, uint64_t now_ns, uint64_t n_slices)
+{
+    if (now_ns < fence->next_check_ns && n_slices <= nft_count_keys_per_command(NFT_SET_SLICES)) {
+        return CONFIRMATION_NONE;
+    }
+    fence->next_check_ns = now_ns + RENEWAL_CHECK_INTERVAL_NS;
+    return CONFIRMATION_CHECKED;
+}
+
+/* Adds the slices that the tables lack, and restarts the timer. */
+static int extend_lease(struct nft_fence *fence, uint64_t wall_ns, uint64_t remaining_ns, bool waits)
+{
+    int size = nft_choose_slice_size(remaining_ns);
+    struct slice_record *record = &fence->slices[size];
+    const struct nft_slices wanted = nft_cover_with_slices(size, wall_ns, remaining_ns);
+    struct key_writer writer = begin_keys(fence, NFT_OPERATION_ADD, NFT_SET_SLICES + size);
+
+    writer.timer_end_ns = fence->lease_end_ns;
+    fence->is_timer_started = true;
+    record->sent.end = wanted.end;
+    /* At least the last slice is sent, because its command restarts the timer. */
+    uint64_t first = MAX(wanted.first, MIN(record->confirmed_end, wanted.end - 1));
+    if (!waits) {
+        writer.confirmation =
+            choose_confirmation(fence, fence->lease_end_ns - remaining_ns, wanted.end - first);
+    }
+    int err = write_slices(&writer, size, first, wanted.end);
+    if (err == 0) {
+        record->confirmed_end = wanted.end;
+    }
+    return waits ? err : 0;
+}
+
+static int write_lease(struct nft_fence *fence, bool waits)
+{
+    /* The wall clock is read first. A delay before the second reading then makes the lease shorter. */
+    uint64_t wall_ns = clock_ns(CLOCK_REALTIME);
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
+    uint64_t remaining_ns = fence->lease_end_ns > now_ns ? fence->lease_end_ns - now_ns : 0;
+    bool is_open = nft_choose_timeout(remaining_ns) != 0;
+
+    if (!is_open && fence->is_timer_started) {
+        int err = write_flag(fence, NFT_OPERATION_DELETE, NFT_SET_TIMER);
+        if (err < 0) {
+            return err;
+        }
+        fence->is_timer_started = false;
+    }
+    for (int size = 0; size < NFT_SLICE_SIZES_N; size++) {
+        int err = delete_late_slices(fence, size, wall_ns, remaining_ns);
+        if (err < 0) {
+            return err;
+        }
+    }
+    if (!is_open) {
+        return 0;
+    }
+    return extend_lease(fence, wall_ns, remaining_ns, waits);
+}
+
+int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns)
+{
+    uint64_t previous_end_ns = fence->lease_end_ns;
+
+    fence->lease_end_ns = fence->is_sealed ? 0 : end_ns;
+    if (!fence->is_active) {
+        return 0;
+    }
+    return describe_command_error(write_lease(fence, fence->lease_end_ns < previous_end_ns));
+}
+
+int nft_fence_refresh(struct nft_fence *fence)
+{
+    const struct nft_command nothing = {.operation = NFT_OPERATION_NONE};
+    int err = nft_fence_set_lease(fence, fence->lease_end_ns);
+
+    if (err < 0) {
+        return err;
+    }
+    return describe_command_error(nft_channel_execute(fence->channel, &nothing, 0));
+}
+
+int nft_fence_seal(struct nft_fence *fence)
+{
+    fence->is_sealed = true;
+    return nft_fence_set_lease(fence, 0);
+}
+
+/* ------------------------------------------------------------------ the VIPs */
+
+/* The sets in the order in which a VIP enters them. The last one of a VIP makes the rules apply to it. */
+static const enum nft_set VIP_SETS[] = {NFT_SET_VMAC4,           NFT_SET_HERE4, NFT_SET_HERE6,
+                                        NFT_SET_HERE_LINK_LOCAL, NFT_SET_VIPS4, NFT_SET_VIPS6,
+                                        NFT_SET_VIPS_LINK_LOCAL};
+
+/* Returns the sets that contain a VIP, as a bit for each enum nft_set. NULL is in no set. */
+static uint64_t find_sets_of_vip(const struct fenced_vip *vip)
+{
+    enum nft_set vips = NFT_SET_VIPS6;
+    enum nft_set here = NFT_SET_HERE6;
+
+    if (vip == NULL) {
+        return 0;
+    }
+    if (vip->addr.family == 4) {
+        vips = NFT_SET_VIPS4;
+        here = NFT_SET_HERE4;
+    } else if (addr_zone(&vip->addr) != 0) {
+        vips = NFT_SET_VIPS_LINK_LOCAL;
+        here = NFT_SET_HERE_LINK_LOCAL;
+    }
+    uint64_t sets = 1U << vips;
+    if (vip->here != FENCE_HERE_NOT) {
+        sets |= 1U << here;
+    }
+    if (vip->here == FENCE_HERE_VMAC && vip->addr.family == 4) {
+        sets |= 1U << NFT_SET_VMAC4;
+    }
+    return sets;
+}
+
+static int compare_vips(const void *a, const void *b)
+{
+    const struct fenced_vip *first = a;
+    const struct fenced_vip *second = b;
+
+    if (first->addr.family != second->addr.family) {
+        return first->addr.family - second->addr.family;
+    }
+    return memcmp(first->addr.bytes, second->addr.bytes, addr_size(&first->addr));
+}
+
+static struct fenced_vip *find_vip(struct fenced_vip *sorted, size_t n, const struct addr *addr)
+{
+    const struct fenced_vip key = {.addr = *addr};
+
+    if (n == 0) {
+        return NULL;
+    }
+    return bsearch(&key, sorted, n, sizeof *sorted, compare_vips);
+}
+
+/* A change of one VIP. `added` and `deleted` have a bit for each set that it enters or leaves. */
+struct vip_change
+{
+    struct addr addr;
+    uint64_t added;
+    uint64_t deleted;
+};
+
+/* `before` is NULL for a new VIP, and `after` for one that is removed. */
+static struct vip_change describe_change(const struct addr *addr, const struct fenced_vip *before,
+                                         const struct fenced_vip *after)
+{
+    uint64_t old_sets = find_sets_of_vip(before);
+    uint64_t new_sets = find_sets_of_vip(after);
+
+    return (struct vip_change){.addr = *addr, .added = new_sets & ~old_sets, .deleted = old_sets & ~new_sets};
+}
+
+static int write_changes_of_set(const struct nft_fence *fence, enum nft_operation operation, enum nft_set set,
+                                const struct vip_change *changes, size_t n)
+{
+    struct key_writer writer = begin_keys(fence, operation, set);
+
+    FOR_FIRST(change, changes, n) {
+        uint64_t sets = operation == NFT_OPERATION_ADD ? change->added : change->deleted;
+        if (!has_bit(sets, (int)set)) {
+            continue;
+        }
+        const struct addr bare = addr_without_zone(&change->addr);
+        const uint32_t ifindex = addr_zone(&change->addr);
+        uint8_t key[NFT_KEY_BYTES_MAX];
+        memcpy(key, bare.bytes, sizeof bare.bytes);
+        memcpy(key + sizeof bare.bytes, &ifindex, sizeof ifindex);
+        write_key(&writer, key);
+    }
+    return finish_keys(&writer);
+}
+
+static int write_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
+{
+    if (!fence->is_active) {
+        return 0;
+    }
+    FOR_ALL(set, VIP_SETS) {
+        int err = write_changes_of_set(fence, NFT_OPERATION_DELETE, *set, changes, n);
+        if (err < 0) {
+            return describe_command_error(err);
+        }
+        err = write_changes_of_set(fence, NFT_OPERATION_ADD, *set, changes, n);
+        if (err < 0) {
+            return describe_command_error(err);
+        }
+    }
+    return 0;
+}
+
+int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, size_t n)
+{
+    if (n > FENCE_VIPS_MAX) {
+        return fence_set_error(-ENOSPC, "the nftables fence has space for only %d VIPs", FENCE_VIPS_MAX);
+    }
+    AUTO_FREE struct fenced_vip *wanted = HEAP_NEW(struct fenced_vip, n);
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, n + fence->n_vips);
+    size_t n_changes = 0;
+
+    if (wanted == NULL || changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        wanted[i] = (struct fenced_vip){.addr = vips[i], .here = FENCE_HERE_NOT};
+        const struct fenced_vip *known = find_vip(fence->vips, fence->n_vips, &vips[i]);
+        if (known != NULL) {
+            wanted[i].here = known->here;
+            continue;
+        }
+        changes[n_changes] = describe_change(&vips[i], NULL, &wanted[i]);
+        n_changes++;
+    }
+    qsort(wanted, n, sizeof *wanted, compare_vips);
+    FOR_FIRST(known, fence->vips, fence->n_vips) {
+        if (find_vip(wanted, n, &known->addr) == NULL) {
+            changes[n_changes] = describe_change(&known->addr, known, NULL);
+            n_changes++;
+        }
+    }
+    /* An address may be given twice, but has only one entry. */
+    fence->n_vips = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (i == 0 || compare_vips(&wanted[fence->n_vips - 1], &wanted[i]) != 0) {
+            wanted[fence->n_vips] = wanted[i];
+            fence->n_vips++;
+        }
+    }
+    free(fence->vips);
+    fence->vips = wanted;
+    wanted = NULL;
+    return write_changes(fence, changes, n_changes);
+}
+
+int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n, enum fence_here here)
+{
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, n);
+
+    if (changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct fenced_vip *vip = find_vip(fence->vips, fence->n_vips, &vips[i]);
+        if (vip == NULL) {
+            continue;
+        }
+        const struct fenced_vip before = *vip;
+        vip->here = (uint8_t)here;
+        changes[i] = describe_change(&vips[i], &before, vip);
+    }
+    return write_changes(fence, changes, n);
+}
+
+int nft_fence_activate(struct nft_fence *fence)
+{
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, fence->n_vips);
+
+    if (changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < fence->n_vips; i++) {
+        changes[i] = describe_change(&fence->vips[i].addr, NULL, &fence->vips[i]);
+    }
+    FOR_ALL(record, fence->slices) {
+        record->confirmed_end = 0;
+    }
+    fence->is_active = true;
+    nft_channel_trust_spare(fence->channel);
+
+    /* The lease comes first, so that no packet of a VIP is dropped. */
+    int err = write_lease(fence, true);
+    if (err < 0) {
+        return describe_command_error(err);
+    }
+    err = write_changes(fence, changes, fence->n_vips);
+    if (err < 0) {
+        return err;
+    }
+    return describe_command_error(write_flag(fence, NFT_OPERATION_ADD, NFT_SET_READY));
+}
+
+/* ------------------------------------------------------------------ the tables */
+
+static int create_tables(const struct nft_fence *fence, enum nft_copy copy, uint32_t flags)
+{
+    FOR_ALL(family, FAMILIES) {
+        int err = nft_create_table(fence->owner, *family, fence->run, copy, flags);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+static int delete_tables(const struct nft_fence *fence, enum nft_copy copy)
+{
+    FOR_ALL(family, FAMILIES) {
+        const struct nft_table table = nft_name_table(*family, fence->run, copy);
+        int err = nft_tables_delete(fence->owner, &table);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return 0;
+}
+
+/* A table with an owner survives `nft flush ruleset`, but ends with its socket unless it is persistent. A
+ * table without an owner does the opposite, so a kernel without persistent tables gets both. */
+static int create_all_tables(struct nft_fence *fence, bool uses_spare)
+{
+    if (!uses_spare) {
+        int err = create_tables(fence, NFT_COPY_MAIN, NFT_TABLE_F_OWNER | NFT_TABLE_PERSIST);
+        if (err != -EINVAL && err != -EOPNOTSUPP) {
+            return err;
+        }
+    }
+    fence->has_spare = true;
+    int err = create_tables(fence, NFT_COPY_MAIN, NFT_TABLE_F_OWNER);
+    if (err < 0) {
+        return err;
+    }
+    return create_tables(fence, NFT_COPY_SPARE, 0);
+}
+
+bool nft_fence_is_spare_stale(const struct nft_fence *fence)
+{
+    return fence->is_active && nft_channel_is_spare_stale(fence->channel);
+}
+
+int nft_fence_recreate_spare(const struct nft_fence *fence)
+{
+    int err = delete_tables(fence, NFT_COPY_SPARE);
+
+    if (err == 0) {
+        err = create_tables(fence, NFT_COPY_SPARE, 0);
+    }
+    return fence_set_error_if_failed(err, "cannot restore the spare tables of the nftables fence");
+}
+
+bool nft_fence_has_earlier(const struct nft_fence *fence)
+{
+    return nft_tables_has_earlier_fence(fence->owner, fence->run);
+}
+
+int nft_fence_delete_earlier(const struct nft_fence *fence)
+{
+    return fence_set_error_if_failed(nft_tables_delete_earlier(fence->owner, fence->run),
+                                     "cannot delete the nftables fence of an earlier run");
+}
+
+int nft_fence_get_owner_fd(const struct nft_fence *fence)
+{
+    return nl_socket_get_fd(fence->owner);
+}
+
+/* ------------------------------------------------------------------ open and close */
+
+/* Sets a lease, and tests that `n_expected` gates of each copy are open. Returns 0, -EPROTO if they are not,
+ * or another negative errno. */
+static int test_gates(struct nft_fence *fence, uint64_t end_ns, int n_expected)
+{
+    enum nft_copy last_copy = fence->has_spare ? NFT_COPY_SPARE : NFT_COPY_MAIN;
+
+    fence->lease_end_ns = end_ns;
+    int err = write_lease(fence, true);
+    if (err < 0) {
+        return err;
+    }
+    for (enum nft_copy copy = NFT_COPY_MAIN; copy <= last_copy; copy++) {
+        int n_open = nft_channel_count_open_gates(fence->channel, copy);
+        if (n_open < 0) {
+            return n_open;
+        }
+        if (n_open != n_expected) {
+            return -EPROTO;
+        }
+    }
+    return 0;
+}
+
+static int run_self_test(struct nft_fence *fence)
+{
+    int err = -EPROTO;
+
+    for (int i = 0; i < SELF_TEST_TRIES && err == -EPROTO; i++) {
+        err = test_gates(fence, clock_ns(CLOCK_BOOTTIME) + SELF_TEST_LEASE_NS, LENGTH(FAMILIES));
+    }
+    if (err == -EPROTO) {
+        return fence_set_error(err, "the nftables fence fails its self-test: it drops packets during a lease "
+                                    "(does this process see another wall clock than the kernel?)");
+    }
+    if (err == 0) {
+        err = test_gates(fence, 0, 0);
+    }
+    if (err == -EPROTO) {
+        return fence_set_error(err,
+                               "the nftables fence fails its self-test: it passes packets without a lease");
+    }
+    return describe_command_error(err);
+}
+
+static int describe_creation_error(int err)
+{
+    if (err == -EPERM || err == -EACCES) {
+        return fence_set_error(err, "cannot create the nftables fence: it needs CAP_NET_ADMIN for this "
+                                    "network namespace, and a security module may forbid it");
+    }
+    if (err == -ENOMEM) {
+        return fence_set_error(err, "cannot create the nftables fence: out of memory");
+    }
+    return fence_set_error(err,
+                           "cannot create the nftables fence: it needs Linux 5.13 with NF_TABLES_INET, "
+                           "NF_TABLES_ARP and NFT_FIB_INET (%s)",
+                           strerror(-err));
+}
+
+static int create_and_test(struct nft_fence *fence, const struct nft_fence_options *options)
+{
+    while (fence->run == NFT_NO_RUN) {
+        if (getrandom(&fence->run, sizeof fence->run, 0) < 0 && errno != EINTR) {
+            return fence_set_error_if_failed(-errno, "cannot name the nftables fence");
+        }
+    }
+    int err = nft_open_socket(options->inherited_fd, &fence->owner);
+    if (err < 0) {
+        return describe_creation_error(err);
+    }
+    /* This limits what a crash loop leaves. After an error, nft_fence_delete_earlier() tries again. */
+    (void)!nft_tables_delete_unfilled(fence->owner);
+    err = create_all_tables(fence, options->uses_spare);
+    if (err < 0) {
+        return describe_creation_error(err);
+    }
+    err = nft_channel_open(fence->run, fence->has_spare, &fence->channel);
+    if (err < 0) {
+        return describe_command_error(err);
+    }
+    return run_self_test(fence);
+}
+
+int nft_fence_open(const struct nft_fence_options *options, struct nft_fence **ret)
+{
+    struct nft_fence *fence = calloc(1, sizeof *fence);
+
+    if (fence == NULL) {
+        return describe_creation_error(-ENOMEM);
+    }
+    int err = create_and_test(fence, options);
+    if (err < 0) {
+        (void)nft_fence_close(fence, false); /* Without `deletes_tables`, closing cannot fail. */
+        return err == -ENOMEM || err == -EMFILE || err == -ENFILE ? err : -EOPNOTSUPP;
+    }
+    *ret = fence;
+    return 0;
+}
+
+int nft_fence_close(struct nft_fence *fence, bool deletes_tables)
+{
+    int err = 0;
+
+    if (fence == NULL) {
+        return 0;
+    }
+    if (deletes_tables) {
+        err = fence_set_error_if_failed(nft_tables_delete_earlier(fence->owner, NFT_NO_RUN),
+                                        "cannot delete the nftables fence");
+    } else if (fence->owner != NULL && !fence->is_active) {
+        /* Empty tables do no harm, and the next run deletes those that stay. */
+        (void)delete_tables(fence, NFT_COPY_MAIN);
+        (void)delete_tables(fence, NFT_COPY_SPARE);
+    }
+    nft_channel_close(fence->channel);
+    nlsock_close(&fence->owner);
+    free(fence->vips);
+    free(fence);
+    return err;
+}

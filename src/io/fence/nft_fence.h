@@ -1,0 +1,79 @@
+#ifndef VIPD_IO_FENCE_NFT_FENCE_H
+#define VIPD_IO_FENCE_NFT_FENCE_H
+
+/*
+ * The packet fence for hosts that refuse eBPF: tables of nftables that let nothing of a VIP pass once the
+ * lease has ended (docs/safety.md, rule N5; docs/design/nftables.md). It covers all interfaces.
+ *
+ * A start has this order, so that there is no moment without a fence after a crash of an earlier run:
+ *
+ *     nft_fence_open             creates empty tables; those of the earlier run stay in force
+ *     nft_fence_replace_vips     and the other setters only record what they are given
+ *     nft_fence_activate         fills the tables; from now on the setters change them at once
+ *     nft_fence_delete_earlier
+ *
+ * The caller must have the namespace's lock (fence_lock()). A function returns 0, or a negative errno that
+ * fence_error() describes. Times are those of CLOCK_BOOTTIME. The functions marked "slow" may wait for
+ * another program that changes the ruleset. One thread at a time may call the slow functions and
+ * nft_fence_has_earlier(), and one thread at a time all others.
+ */
+
+#include "base/addr.h"
+#include "io/fence/map.h"
+
+struct nft_fence;
+
+struct nft_fence_options
+{
+    int inherited_fd; /* the result of nft_fence_get_owner_fd() in an earlier process, or -1 */
+    bool uses_spare;  /* The fence uses spare tables, as before Linux 6.9, even if the kernel needs none. */
+};
+
+/* Creates the tables, and tests that their gates open and close. The error is -EOPNOTSUPP if the host lacks
+ * something. Slow. */
+NODISCARD int nft_fence_open(const struct nft_fence_options *options, struct nft_fence **ret);
+
+/* Frees the fence, which may be NULL. With `deletes_tables`, it deletes the tables of all runs. Otherwise
+ * they stay in force with the last lease. Slow. */
+int nft_fence_close(struct nft_fence *fence, bool deletes_tables);
+
+/* Returns the socket that owns the tables. While any process has it open, `nft flush ruleset` spares them.
+ * The fence still owns the descriptor. */
+int nft_fence_get_owner_fd(const struct nft_fence *fence);
+
+/* Returns whether the fence of an earlier run is in force. */
+NODISCARD bool nft_fence_has_earlier(const struct nft_fence *fence);
+
+/* Writes the lease and the VIPs into the tables. It may be called again, to fill new spare tables. */
+NODISCARD int nft_fence_activate(struct nft_fence *fence);
+
+/* Deletes the tables of earlier runs. Slow. */
+NODISCARD int nft_fence_delete_earlier(const struct nft_fence *fence);
+
+/* Sets all VIPs of the cluster, at most FENCE_VIPS_MAX. The zone of a link-local address is the index of its
+ * interface. A new VIP is FENCE_HERE_NOT. */
+NODISCARD int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, size_t n);
+
+/* Sets whether this host may answer for some of the VIPs. */
+NODISCARD int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n,
+                                 enum fence_here here);
+
+/* Sets the end of the lease; 0 closes the gate. The function confirms that a shorter lease is in force. It
+ * does not wait for a longer one, because the loss of that can only close the gate early. */
+NODISCARD int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns);
+
+/* Writes the lease again, and confirms that the tables execute commands. Call it every second: the tables
+ * hold at most four minutes of a lease. */
+NODISCARD int nft_fence_refresh(struct nft_fence *fence);
+
+/* Closes the gate for good. Later leases are ignored. */
+NODISCARD int nft_fence_seal(struct nft_fence *fence);
+
+/* Returns whether a spare table has been deleted, or has missed a command. The caller then calls
+ * nft_fence_recreate_spare() and nft_fence_activate(). */
+bool nft_fence_is_spare_stale(const struct nft_fence *fence);
+
+/* Replaces the spare tables by empty ones. Slow. */
+NODISCARD int nft_fence_recreate_spare(const struct nft_fence *fence);
+
+#endif
