@@ -453,7 +453,7 @@ static int load_ebpf_programs_with_dropped_privileges(const char **ret_missing)
     if (bed_new_namespace() < 0) {
         return -1;
     }
-    int err = privilege_drop(true, (gid_t)-1, ret_missing);
+    int err = privilege_drop(PRIVILEGE_NETWORK | PRIVILEGE_BPF, 0, (gid_t)-1, ret_missing);
     if (err) {
         return err;
     }

@@ -7,28 +7,31 @@
 
 #include <cap-ng.h>
 
+#include "base/file.h"
+
 struct need
 {
     unsigned capability;
     const char *name;
+    unsigned privilege;
 };
 
 static const struct need NEEDS[] = {
-    {CAP_NET_ADMIN, "CAP_NET_ADMIN"},
-    {CAP_NET_RAW, "CAP_NET_RAW"},
-    {CAP_BPF, "CAP_BPF"}, /* the last: left out without the fence */
+    {CAP_NET_ADMIN, "CAP_NET_ADMIN", PRIVILEGE_NETWORK},
+    {CAP_NET_RAW, "CAP_NET_RAW", PRIVILEGE_NETWORK},
+    {CAP_BPF, "CAP_BPF", PRIVILEGE_BPF},
 };
 
 /* Children get nothing: those of root what the bounding set leaves, which is emptied, those of another user what is
  * ambient. */
-static int apply(int n)
+static int apply(uint64_t capabilities)
 {
     /* only who has CAP_SETPCAP can shrink the bounding set; without it no_new_privs does the same for the children */
     bool setpcap = capng_have_capability(CAPNG_EFFECTIVE, CAP_SETPCAP);
 
     capng_clear(CAPNG_SELECT_BOTH);
-    FOR_FIRST(need, NEEDS, n) {
-        if (capng_updatev(CAPNG_ADD, CAPNG_PERMITTED | CAPNG_EFFECTIVE, need->capability, -1)) {
+    FOR_BITS(capability, capabilities) {
+        if (capng_update(CAPNG_ADD, CAPNG_PERMITTED | CAPNG_EFFECTIVE, (unsigned)capability)) {
             return -EINVAL;
         }
     }
@@ -51,24 +54,37 @@ static int no_dumps(void)
     return 0;
 }
 
-int privilege_drop(bool bpf, gid_t group, const char **ret_missing)
+/* A user namespace that an ordinary user has made does not let its root change the groups. */
+static bool may_set_groups(void)
 {
-    int n = bpf ? (int)LENGTH(NEEDS) : (int)LENGTH(NEEDS) - 1;
+    char policy[sizeof "deny"] = "";
+
+    (void)!file_read("/proc/self/setgroups", policy, strlen("deny")); /* Without user namespaces the file is missing. */
+    return capng_have_capability(CAPNG_EFFECTIVE, CAP_SETGID) && !streq(policy, "deny");
+}
+
+int privilege_drop(unsigned required, unsigned useful, gid_t group, const char **ret_missing)
+{
+    uint64_t kept = 0;
 
     if (capng_get_caps_process()) {
         return -EIO;
     }
-    FOR_FIRST(need, NEEDS, n) {
-        if (!capng_have_capability(CAPNG_PERMITTED, need->capability)) {
+    FOR_ALL(need, NEEDS) {
+        bool is_permitted = capng_have_capability(CAPNG_PERMITTED, need->capability);
+        if (!is_permitted && (need->privilege & required) != 0) {
             *ret_missing = need->name;
             return PRIVILEGE_MISSING;
         }
+        if (is_permitted && (need->privilege & (required | useful)) != 0) {
+            kept |= UINT64_C(1) << need->capability;
+        }
     }
     size_t n_groups = group != (gid_t)-1 ? 1 : 0;
-    if (capng_have_capability(CAPNG_EFFECTIVE, CAP_SETGID) && setgroups(n_groups, &group) < 0) {
+    if (may_set_groups() && setgroups(n_groups, &group) < 0) {
         return -errno;
     }
-    int err = apply(n);
+    int err = apply(kept);
     if (err < 0) {
         return err;
     }
@@ -76,6 +92,21 @@ int privilege_drop(bool bpf, gid_t group, const char **ret_missing)
         return -errno;
     }
     return no_dumps();
+}
+
+bool privilege_has_network_capabilities(void)
+{
+    return capng_get_caps_process() == 0 && capng_have_capability(CAPNG_EFFECTIVE, CAP_NET_ADMIN) &&
+           capng_have_capability(CAPNG_EFFECTIVE, CAP_NET_RAW);
+}
+
+bool privilege_is_in_user_namespace(void)
+{
+    /* The first user namespace maps all ids to themselves. The kernel prints each number in ten columns. */
+    static const char IDENTITY[] = "         0          0 4294967295\n";
+    char map[sizeof IDENTITY] = "";
+
+    return file_read("/proc/self/uid_map", map, strlen(IDENTITY)) >= 0 && !streq(map, IDENTITY);
 }
 
 int privilege_leave(void)
