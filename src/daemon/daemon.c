@@ -144,7 +144,7 @@ static void on_hand_over(void *ud)
 static void on_restart(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
-    if (!fence_map_fence(d->modules.fence_map)) {
+    if (!fence_map_has_fence(d->modules.fence_map)) {
         on_signal(handle, number);
         return;
     }
@@ -226,7 +226,7 @@ static int open_member(struct daemon *d)
     if (err != 0) {
         return err;
     }
-    if (prober_open(modules->prober)) {
+    if (!fence_map_is_unfenced_witness(modules->fence_map) && prober_open(modules->prober)) {
         links_expect_prober(modules->links);
     }
     services_begin(modules->services);

@@ -15,6 +15,7 @@
 #include "daemon/context.h"
 #include "daemon/daemon.h"
 #include "daemon/fence/attachment.h"
+#include "daemon/fence/nftables.h"
 #include "daemon/services/services.h"
 #include "daemon/tools/clean.h"
 #include "daemon/tools/recover.h"
@@ -70,6 +71,21 @@ static bool others_can_write(const char *path)
     return known && ((is.st_mode & S_IWOTH) != 0 || ((is.st_mode & S_IWGRP) != 0 && is.st_gid != 0) || (is.st_uid != 0 && is.st_uid != geteuid()));
 }
 
+static unsigned find_useful_privileges(const struct config *config)
+{
+    bool may_use_ebpf = config->fence == CONFIG_FENCE_AUTO || config->fence == CONFIG_FENCE_KERNEL;
+
+    return may_use_ebpf ? PRIVILEGE_NETWORK | PRIVILEGE_BPF : PRIVILEGE_NETWORK;
+}
+
+static unsigned find_required_privileges(const struct config *config)
+{
+    if (config->witness) {
+        return 0;
+    }
+    return config->fence == CONFIG_FENCE_KERNEL ? PRIVILEGE_NETWORK | PRIVILEGE_BPF : PRIVILEGE_NETWORK;
+}
+
 /* Before the first thread, and before anything comes from outside. */
 static int confine(const struct config *config)
 {
@@ -81,7 +97,7 @@ static int confine(const struct config *config)
         log_write(LOG_MEMORY_UNLOCKED, "error=\"%s\"", strerror(-err));
     }
     priority_raise();
-    int rv = privilege_drop(config->fence == CONFIG_FENCE_KERNEL, group, &missing);
+    int rv = privilege_drop(find_required_privileges(config), find_useful_privileges(config), group, &missing);
     if (rv == PRIVILEGE_MISSING) {
         log_write(LOG_FATAL, "what=\"%s is missing\" advice=\"start vipd as root, or by its systemd unit\"", missing);
         return rv;
@@ -115,6 +131,7 @@ static int run(const char *path, struct config *config)
         log_write(LOG_CONFIG_OPEN, "file=%s", path);
     }
     attachment_inherit();
+    nftables_inherit();
     services_inherit();
     int rv = confine(config);
     if (rv) {

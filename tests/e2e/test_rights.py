@@ -122,9 +122,12 @@ def test_as_root_it_gives_up_the_rest_too(cluster):
 @pytest.mark.parametrize("missing", NEEDED.values())
 def test_a_missing_capability_is_named(cluster, missing):
     node = cluster["c"]
+    config = node.folder / "ebpf-only.yaml"
+    config.write_text(node.config_text(fence="kernel"))
+    config.chmod(0o644)
     done = node.exec(
         *daemon_as([name for name in NEEDED.values() if name != missing]),
-        cluster.folder / "vipd", "-c", node.config, check=False, timeout=20,
+        cluster.folder / "vipd", "-c", config, check=False, timeout=20,
     )  # fmt: skip
     assert done.returncode not in (0, -6, -11) and f"CAP_{missing.upper()}" in done.stderr, done
 

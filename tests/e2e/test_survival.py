@@ -28,8 +28,10 @@ with socket.create_server(("", 8080)) as server:
 """
 
 
-def start_with_rejected_program(node, name):
-    """Starts the daemon as on a kernel whose verifier rejects the eBPF programs with the given name."""
+def start_with_rejected_program(node, name, fence="kernel"):
+    """Starts the daemon as on a kernel whose verifier rejects the eBPF programs with the given name. With `fence: kernel`, the
+    node does not fall back to nftables."""
+    node.write_config(fence=fence)
     source = pathlib.Path(__file__).with_name("rejected_program.c")
     library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC", "-ldl"])
     node.start(before=("env", f"LD_PRELOAD={library}", f"REJECTED_PROGRAM={name}"))

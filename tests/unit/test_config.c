@@ -181,8 +181,8 @@ static const struct wrong WRONG[] = {
     {"witness: yes\n", 1, 10, "expected true or false, found 'yes'"},
     {"witness: \"true\"\n", 1, 10, "expected true or false, found 'true' in quotes"},
     {"witness: 1\n", 1, 10, "expected true or false, found '1'"},
-    {"fence: kernl\n", 1, 8, "'kernl' is not a fence: expected one of kernel, addresses; did you mean 'kernel'?"},
-    {"fence: none\n", 1, 8, "'none' is not a fence: expected one of kernel, addresses"},
+    {"fence: kernl\n", 1, 8, "'kernl' is not a fence: expected one of auto, kernel, nftables, addresses; did you mean 'kernel'?"},
+    {"fence: none\n", 1, 8, "'none' is not a fence: expected one of auto, kernel, nftables, addresses"},
     {"log: warning\n", 1, 6, "'warning' is not a log level: expected one of error, warn, note, info, debug, trace"},
 
     /* Timing */
@@ -279,7 +279,7 @@ static void what_is_left_out_has_its_default(void **state)
     assert_string_equal(config.control, "/run/vipd/control.sock");
     assert_false(config.witness);
     assert_memory_equal(&config.timing, timing_find_profile("default"), sizeof(config.timing));
-    assert_int_equal(config.fence, CONFIG_FENCE_KERNEL);
+    assert_int_equal(config.fence, CONFIG_FENCE_AUTO);
     assert_int_equal(config.log, LOG_NOTE);
 }
 

@@ -332,7 +332,12 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
 
 void attachment_begin(struct attachment *attachment)
 {
+    struct nftables *nftables = fence_map_nftables(attachment->map);
+
     attachment->has_begun = true;
+    if (nftables) {
+        nftables_begin(nftables, attachment->ops->coverage_changed, attachment->ud);
+    }
     if (fence_map_fence(attachment->map)) {
         prepare(attachment);
         attachment->round.begins = true;
@@ -347,6 +352,9 @@ bool attachment_is_interface_fenced(const struct attachment *attachment, const c
 {
     const struct place *place = find_before(attachment->links, attachment->n_links, netlink_index(attachment->context->netlink, dev));
 
+    if (fence_map_nftables(attachment->map)) {
+        return nftables_is_interface_fenced(fence_map_nftables(attachment->map), dev);
+    }
     if (!fence_map_fence(attachment->map)) {
         return !node_faults_include_packet_fence(&own_report_get(attachment->own_report)->faults);
     }
@@ -363,6 +371,9 @@ bool attachment_is_balancer_attached(const struct attachment *attachment)
 
 const char *attachment_last_error(const struct attachment *attachment)
 {
+    if (fence_map_nftables(attachment->map)) {
+        return nftables_last_error(fence_map_nftables(attachment->map));
+    }
     return attachment->last_error;
 }
 

@@ -6,7 +6,8 @@
  * them attached.
  *
  * The fence goes on every interface, not only on those that carry VIPs, because Linux answers for an address
- * on all of them. One pass over the interfaces is called a round. Without a fence this module does nothing.
+ * on all of them. One pass over the interfaces is called a round. The nftables fence needs no rounds, so
+ * its part is left to nftables.h. Without a fence this module does nothing.
  */
 
 #include "daemon/context.h"

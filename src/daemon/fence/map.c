@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #include "daemon/timer.h"
+#include "io/balance/balance.h"
+#include "io/process/privilege.h"
 
 #define KNOWN_MS 100 /* after VIPs came: thousands of them have taken enough of the loop's time by then */
 
@@ -19,8 +21,10 @@ struct fence_map
 {
     const struct context *context;
     struct own_report *own_report;
-    struct fence *fence; /* NULL if this node has no packet fence */
-    int fence_lock;      /* the descriptor of the namespace's lock, which a node without a fence takes itself */
+    struct fence *fence; /* NULL if this node has no eBPF fence */
+    struct nftables *nftables;
+    char ebpf_error[NODE_FAULT_TEXT_SIZE]; /* why the kernel has refused the eBPF fence, or "" */
+    int fence_lock;      /* the descriptor of the namespace's lock, which a node without the eBPF fence takes itself */
     bool fence_locked;
     struct timer known_timer;
     uint32_t n_vips6;
@@ -45,8 +49,11 @@ static int lacks_earlier(const char *dev, unsigned ifindex, void *ud)
     return rv != 0 && rv != -ENODEV && rv != -EOPNOTSUPP; /* gone, or of a kind on which no fence can stand */
 }
 
-bool fence_map_is_earlier_fence_on_all_links(void)
+bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map)
 {
+    if (fence_map_nftables(map)) {
+        return nft_fence_has_earlier(nftables_fence(map->nftables));
+    }
     return fence_each_link(lacks_earlier, NULL) == 0;
 }
 
@@ -56,6 +63,15 @@ static void check(struct fence_map *map, int result)
 {
     if (result) {
         context_fail(map->context, fence_error());
+    }
+}
+
+static void write_here(struct fence_map *map, const struct addr *addrs, size_t n, enum fence_here here)
+{
+    if (map->fence) {
+        check(map, fence_vips_here(map->fence, addrs, n, here));
+    } else if (fence_map_nftables(map)) {
+        check(map, nft_fence_set_here(nftables_fence(map->nftables), addrs, n, here));
     }
 }
 
@@ -127,8 +143,8 @@ void fence_map_update_senders(struct fence_map *map)
                 map->here[slot] = (int8_t)here;
             }
         }
-        if (n > 0 && map->fence) {
-            check(map, fence_vips_here(map->fence, map->told, n, (enum fence_here)here));
+        if (n > 0) {
+            write_here(map, map->told, n, (enum fence_here)here);
         }
     }
 }
@@ -200,9 +216,7 @@ void fence_map_address_gone(struct fence_map *map, const struct addr *addr)
     if (slot != SLOT_NONE && map->here[slot] > 0 && !context_owns_vip(map->context, &map->context->table->vips[slot])) {
         map->here[slot] = 0;
         const struct addr in_fence = fence_address(map, slot);
-        if (map->fence) {
-            check(map, fence_vips_here(map->fence, &in_fence, 1, FENCE_HERE_NOT));
-        }
+        write_here(map, &in_fence, 1, FENCE_HERE_NOT);
     }
 }
 
@@ -236,6 +250,8 @@ static void write_set(struct fence_map *map)
     }
     if (map->fence) {
         check(map, fence_vips_replace(map->fence, map->told, n));
+    } else if (fence_map_nftables(map)) {
+        check(map, nft_fence_replace_vips(nftables_fence(map->nftables), map->told, n));
     }
 }
 
@@ -305,6 +321,26 @@ bool fence_map_table_changed(struct fence_map *map)
     return added;
 }
 
+/* ---------------------------------------------------------------- the lease */
+
+void fence_map_set_lease(struct fence_map *map, time_ns end)
+{
+    if (map->fence) {
+        fence_set_lease(map->fence, end);
+    } else if (fence_map_nftables(map)) {
+        nftables_set_lease(map->nftables, end);
+    }
+}
+
+void fence_map_seal(struct fence_map *map)
+{
+    if (map->fence) {
+        fence_seal(map->fence);
+    } else if (fence_map_nftables(map) && nft_fence_seal(nftables_fence(map->nftables)) < 0) {
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error()); /* The gate still closes with the lease. */
+    }
+}
+
 /* ---------------------------------------------------------------- begin and end */
 
 struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report)
@@ -313,12 +349,14 @@ struct fence_map *fence_map_new(const struct context *context, struct own_report
 
     map->context = context;
     map->own_report = own_report;
+    map->nftables = nftables_new(context);
     timer_init(&map->known_timer, context, map);
     return map;
 }
 
 void fence_map_free(struct fence_map *map)
 {
+    nftables_free(map->nftables);
     free(map);
 }
 
@@ -327,67 +365,181 @@ struct fence *fence_map_fence(const struct fence_map *map)
     return map->fence;
 }
 
+struct nftables *fence_map_nftables(const struct fence_map *map)
+{
+    return nftables_fence(map->nftables) ? map->nftables : NULL;
+}
+
+bool fence_map_has_fence(const struct fence_map *map)
+{
+    return map->fence || fence_map_nftables(map);
+}
+
+const char *fence_map_explain_nftables(const struct fence_map *map)
+{
+    return map->ebpf_error[0] != '\0' ? map->ebpf_error : "the configuration says fence: nftables";
+}
+
+bool fence_map_is_unfenced_witness(const struct fence_map *map)
+{
+    return map->context->config->witness && node_faults_include_packet_fence(&own_report_get(map->own_report)->faults);
+}
+
 bool fence_map_is_locked(const struct fence_map *map)
 {
     return map->fence || map->fence_locked;
 }
 
-/* Takes the lock that keeps a second daemon out of the network namespace. Otherwise the fence has it. */
-static int lock_without_fence(struct fence_map *map)
+/* Returns whether an error means that this host cannot have a fence, so that another start would fail, too. */
+static bool is_refusal(int err)
 {
-    int err = fence_lock(&map->fence_lock);
+    return err == -EOPNOTSUPP || err == -EPERM;
+}
 
+/* Takes the lock that keeps a second daemon out of the network namespace. Otherwise the eBPF fence has it. */
+static int lock_without_ebpf(struct fence_map *map)
+{
+    if (map->fence_locked) {
+        return 0;
+    }
+    int err = fence_lock(&map->fence_lock);
     if (err < 0) {
-        log_write(LOG_FATAL, "what=\"%s\"", fence_error());
         return err;
     }
     map->fence_locked = true;
     return 0;
 }
 
-/* A member stays, because the others may need its vote: an update of the kernel can reach most nodes in one night. A host
- * that is about to become a member ends, so that the person who sets it up learns of the fault at once. */
-static bool stays_without_fence(bool is_member, int err)
+static int open_ebpf(struct fence_map *map)
 {
-    return is_member && (err == -EOPNOTSUPP || err == -EPERM);
+    int err = fence_open(&map->fence);
+
+    if (err < 0) {
+        TEXT_COPY(map->ebpf_error, fence_error());
+        return err;
+    }
+    return fence_vips_replace(map->fence, NULL, 0);
+}
+
+static int open_nftables(struct fence_map *map)
+{
+    int err = lock_without_ebpf(map);
+
+    if (err < 0) {
+        return err;
+    }
+    err = nftables_open(map->nftables);
+    if (err < 0) {
+        return err;
+    }
+    log_write(LOG_FENCE_NFTABLES, "why=\"%s\"", fence_map_explain_nftables(map));
+    return 0;
+}
+
+/* Opens the fence that the node's file asks for. Returns 0, or a negative errno that fence_error() describes. */
+static int open_configured_fence(struct fence_map *map)
+{
+    const struct config *config = map->context->config;
+    int err = 0;
+
+    switch (config->fence) {
+    case CONFIG_FENCE_AUTO:
+        err = open_ebpf(map);
+        if (is_refusal(err) && !config->witness) { /* A witness has no reason to change the host's firewall. */
+            err = open_nftables(map);
+        }
+        break;
+    case CONFIG_FENCE_KERNEL:
+        err = open_ebpf(map);
+        break;
+    case CONFIG_FENCE_NFTABLES:
+        err = open_nftables(map);
+        break;
+    case CONFIG_FENCE_ADDRESSES:
+        err = lock_without_ebpf(map);
+        if (err == 0) {
+            log_write(LOG_FENCE_WEAK, "node=%s", map->context->name);
+        }
+        break;
+    }
+    return err;
+}
+
+static const char *advise_on_error(const struct fence_map *map, int err)
+{
+    if (err == -EADDRINUSE) {
+        return "Stop it first: a host is one node of one cluster";
+    }
+    if (!is_refusal(err)) {
+        return "Start vipd again when the host has enough memory and file descriptors";
+    }
+    if (map->context->config->fence == CONFIG_FENCE_KERNEL) {
+        return "Remove 'fence: kernel' from the node's file, and vipd uses nftables where eBPF is refused";
+    }
+    return "'fence: addresses' in the node's file does without a fence, but then a stopped daemon can hold a VIP for seconds";
+}
+
+static int log_fatal_error(const struct fence_map *map, int err, const char *why)
+{
+    /* The advice is a part of `what`, because `vipctl init` and `vipctl join` show only that field. */
+    log_write(LOG_FATAL, "what=\"%s. %s\"", why, advise_on_error(map, err));
+    return is_refusal(err) ? -EOPNOTSUPP : err;
+}
+
+/* The fault makes the node report every interface as down, so that it never adds an address. */
+static int continue_without_fence(struct fence_map *map, const char *why)
+{
+    log_write(map->context->config->witness ? LOG_FENCE_WITNESS : LOG_FENCE_REFUSED, "why=\"%s\"", why);
+    own_report_set_fence_fault(map->own_report, why);
+
+    int err = lock_without_ebpf(map);
+    if (err < 0) {
+        return log_fatal_error(map, err, fence_error());
+    }
+    return 0;
 }
 
 int fence_map_open(struct fence_map *map, bool is_member)
 {
-    if (map->context->config->fence == CONFIG_FENCE_ADDRESSES) {
-        int err = lock_without_fence(map);
-        if (err == 0) {
-            log_write(LOG_FENCE_WEAK, "node=%s", map->context->name);
-        }
-        return err;
+    bool is_witness = map->context->config->witness;
+    char why[2 * NODE_FAULT_TEXT_SIZE];
+
+    if (is_witness && !privilege_has_network_capabilities()) {
+        return continue_without_fence(map, "vipd runs without CAP_NET_ADMIN or CAP_NET_RAW");
     }
-    int rv = fence_open(&map->fence);
-    if (stays_without_fence(is_member, rv)) {
-        log_write(LOG_FENCE_REFUSED, "why=\"%s\"", fence_error());
-        own_report_set_fence_fault(map->own_report, fence_error());
-        return lock_without_fence(map);
+    int err = open_configured_fence(map);
+    if (err == 0) {
+        return 0;
     }
-    if (rv == 0) {
-        rv = fence_vips_replace(map->fence, NULL, 0);
+    if (map->ebpf_error[0] != '\0' && map->fence_locked) { /* Both fences have failed. */
+        TEXT_PRINT(why, "%s; %s", map->ebpf_error, fence_error());
+    } else {
+        TEXT_COPY(why, fence_error());
     }
-    if (rv) {
-        log_write(LOG_FATAL, "what=\"the kernel fence: %s\" advice=\"%s\"", fence_error(),
-                  rv == -EADDRINUSE ? "stop it first: a host is one node of one cluster"
-                                    : "'fence: addresses' in the configuration does without it, and then a stopped daemon can "
-                                      "hold a VIP for seconds");
+    /* A member stays, because the others may need its vote: an update of the kernel can reach most nodes in one night. A host
+     * that is about to become a member ends, so that the person who sets it up learns of the fault at once. */
+    if (is_refusal(err) && (is_member || is_witness)) {
+        return continue_without_fence(map, why);
     }
-    return rv;
+    return log_fatal_error(map, err, why);
 }
 
 void fence_map_remove_earlier_fence(struct fence_map *map)
 {
-    if (map->fence_locked && fence_remove_left() < 0) { /* such a kernel may have no such hooks: then nothing was left */
+    if (!privilege_has_network_capabilities()) {
+        return;
+    }
+    if (!fence_map_nftables(map)) {
+        nftables_delete_leftovers();
+    }
+    if (!map->fence && (balance_detach_all() < 0 || fence_remove_left() < 0)) {
         log_write(LOG_NETLINK, "what=\"an earlier run's fence\" error=\"%s\"", fence_error());
     }
 }
 
 void fence_map_close(struct fence_map *map, bool has_addresses_left)
 {
+    nftables_close(map->nftables, has_addresses_left);
     if (map->fence_locked) {
         (void)close(map->fence_lock);
         map->fence_locked = false;

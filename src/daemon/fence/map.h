@@ -3,10 +3,12 @@
 
 /* Loads the packet fence, and keeps its map of addresses equal to the table's VIPs (docs/safety.md, rule N5).
  *
- * With `fence: addresses` in the node's file, or if the kernel refuses the program, there is no fence. The
- * module then only tracks the addresses. An error while the map is written ends the daemon. */
+ * The fence consists of eBPF programs or of nftables rules. With `fence: addresses` in the node's file, or if
+ * the kernel refuses both, there is no fence, and the module only tracks the addresses. An error while the
+ * map is written ends the daemon. */
 
 #include "daemon/context.h"
+#include "daemon/fence/nftables.h"
 #include "daemon/own_report.h"
 #include "io/fence/fence.h"
 
@@ -16,29 +18,50 @@ struct fence_map *fence_map_new(const struct context *context, struct own_report
 void fence_map_free(struct fence_map *map);
 
 /*
- * Loads the packet fence without attaching it, so the eBPF programs of an earlier process stay in force. If
- * the kernel refuses the fence and the node is already a cluster member (`is_member`), the node records the
- * fault and goes on without a fence.
+ * Loads the packet fence without attaching it, so the fence of an earlier process stays in force. If the
+ * kernel refuses the fence, and the node is a witness or already a cluster member (`is_member`), the node
+ * records the fault and goes on without a fence.
  *
- * Returns 0, or a negative errno that has been logged.
+ * Returns 0, or a negative errno that has been logged: -EOPNOTSUPP if the host refuses the fence.
  */
 NODISCARD int fence_map_open(struct fence_map *map, bool is_member);
 
 /* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. */
 void fence_map_close(struct fence_map *map, bool has_addresses_left);
 
-/* Returns the loaded fence, or NULL if this node has none. */
+/* Returns whether this node has a fence of either kind. */
+bool fence_map_has_fence(const struct fence_map *map);
+
+/* Returns the eBPF fence, which services need, or NULL if this node does not use it. */
 struct fence *fence_map_fence(const struct fence_map *map);
+
+/* Returns the nftables fence, or NULL if this node does not use it. */
+struct nftables *fence_map_nftables(const struct fence_map *map);
+
+/* Returns why a node with the nftables fence does not use eBPF. */
+const char *fence_map_explain_nftables(const struct fence_map *map);
+
+/* Returns whether this node is a witness without a fence. It then takes no part in the network of the VIPs,
+ * and needs no capability. */
+bool fence_map_is_unfenced_witness(const struct fence_map *map);
+
+/* Sets the time of CLOCK_BOOTTIME at which the fence closes; 0 closes it at once. */
+void fence_map_set_lease(struct fence_map *map, time_ns end);
+
+/* Closes the fence for good, for a node that ends. */
+void fence_map_seal(struct fence_map *map);
 
 /* Returns whether this process has the lock that keeps other daemons out of the network namespace. */
 bool fence_map_is_locked(const struct fence_map *map);
 
-/* Returns whether the fence of an earlier process is attached to every interface that can have one. */
-NODISCARD bool fence_map_is_earlier_fence_on_all_links(void);
+/* Returns whether an earlier process has left a fence of this process's kind on every interface that can have
+ * one. */
+NODISCARD bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map);
 
 /*
- * Removes the packet fence of an earlier process if this process has no fence, because the old fence would
- * block this process's VIPs. The caller must first remove or adopt the earlier process's addresses.
+ * Removes the packet fence of an earlier process if this process has no fence of that kind, because the old
+ * fence would block this process's VIPs. The caller must first remove or adopt the earlier process's
+ * addresses.
  */
 void fence_map_remove_earlier_fence(struct fence_map *map);
 

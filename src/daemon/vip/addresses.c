@@ -111,7 +111,7 @@ static int prepare_interface(struct addresses *addresses, int slot, struct netli
     if (!link || !context->table->vips[slot].settings.vmac) {
         return 0;
     }
-    if (!fence_map_fence(addresses->deps.map)) {
+    if (!fence_map_has_fence(addresses->deps.map)) {
         return -EOPNOTSUPP; /* Without the packet fence the host would also answer with its own MAC address.
                              */
     }
@@ -153,7 +153,7 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
         make_address_request(addresses, slot, core_link_for(context->core, slot), mac);
 
     /* Some VIPs get no ARP or ND announcements, because BGP or a cloud provider directs their traffic. */
-    if (item.dev[0] == '\0' || !vip_is_announced(vip)) {
+    if (!addresses->announce || item.dev[0] == '\0' || !vip_is_announced(vip)) {
         return;
     }
     const struct announce_burst burst = {.count = settings->announce_count,
@@ -168,18 +168,25 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
 
 void addresses_defend(struct addresses *addresses, uint16_t slot)
 {
-    announce_once(addresses->announce, slot);
+    if (addresses->announce) {
+        announce_once(addresses->announce, slot);
+    }
 }
 
 void addresses_stop_announcing(struct addresses *addresses, uint16_t slot)
 {
-    announce_stop(addresses->announce, slot);
+    if (addresses->announce) {
+        announce_stop(addresses->announce, slot);
+    }
 }
 
 void addresses_announce_link(struct addresses *addresses, const char *dev)
 {
     const struct context *context = addresses->context;
 
+    if (!addresses->announce) {
+        return;
+    }
     announce_again(addresses->announce, dev);
     FOR_USED_VIPS(slot, vip, context->table) {
         if (!vip->settings.vmac) {
@@ -197,6 +204,9 @@ void addresses_announce_new_mac(struct addresses *addresses, const char *dev)
     const struct netlink *netlink = addresses->context->netlink;
     const struct report *report = own_report_get(addresses->deps.own_report);
 
+    if (!addresses->announce) {
+        return;
+    }
     /* VIPs may refer to the interface by any of its names. */
     FOR_FIRST(link, report->links, report->n_links) {
         if (netlink_index(netlink, link->name) == netlink_index(netlink, dev)) {
@@ -209,6 +219,9 @@ void addresses_update_metrics(const struct addresses *addresses)
 {
     struct api_metrics *metrics = addresses->context->metrics;
 
+    if (!addresses->announce) {
+        return;
+    }
     metrics->announcements = announce_stats(addresses->announce).sent;
     metrics->announcements_failed = announce_stats(addresses->announce).failed;
 }
@@ -228,7 +241,7 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
 {
     const struct table *table = addresses->context->table;
 
-    if (!fence_map_fence(addresses->deps.map)) {
+    if (!fence_map_has_fence(addresses->deps.map)) {
         return table->timing.promise_ms / 1000 + LIFETIME_MARGIN_S;
     }
     uint64_t n_ipv6 = fence_map_count_ipv6(addresses->deps.map);
@@ -393,7 +406,7 @@ enum netlink_form addresses_correct(struct addresses *addresses, int slot)
         break;
     }
     /* The VIP may have moved to another interface, or its interface may have been renamed. */
-    if (announce_is_elsewhere(addresses->announce, (uint16_t)slot, item.dev)) {
+    if (addresses->announce && announce_is_elsewhere(addresses->announce, (uint16_t)slot, item.dev)) {
         addresses_announce(addresses, (uint16_t)slot);
     }
     return item.result == 0 ? form : NETLINK_FORM_CORRECT;

@@ -101,7 +101,7 @@ static int remove_all(struct adopt *adopt)
 /* An interface that appears now has no fence: the earlier run is gone, and this one does not know its VIPs yet. */
 void adopt_links_changed(struct adopt *adopt)
 {
-    if (adopt->earlier && !fence_map_is_earlier_fence_on_all_links()) {
+    if (adopt->earlier && !fence_map_is_earlier_fence_on_all_links(adopt->map)) {
         (void)remove_all(adopt);
     }
 }
@@ -123,7 +123,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
 {
     uint32_t n = 0;
 
-    if (fence_map_fence(adopt->map) && is_member) {
+    if (fence_map_has_fence(adopt->map) && is_member) {
         adopt->earlier = calloc(VIPS_MAX, sizeof *adopt->earlier);
     }
     FOR_ADDRESSES(at, netlink_mirror(adopt->context->netlink)) { /* on whatever interface: the host answers for it on all of them */
@@ -135,7 +135,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
         }
         n++;
     }
-    if (n == 0 || n > VIPS_MAX || !fence_map_is_earlier_fence_on_all_links()) {
+    if (n == 0 || n > VIPS_MAX || !fence_map_is_earlier_fence_on_all_links(adopt->map)) {
         return remove_all(adopt);
     }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table

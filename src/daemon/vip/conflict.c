@@ -137,7 +137,7 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
 {
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
     const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
-    if (link) {
+    if (link && detector->probe) {
         const struct addr from = asks_from(detector, vip, link->name);
         probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, PROBES_N, action->probe.interval_ms);
     } else {
@@ -157,7 +157,9 @@ void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
 
 void conflict_solicit(struct conflict_detector *detector, const char *dev, const struct addr *target, const struct addr *from)
 {
-    probe_once(detector->probe, dev, target, from);
+    if (detector->probe) {
+        probe_once(detector->probe, dev, target, from);
+    }
 }
 
 static bool probe_wanted(void *ud, uint16_t vip)
@@ -291,6 +293,9 @@ bool conflict_table_changed(struct conflict_detector *detector)
     size_t n = 0;
     bool has_macs = false;
 
+    if (!detector->watch) {
+        return false;
+    }
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         detector->watched[n++] = vip->address.addr;
         has_macs |= vip->settings.vmac != 0;
@@ -301,7 +306,9 @@ bool conflict_table_changed(struct conflict_detector *detector)
 
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names)
 {
-    (void)log_error(LOG_NETLINK, "watch", watch_set_links(detector->watch, names, n_names));
+    if (detector->watch) {
+        (void)log_error(LOG_NETLINK, "watch", watch_set_links(detector->watch, names, n_names));
+    }
 }
 
 struct conflict_detector *conflict_new(const struct context *context, const struct conflict_ops *ops, void *ud)

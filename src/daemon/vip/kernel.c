@@ -62,10 +62,7 @@ void kernel_set_lease(struct kernel *kernel, time_ns end)
     if (!context_is_stopping(kernel->context)) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
         requester_set_timeout(kernel->context->requester, (int)MAX(kernel->context->table->timing.interval_ms / PATIENCE, 1));
     }
-    struct fence *fence = fence_map_fence(kernel->deps.map);
-    if (fence) {
-        fence_set_lease(fence, end);
-    }
+    fence_map_set_lease(kernel->deps.map, end);
     kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
@@ -225,7 +222,7 @@ static void on_check(void *ud)
 {
     struct kernel *kernel = ud;
 
-    if (kernel->keeps_earlier_fence && !fence_map_is_earlier_fence_on_all_links()) {
+    if (kernel->keeps_earlier_fence && !fence_map_is_earlier_fence_on_all_links(kernel->deps.map)) {
         kernel_replace_earlier_fence(kernel);
     }
     fence_map_prune_strays(kernel->deps.map);
@@ -332,7 +329,7 @@ void kernel_caught_up(struct kernel *kernel)
 {
     /* This run's first lease takes a round trip. Until then its fence would drop the packets of the adopted addresses, which the earlier
      * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
-    if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_is_earlier_fence_on_all_links()) {
+    if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_is_earlier_fence_on_all_links(kernel->deps.map)) {
         kernel->keeps_earlier_fence = true;
         kernel->voters_index_at_catch_up = kernel->context->table->voters_index;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
@@ -415,6 +412,9 @@ int kernel_open(struct kernel *kernel, bool is_member)
         return err;
     }
     fence_map_remove_earlier_fence(kernel->deps.map);
+    if (fence_map_is_unfenced_witness(kernel->deps.map)) {
+        return 0;
+    }
     return log_error(LOG_FATAL, "packet sockets", open_packet_sockets(kernel));
 }
 
@@ -453,10 +453,7 @@ void kernel_release_all_vips(struct kernel *kernel)
     kernel->ops->holdings_changed(kernel->ud); /* nothing is sent on any more */
     /* Until the loop is done, the core may go on asking, with a lease that still runs: for what comes next nothing is added and
      * the gate stays shut, or an address would be there when the fence is taken away. */
-    struct fence *fence = fence_map_fence(kernel->deps.map);
-    if (fence) {
-        fence_seal(fence);
-    }
+    fence_map_seal(kernel->deps.map);
     netlink_seal(kernel->context->netlink);
     kernel->left_behind = netlink_flush_marked(kernel->context->netlink, NULL, NULL) < 0 || !remove_unmarked(kernel);
     if (kernel->left_behind) {

@@ -17,6 +17,7 @@
 
 #include "fence.skel.h"
 #include "io/process/clock.h"
+#include "io/process/privilege.h"
 
 /* An abstract socket lives in its network namespace and dies with its process: the name is a lock on the namespace's
  * hooks. Two daemons there would replace each other's programs, and each would believe itself fenced. */
@@ -41,6 +42,9 @@ static int explain_load(int r)
     (void)uname(&kernel);
     bool bpf = has_capability(CAP_BPF) || has_capability(CAP_SYS_ADMIN);
     bool net = has_capability(CAP_NET_ADMIN);
+    if (r == -EPERM && privilege_is_in_user_namespace()) {
+        return fence_set_error(r, "cannot load the kernel fence: eBPF is not permitted in a user namespace (an unprivileged container)");
+    }
     if ((r == -EPERM || r == -EACCES) && !(bpf && net)) {
         return fence_set_error(-EPERM, "cannot load the kernel fence: missing %s%s%s", bpf ? "" : "CAP_BPF",
                           bpf || net ? "" : " and ", net ? "" : "CAP_NET_ADMIN");

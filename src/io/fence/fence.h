@@ -67,6 +67,9 @@ NODISCARD int fence_check(const struct fence *fence, const char *dev);
  * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
 NODISCARD int fence_check_any(const char *dev);
 
+/* Tests whether a fence of either kind understands the interface's link type. Returns 0, -EOPNOTSUPP, -ENODEV or another negative errno. */
+NODISCARD int fence_check_link_type(const char *dev);
+
 /* Calls each() for every interface, also after a failure; returns the first result that was not 0. */
 int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud);
 

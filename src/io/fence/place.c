@@ -312,6 +312,12 @@ int fence_attach_lightly(struct fence *fence, const char *dev)
     return attach(fence, dev, true);
 }
 
+int fence_check_link_type(const char *dev)
+{
+    struct place place;
+    return find_place_and_kind(dev, &place);
+}
+
 int fence_check_any(const char *dev)
 {
     struct place place;

@@ -231,7 +231,8 @@ int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind)
     struct tcx_list list;
 
     int err = tcx_list_programs(ifindex, side, &list);
-    if (err == -EOPNOTSUPP) {
+    /* Where bpf() is refused, vipd cannot have attached a program either. */
+    if (err == -EOPNOTSUPP || err == -EPERM || err == -ENOSYS) {
         return 0;
     }
     if (err) {

@@ -1,0 +1,221 @@
+/* Runs the nftables fence in the daemon; see nftables.h. */
+
+#include "daemon/fence/nftables.h"
+
+#include <stdlib.h>
+
+#include "daemon/timer.h"
+#include "io/fence/fence.h"
+#include "io/fence/nft_tables.h"
+#include "io/process/manager.h"
+
+#define CHECK_INTERVAL_MS 1000
+#define ERROR_SIZE 192
+#define KEPT_SOCKET_NAME "nftables"
+
+/* The transactions of a repair, which may wait for another program that changes the ruleset. */
+struct repair_job
+{
+    struct job job;
+    const struct nft_fence *fence;
+    bool deletes_earlier;
+    bool recreates_spare;
+    int earlier_err;
+    int spare_err;
+    char error[ERROR_SIZE];
+};
+
+struct nftables
+{
+    const struct context *context;
+    struct nft_fence *fence;
+    bool has_begun;
+    bool is_active;
+    bool has_earlier_tables; /* Their closed gate would block this process's VIPs. */
+    void (*on_change)(void *ud);
+    void *ud;
+    struct timer check_timer;
+    struct repair_job repair;
+    char last_error[ERROR_SIZE];
+};
+
+static int inherited_fd = -1;
+
+void nftables_inherit(void)
+{
+    /* The descriptor stays open, because libsystemd finds no others any more when one is closed. */
+    inherited_fd = manager_kept(KEPT_SOCKET_NAME);
+}
+
+void nftables_delete_leftovers(void)
+{
+    if (nft_tables_delete_all(inherited_fd) < 0) {
+        log_write(LOG_NETLINK, "what=\"an earlier run's fence\" error=\"%s\"", fence_error());
+    }
+}
+
+static void set_last_error(struct nftables *nftables, const char *error)
+{
+    if (error[0] != '\0' && !streq(error, nftables->last_error)) {
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", error);
+    }
+    TEXT_COPY(nftables->last_error, error);
+}
+
+/* ---------------------------------------------------------------- Repairs */
+
+static void run_repair(void *data)
+{
+    struct repair_job *repair = data;
+
+    repair->earlier_err = 0;
+    repair->spare_err = 0;
+    if (repair->recreates_spare) {
+        repair->spare_err = nft_fence_recreate_spare(repair->fence);
+    }
+    if (repair->deletes_earlier) {
+        repair->earlier_err = nft_fence_delete_earlier(repair->fence);
+    }
+    bool has_failed = repair->earlier_err < 0 || repair->spare_err < 0;
+    TEXT_COPY(repair->error, has_failed ? fence_error() : "");
+}
+
+static void on_repaired(void *ud)
+{
+    struct nftables *nftables = ud;
+    const struct repair_job *repair = &nftables->repair;
+
+    set_last_error(nftables, repair->error);
+    if (repair->recreates_spare && repair->spare_err == 0 && nft_fence_activate(nftables->fence) < 0) {
+        context_fail(nftables->context, fence_error());
+        return;
+    }
+    if (repair->deletes_earlier && repair->earlier_err == 0) {
+        nftables->has_earlier_tables = false;
+        nftables->on_change(nftables->ud);
+    }
+}
+
+static void start_repair_if_needed(struct nftables *nftables)
+{
+    struct repair_job *repair = &nftables->repair;
+
+    if (job_is_pending(&repair->job) || context_is_stopping(nftables->context)) {
+        return;
+    }
+    repair->fence = nftables->fence;
+    repair->deletes_earlier = nftables->has_earlier_tables;
+    repair->recreates_spare = nft_fence_is_spare_stale(nftables->fence);
+    if (repair->deletes_earlier || repair->recreates_spare) {
+        worker_queue(nftables->context->workers[WORKER_FENCE], &repair->job);
+    }
+}
+
+static void on_check_timer(void *ud)
+{
+    struct nftables *nftables = ud;
+
+    if (nft_fence_refresh(nftables->fence) < 0) {
+        context_fail(nftables->context, fence_error());
+        return;
+    }
+    start_repair_if_needed(nftables);
+}
+
+/* ---------------------------------------------------------------- The running fence */
+
+void nftables_begin(struct nftables *nftables, void (*on_change)(void *ud), void *ud)
+{
+    nftables->has_begun = true;
+    nftables->on_change = on_change;
+    nftables->ud = ud;
+    if (nft_fence_activate(nftables->fence) < 0) {
+        context_fail(nftables->context, fence_error());
+        return;
+    }
+    nftables->is_active = true;
+    if (nft_fence_delete_earlier(nftables->fence) < 0) {
+        /* A child of the earlier process may still have the socket that owns them. */
+        nftables->has_earlier_tables = true;
+        set_last_error(nftables, fence_error());
+    }
+    timer_repeat(&nftables->check_timer, on_check_timer, CHECK_INTERVAL_MS, CHECK_INTERVAL_MS);
+}
+
+void nftables_set_lease(struct nftables *nftables, time_ns end)
+{
+    if (nft_fence_set_lease(nftables->fence, end) < 0) {
+        context_fail(nftables->context, fence_error());
+        return;
+    }
+    if (nftables->last_error[0] == '\0') { /* After a failed repair, only the timer tries again. */
+        start_repair_if_needed(nftables);
+    }
+}
+
+bool nftables_is_interface_fenced(const struct nftables *nftables, const char *dev)
+{
+    if (fence_check_link_type(dev) != 0) {
+        return false;
+    }
+    if (!nftables->has_begun) {
+        return nft_fence_has_earlier(nftables->fence);
+    }
+    return nftables->is_active && !nftables->has_earlier_tables;
+}
+
+const char *nftables_last_error(const struct nftables *nftables)
+{
+    return nftables->last_error;
+}
+
+struct nft_fence *nftables_fence(const struct nftables *nftables)
+{
+    return nftables->fence;
+}
+
+/* ---------------------------------------------------------------- Begin and end */
+
+struct nftables *nftables_new(const struct context *context)
+{
+    struct nftables *nftables = daemon_alloc(sizeof *nftables);
+
+    nftables->context = context;
+    nftables->repair.job =
+        (struct job){.work = run_repair, .data = &nftables->repair, .done = on_repaired, .ud = nftables};
+    timer_init(&nftables->check_timer, context, nftables);
+    return nftables;
+}
+
+void nftables_free(struct nftables *nftables)
+{
+    free(nftables);
+}
+
+int nftables_open(struct nftables *nftables)
+{
+    const struct nft_fence_options options = {.inherited_fd = inherited_fd};
+    int err = nft_fence_open(&options, &nftables->fence);
+
+    if (err < 0) {
+        return err;
+    }
+    /* While systemd has the socket, the tables survive `nft flush ruleset` even after this process's end. */
+    if (inherited_fd < 0) {
+        manager_keep(KEPT_SOCKET_NAME, nft_fence_get_owner_fd(nftables->fence));
+    }
+    return 0;
+}
+
+void nftables_close(struct nftables *nftables, bool keeps_tables)
+{
+    if (nftables->fence == NULL) {
+        return;
+    }
+    timer_stop(&nftables->check_timer);
+    worker_cancel(nftables->context->workers[WORKER_FENCE], &nftables->repair.job);
+    if (nft_fence_close(nftables->fence, !keeps_tables) < 0) {
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
+    }
+    nftables->fence = NULL;
+}
