@@ -2,13 +2,18 @@
 
 #include "daemon/tools/clean.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <uv.h>
 
+#include "base/heap.h"
 #include "io/balance/balance.h"
 #include "io/fence/fence.h"
+#include "io/fence/nft_tables.h"
+#include "io/fence/tcx.h"
 #include "io/net/gateway.h"
+#include "io/net/link_local.h"
 #include "io/net/netlink.h"
 
 static void removed(void *ud, const struct addr *addr, const char *dev)
@@ -24,9 +29,6 @@ static int clean_addresses(void)
     int rv = netlink_init(&netlink, &loop, &(struct netlink_config){0}, &(struct netlink_ops){0}, NULL); /* closed before the loop tells anything */
     if (!rv) {
         rv = netlink_flush_marked(netlink, removed, NULL);
-        (void)!gateway_flush_marked(ROUTE_MARK);
-        (void)!gateway_flush_marked(GATEWAY_MARK);
-        (void)!gateway_flush_marked(GATEWAY_MARK_BGP);
         netlink_close(netlink);
     }
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -34,35 +36,68 @@ static int clean_addresses(void)
     return MIN(rv, 0);
 }
 
+/* Returns whether all routes and rules of vipd are gone. */
+static bool clean_routes(void)
+{
+    static const uint8_t MARKS[] = {ROUTE_MARK, GATEWAY_MARK, GATEWAY_MARK_BGP};
+    int last_err = link_local_sync_source_routes(false);
+
+    FOR_ALL(mark, MARKS) {
+        int err = gateway_flush_marked(*mark);
+        if (err < 0) {
+            last_err = err;
+        }
+    }
+    if (last_err < 0) {
+        fprintf(stderr, "vipd: routes or rules are left: %s\n", strerror(-last_err));
+    }
+    return last_err >= 0;
+}
+
+/* Returns whether the programs of services and the fences of both kinds are gone. */
+static bool clean_fences(void)
+{
+    bool is_clean = true;
+
+    tcx_register_attached_programs(); /* Only a registered program can be detached from the tcx hook. */
+    if (balance_detach_all() != 0) {
+        fprintf(stderr, "vipd: the programs of services are left: %s\n", fence_error());
+        is_clean = false;
+    }
+    if (fence_remove_left() != 0) {
+        fprintf(stderr, "vipd: the fence is left: %s\n", fence_error());
+        is_clean = false;
+    }
+    if (nft_tables_delete_all(-1) != 0) {
+        fprintf(stderr, "vipd: %s; run vipd --clean as root, after systemctl stop vipd\n", fence_error());
+        is_clean = false;
+    }
+    return is_clean;
+}
+
 int clean_all(void)
 {
-    struct fence *fence = NULL;
-    int rv = fence_open(&fence); /* nobody else has it open: no daemon runs in this network namespace */
-    if (rv == -EADDRINUSE) {
+    AUTO_CLOSE int lock_fd = -1;
+    int err = fence_lock(&lock_fd);
+
+    if (err == -EADDRINUSE) {
         fprintf(stderr, "vipd: a daemon runs in this network namespace; stop it first\n");
         return 1;
     }
-    /* The addresses go first, while the fence is in force; without a fence (a kernel that has none) they go all the same. */
-    int addresses = clean_addresses();
-    if (addresses) {
-        fprintf(stderr, "vipd: addresses are left: %s\n", strerror(-addresses));
+    if (err < 0) {
+        fprintf(stderr, "vipd: %s\n", fence_error());
+        return 1;
     }
-    int closed = 0, services = 0, fences = 0;
-    if (rv == 0) {
-        closed = fence_close(fence, false);
+    /* The addresses go first, while the fence is in force. */
+    err = clean_addresses();
+    bool are_routes_gone = clean_routes();
+    if (err < 0) {
+        fprintf(stderr, "vipd: addresses are left, and so is their fence: %s\n", strerror(-err));
+        return 1;
     }
-    if (rv == 0 && addresses == 0) {
-        services = balance_detach_all();
-        fences = fence_remove_all();
+    if (!clean_fences() || !are_routes_gone) {
+        return 1;
     }
-    if (services) {
-        fprintf(stderr, "vipd: the programs of services are left: %s\n", fence_error());
-    }
-    if (closed || fences) {
-        fprintf(stderr, "vipd: the fence is left: %s\n", fence_error());
-    }
-    if (!addresses && !closed && !services && !fences) {
-        printf("nothing of vipd is left on the interfaces\n");
-    }
-    return addresses || closed || services || fences;
+    printf("nothing of vipd is left on the interfaces\n");
+    return 0;
 }
