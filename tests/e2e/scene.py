@@ -10,8 +10,8 @@ VIPS_N = 4
 class Scene:
     """A cluster in good order with some VIPs under the eyes of a witness."""
 
-    def __init__(self, profile, **kwargs):
-        self.profile, self.kwargs = profile, kwargs
+    def __init__(self, profile, fence=None, **kwargs):
+        self.profile, self.fence, self.kwargs = profile, fence, kwargs
         self.cluster = None
 
     def prepare(self):
@@ -27,7 +27,10 @@ class Scene:
                 return
             except AssertionError:
                 self.cluster.close()
-        self.cluster = Cluster(3, profile=self.profile, **self.kwargs).start().wait_formed()
+        self.cluster = Cluster(3, profile=self.profile, **self.kwargs)
+        for node in self.cluster:
+            node.extra["fence"] = self.fence
+        self.cluster.start().wait_formed()
         self.vips = [self.cluster.vip4(i) for i in range(VIPS_N - 1)] + [self.cluster.vip6(0)]
         for address in self.vips:
             self.cluster.add_vip(address)
