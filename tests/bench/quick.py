@@ -6,6 +6,7 @@ import alarms
 import commits
 import outage
 import planning
+import renewal
 import report
 import rest
 import rival
@@ -93,6 +94,12 @@ def check_plan():
     }
 
 
+def check_renewal():
+    """The target is a share of a core, so a busy machine, whose caches are cold, gets the usual allowance."""
+    rows = renewal.measure(SECONDS)
+    return rows, {"share of a core": all(row["percent"] < renewal.TARGET_PERCENT * SPARE for row in rows)}
+
+
 def check_services():
     """Arithmetic alone: what a client sees of services is tested in tests/e2e."""
     rows = services.spread()
@@ -101,7 +108,7 @@ def check_services():
 
 
 CHECKS = {"outage": check_outage, "scale": check_scale, "rest": check_rest, "changes": check_changes, "alarms": check_alarms,
-          "plan": check_plan, "services": check_services}  # fmt: skip
+          "plan": check_plan, "renewal": check_renewal, "services": check_services}  # fmt: skip
 
 
 def attempt(part):
