@@ -96,6 +96,7 @@ struct api_daemon
     int64_t started_ms;    /* Unix */
     const char *fence;     /* "kernel" or "addresses" */
     const char *fence_why; /* why it is not "kernel", or NULL */
+    const char *fence_error; /* why the last repair of the fence has failed, or "" */
     const char *services_why; /* why services do not work here, or not all; NULL: they do */
     bool names_interfaces; /* its file says which may carry VIPs */
     const struct endpoint *listen; /* where it listens */

@@ -76,7 +76,7 @@ const struct config_key CONFIG_KEYS[CONFIG_KEYS_N] = {
         "whether this node only votes and never holds a VIP", NULL},
     [TIMING] = {"timing", CONFIG_SCALAR | CONFIG_MAP, false, parse_own_timing, WHOLE,
         "fast, default, wan, auto or a map of durations", "the cluster's timing, at its founding", NULL},
-    [FENCE] = {"fence", CONFIG_SCALAR, false, config_parse_fence, FIELD(fence), "kernel or addresses",
+    [FENCE] = {"fence", CONFIG_SCALAR, false, config_parse_fence, FIELD(fence), "auto, kernel, nftables or addresses",
         "what ends the lease when the daemon cannot", NULL},
     [LOG] = {"log", CONFIG_SCALAR, false, config_parse_log, FIELD(log), "error, warn, note, info or trace",
         "the least important messages that are written", NULL},
@@ -160,7 +160,7 @@ static int judge(struct document *document, bool to_run, struct config *ret, cha
         .notify.relay = "smtp://localhost:25",
         .timing = *timing_find_profile("default"),
         .range = timing_range_default(),
-        .fence = CONFIG_FENCE_KERNEL,
+        .fence = CONFIG_FENCE_AUTO,
         .log = LOG_NOTE,
     };
     int rv = read_config(&reader, &config);

@@ -16,7 +16,9 @@
 
 enum config_fence
 {
+    CONFIG_FENCE_AUTO,      /* eBPF, or nftables where the host refuses eBPF */
     CONFIG_FENCE_KERNEL,    /* the eBPF program ends the lease; a host without it is refused at start */
+    CONFIG_FENCE_NFTABLES,  /* rules of nftables end the lease */
     CONFIG_FENCE_ADDRESSES, /* valid_lft and the daemon's own timer alone */
 };
 

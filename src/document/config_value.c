@@ -168,7 +168,9 @@ static int read_word(struct config_reader *reader, const struct document_node *v
 int config_parse_fence(struct config_reader *reader, const struct document_node *value, void *field)
 {
     static const char *const words[] = {
+        [CONFIG_FENCE_AUTO] = "auto",
         [CONFIG_FENCE_KERNEL] = "kernel",
+        [CONFIG_FENCE_NFTABLES] = "nftables",
         [CONFIG_FENCE_ADDRESSES] = "addresses",
     };
     int found = read_word(reader, value, "a fence", words, LENGTH(words));

@@ -286,7 +286,8 @@ static void report_faults(const struct apply *apply, int slot)
     if (node_faults_equal(&node->faults, reported)) {
         return;
     }
-    if (node_faults_include_packet_fence(reported) != node_faults_include_packet_fence(&node->faults)) {
+    bool needs_fence = !apply->command->report.witness;
+    if (needs_fence && node_faults_include_packet_fence(reported) != node_faults_include_packet_fence(&node->faults)) {
         enum history_kind kind = node_faults_include_packet_fence(reported) ? HISTORY_FENCE_REFUSED : HISTORY_FENCE_LOADED;
         apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
     }

@@ -76,6 +76,11 @@ def plan_table(rows):
     return ["case", "moves", "plan ms"], [[r[key] for key in ("case", "moves", "plan_ms")] for r in rows]
 
 
+def renewal_table(rows):
+    keys = ("tables", "median_us", "mean_us", "percent")
+    return ["tables", "median µs", "mean µs", "% of a core"], [[r[key] for key in keys] for r in rows]
+
+
 def services_table(rows):
     """Without the parts of a figure."""
     ways = dict.fromkeys(way for r in rows for way in r["values"])
@@ -85,7 +90,8 @@ def services_table(rows):
 
 TABLES = {"outage": outage_table, "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
-          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table}  # fmt: skip
+          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table,
+          "renewal": renewal_table}  # fmt: skip
 
 
 def as_text(part, result):

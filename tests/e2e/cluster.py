@@ -339,9 +339,12 @@ class Cluster:
 
     # -- building and removing --
 
+    def _add_namespaces(self):
+        ip_batch([f"netns add {name}" for name in self.netns])
+
     def _build(self):
         self.netns += [self.bridge, self.client, self.watcher] + [node.netns for node in self.nodes]
-        ip_batch([f"netns add {name}" for name in self.netns])
+        self._add_namespaces()
         with contextlib.suppress(FileNotFoundError):  # where br_netfilter is loaded, it takes all that passes through its hooks
             kernel.sysctl(self.bridge, **{f"bridge__bridge-nf-call-{what}": 0 for what in ("iptables", "ip6tables", "arptables")})
         for netns in self.netns:

@@ -22,7 +22,7 @@ static void test_ebpf_programs_load_with_daemon_capabilities(void **state)
     struct balance *balance = NULL;
     const char *missing = "";
     balance_inherit_maps(&earlier);
-    if (privilege_drop(true, (gid_t)-1, &missing) != 0) {
+    if (privilege_drop(PRIVILEGE_NETWORK | PRIVILEGE_BPF, 0, (gid_t)-1, &missing) != 0) {
         fail_msg("giving up privileges: %s", missing);
     }
     assert_done(fence_open(&fence));

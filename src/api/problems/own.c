@@ -212,9 +212,14 @@ static void diagnose_packet_fence(const struct api_call *call)
                 .ok = is_witness,
                 .effect = is_witness ? "a witness does not need it" : "the node votes, but holds no VIP",
                 .advice = is_witness ? NULL
-                                     : "boot a kernel that accepts the fence, or install a version of vipd "
-                                       "that this kernel accepts",
+                                     : "remove `fence: kernel` from the node's file, so that vipd may use "
+                                       "nftables; or boot a kernel that accepts the fence",
             });
+    } else if (streq(call->daemon->fence, "nftables") && call->daemon->fence_error[0] != '\0') {
+        api_add_problem(call, "fence", "vipd tries again every second; nft list tables shows its tables",
+                        "%s", call->daemon->fence_error);
+    } else if (streq(call->daemon->fence, "nftables")) {
+        api_add_ok_finding(call, "fence", "nftables enforces the end of the lease (%s)", why);
     } else if (streq(call->daemon->fence, "kernel") && why == NULL) {
         api_add_ok_finding(call, "fence", "the kernel enforces the end of the lease");
     } else {

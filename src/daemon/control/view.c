@@ -120,10 +120,13 @@ static const char *fence_kind(const struct view_source *r)
     if (fence_map_fence(r->deps.fence_map)) {
         return "kernel";
     }
+    if (fence_map_nftables(r->deps.fence_map)) {
+        return "nftables";
+    }
     return node_faults_include_packet_fence(&own_report_get(r->deps.own_report)->faults) ? "none" : "addresses";
 }
 
-/* Returns why the kernel does not enforce the end of the lease everywhere, or NULL if it does. */
+/* Returns why the eBPF fence does not enforce the end of the lease everywhere, or NULL if it does. */
 static const char *fence_why(const struct view_source *r)
 {
     const struct node_faults *faults = &own_report_get(r->deps.own_report)->faults;
@@ -131,6 +134,9 @@ static const char *fence_why(const struct view_source *r)
 
     if (node_faults_include_packet_fence(faults)) {
         return faults->fence;
+    }
+    if (fence_map_nftables(r->deps.fence_map)) {
+        return fence_map_explain_nftables(r->deps.fence_map);
     }
     if (!fence_map_fence(r->deps.fence_map)) {
         return "the configuration says fence: addresses";
@@ -171,6 +177,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .started_ms = r->context->started_ms,
         .fence = fence_kind(r),
         .fence_why = fence_why(r),
+        .fence_error = attachment_last_error(r->deps.attachment),
         .services_why = services_error[0] ? services_error : NULL,
         .names_interfaces = r->context->config->n_interfaces > 0,
         .listen = &r->context->config->listen,

@@ -155,7 +155,9 @@ static void start_loading(struct services *services)
          */
         if (!node_faults_include_packet_fence(&own_report_get(services->deps.own_report)->faults)) {
             set_services_fault(services,
-                               "services need the kernel fence ('fence: addresses' does without it)");
+                               fence_map_nftables(services->deps.fence_map)
+                                   ? "services need eBPF, and this node's fence uses nftables"
+                                   : "services need the kernel fence ('fence: addresses' does without it)");
         }
         return;
     }
