@@ -528,11 +528,9 @@ static bool expects_units_to_run(const struct units *units, int slot)
            (conflict == CONFLICT_NONE || conflict == CONFLICT_DEFENDED || conflict == CONFLICT_ATTACHING);
 }
 
-bool units_are_starting(const struct units *units)
+bool units_are_starting(struct units *units)
 {
-    if (units->table_changed != units->context->table->changed && units->context->table->texts.end != 0) {
-        return true; /* units_poll() has not seen the change yet, which may have given a VIP new units. */
-    }
+    follow_table(units); /* The heartbeat that confirms a change must already know of new units. */
     for (unsigned i = 0; i < units->set.n_units; i++) {
         const struct api_unit *unit = &units->set.units[i];
         bool is_active = unit->order == UNIT_ORDER_RUN && unit->state == UNIT_STATE_ACTIVE;

@@ -18,7 +18,7 @@ void units_close(struct units *units);
 void units_poll(struct units *units);
 
 /* Returns whether a VIP of this node has units that are not active yet, and not known to fail. */
-bool units_are_starting(const struct units *units);
+bool units_are_starting(struct units *units);
 
 /* Returns the units' states on this node, for `vipctl doctor`. They are valid until the loop's next
  * iteration. */
