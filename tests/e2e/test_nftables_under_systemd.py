@@ -1,0 +1,44 @@
+"""The nftables fence under vipd's own unit, where systemd keeps the socket that owns the tables."""
+
+import pytest
+
+from cluster import CALM, PATIENCE_S, wait_until
+from systemd_hosts import systemd_hosts
+
+VIP = "10.77.1.1"
+
+
+def list_tables(host):
+    return set(host.node.exec("nft", "list", "tables").stdout.splitlines())
+
+
+@pytest.mark.limit(300)
+def test_the_fence_survives_a_restart_and_a_flush_after_the_daemons_death():
+    with systemd_hosts(["a", "b", "c"], CALM) as (cluster, hosts):
+        for host in hosts.values():
+            host.write("/etc/vipd/vipd.yaml", host.path("/etc/vipd/vipd.yaml").read_text() + "fence: nftables\n")
+            # The delay keeps the daemon dead while the test flushes the ruleset.
+            host.write("/etc/systemd/system/vipd.service.d/delay.conf", "[Service]\nRestartSec=1h\n")
+            host.power_on()
+        for host in hosts.values():
+            host.wait_booted()
+        a, b = hosts["a"], hosts["b"]
+        wait_until(lambda: b.run("vipctl", "doctor", check=False).returncode == 0, PATIENCE_S, "the cluster is healthy", every=0.3)
+        b.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a", "--wait")
+        moved = b.vipctl("vip", "show", "web")["moved"]
+        assert a.vipctl("status")["fence"] == "nftables"
+
+        first_tables = list_tables(a)
+        a.systemctl("restart", "vipd")
+        wait_until(lambda: list_tables(a).isdisjoint(first_tables), PATIENCE_S, "the new daemon has replaced the tables")
+        assert b.vipctl("vip", "show", "web")["moved"] == moved
+
+        with cluster.witness(VIP) as witness:
+            wait_until(lambda: witness.answering(VIP) == ["a"], PATIENCE_S, "a answers")
+            a.systemctl("kill", "--signal=KILL", "vipd")
+            wait_until(lambda: a.systemctl("show", "-P", "MainPID", "vipd") == "0", PATIENCE_S, "the daemon is dead")
+            a.node.make_eternal(VIP)  # Only the fence can end the lease now.
+            a.node.exec("nft", "flush", "ruleset")
+            wait_until(lambda: witness.answering(VIP) in (["b"], ["c"]), PATIENCE_S, "another node alone answers")
+            assert a.node.has(VIP)
+            witness.assert_single()
