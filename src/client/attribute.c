@@ -25,6 +25,7 @@ static enum vipd_attribute_kind get_public_attribute_kind(enum attribute_type ty
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
     case ATTRIBUTE_NODES:
     case ATTRIBUTE_CHECKS:
     case ATTRIBUTE_APART:

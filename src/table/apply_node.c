@@ -134,6 +134,7 @@ void apply_fence(const struct apply *apply)
         return stale_node(apply, slot);
     }
     apply_takeover_to_history(apply); /* The takeover is the cause of this fence, so it comes first. */
+    bgp_record_stale_routes(apply->table, slot);
     set_status(apply, slot, NODE_FENCED, HISTORY_FENCE);
     node->fence = apply->index;
     (void)apply_moves(apply, apply->command->fence.moves, apply->command->fence.n_moves);
@@ -172,6 +173,7 @@ void apply_admit(const struct apply *apply)
         return stale_node(apply, slot);
     }
     set_status(apply, slot, NODE_ADMITTED, HISTORY_ADMIT);
+    bgp_forget_stale_routes(apply->table, slot);
     apply_forget_refusals(apply, slot);
     node->gen = RULE(L4_GEN) || node->gen == 0 ? apply->index : node->gen;
 }
@@ -233,13 +235,13 @@ static void report_neighbors(const struct apply *apply, int slot)
     const struct command *command = apply->command;
     struct node *node = &apply->table->nodes[slot];
 
-    if (neighbors_equal(node->neighbors, node->n_neighbors, command->report.neighbors, command->report.n_neighbors)) {
-        return;
+    /* No plan depends on the details, which change with each route. */
+    if (!neighbors_equal_without_details(node->neighbors, node->n_neighbors, command->report.neighbors, command->report.n_neighbors)) {
+        apply_mark_table_changed(apply);
     }
     memset(node->neighbors, 0, sizeof node->neighbors);
     memcpy(node->neighbors, command->report.neighbors, command->report.n_neighbors * sizeof node->neighbors[0]);
     node->n_neighbors = command->report.n_neighbors;
-    apply_mark_table_changed(apply);
 }
 
 static bool loses_routers(const struct node *node, const struct link *now, unsigned n)

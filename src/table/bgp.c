@@ -6,13 +6,26 @@
 
 #include "table/lookup.h"
 
+/* From this format on, the table records which fenced nodes may still announce a VIP. */
+#define STALE_ROUTES_FORMAT 6
+
+static bool are_details_equal(const struct neighbor_details *a, const struct neighbor_details *b)
+{
+    return a->since_ms == b->since_ms && a->router_as == b->router_as && a->n_routes == b->n_routes &&
+           addr_equal(&a->source, &b->source) && a->families == b->families &&
+           a->up_families == b->up_families && a->multihop_ttl == b->multihop_ttl && a->bfd == b->bfd &&
+           a->is_gateway == b->is_gateway && a->is_restarting == b->is_restarting &&
+           a->uses_host_daemon == b->uses_host_daemon && a->has_password == b->has_password;
+}
+
 static bool is_neighbor_equal(const struct neighbor *a, const struct neighbor *b)
 {
     return endpoint_equal(&a->at, &b->at) && a->as == b->as && a->up == b->up && streq(a->dev, b->dev) &&
            streq(a->why, b->why);
 }
 
-bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b)
+bool neighbors_equal_without_details(const struct neighbor *a, unsigned n_a, const struct neighbor *b,
+                                     unsigned n_b)
 {
     if (n_a != n_b) {
         return false;
@@ -23,6 +36,62 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
         }
     }
     return true;
+}
+
+bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b)
+{
+    if (!neighbors_equal_without_details(a, n_a, b, n_b)) {
+        return false;
+    }
+    for (unsigned i = 0; i < n_a; i++) {
+        if (!are_details_equal(&a[i].details, &b[i].details)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint8_t neighbor_get_families(const struct neighbor *neighbor)
+{
+    if (neighbor->details.families == 0) {
+        return link_family_bit(neighbor->at.addr.family); /* The report has an earlier format. */
+    }
+    return neighbor->details.families;
+}
+
+uint8_t neighbor_get_routed_families(const struct neighbor *neighbor)
+{
+    if (neighbor->details.families == 0 && neighbor->up) {
+        return neighbor_get_families(neighbor);
+    }
+    return neighbor->details.up_families;
+}
+
+uint8_t bgp_get_vip_families(const struct table *table, int node)
+{
+    uint8_t families = 0;
+
+    FOR_VIPS(slot, vip, table) {
+        if (vip->settings.bgp && (node == SLOT_NONE || has_bit(bgp_get_announcing_nodes(table, vip), node))) {
+            families |= link_family_bit(vip->address.addr.family);
+        }
+    }
+    return families;
+}
+
+static bool has_service(const struct table *table, const struct vip *vip)
+{
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->name[0] == '\0') {
+            continue;
+        }
+        for (int i = 0; i < service->n_vips; i++) {
+            if (&table->vips[service->vips[i]] == vip) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const struct vip *vip,
@@ -53,7 +122,9 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
         return 0;
     }
     uint64_t nodes = 1ull << vip->owner;
-    if (!vip_is_everywhere(vip)) {
+    /* The forwarding programs know only the VIPs of services, so other nodes would drop any other VIP's
+     * packets. */
+    if (!vip_is_everywhere(vip) || !has_service(table, vip)) {
         return nodes;
     }
     for (int node = 0; node < NODES_MAX; node++) {
@@ -67,8 +138,9 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
     return nodes;
 }
 
-/* Returns whether a fenced node may still be announcing the VIP. That is possible for a node that was fenced
- * before the VIP's last move or, if every node announces the VIP, for any fenced node. */
+/* Returns whether a fenced node may still be announcing the VIP, in a format without records of that. It is
+ * possible for a node that was fenced before the VIP's last move or, if every node announces the VIP, for any
+ * fenced node. */
 static bool fenced_node_may_still_announce_vip(const struct table *table, const struct vip *vip)
 {
     FOR_EACH_NODE(slot, node, table) {
@@ -82,6 +154,65 @@ static bool fenced_node_may_still_announce_vip(const struct table *table, const 
         }
     }
     return false;
+}
+
+/* Returns whether any of `nodes` is still a member. A removed node's slot may have been given to a new node,
+ * which has never been admitted. */
+static bool includes_member(const struct table *table, uint64_t nodes)
+{
+    FOR_BITS(slot, nodes) {
+        if (slot < NODES_MAX && table->nodes[slot].used && table->nodes[slot].gen != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum bgp_path choose_path(const struct table *table, const struct vip *vip)
+{
+    if (table->format < STALE_ROUTES_FORMAT) {
+        /* Nodes of earlier versions know only these two lengths. */
+        return fenced_node_may_still_announce_vip(table, vip) ? BGP_PATH_SHORT : BGP_PATH_MEDIUM;
+    }
+    if (includes_member(table, vip->stale_shorter_paths)) {
+        return BGP_PATH_SHORT;
+    }
+    return includes_member(table, vip->stale_long_paths) ? BGP_PATH_MEDIUM : BGP_PATH_LONG;
+}
+
+/* Returns whether the node may have a route to the VIP. The table does not show whether the previous owner
+ * has completed its release, unless that node has shut down in an orderly way. */
+static bool may_have_route(const struct table *table, const struct vip *vip, int node)
+{
+    if (vip->prev == node && !table->nodes[node].leaving) {
+        return true;
+    }
+    return has_bit(bgp_get_announcing_nodes(table, vip), node);
+}
+
+void bgp_record_stale_routes(struct table *table, int node)
+{
+    if (table->format < STALE_ROUTES_FORMAT) {
+        return;
+    }
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        if (!vip->used || !vip->settings.bgp || !may_have_route(table, vip, node)) {
+            continue;
+        }
+        if (choose_path(table, vip) == BGP_PATH_LONG) {
+            vip->stale_long_paths |= 1ull << node;
+        } else {
+            vip->stale_shorter_paths |= 1ull << node;
+        }
+    }
+}
+
+void bgp_forget_stale_routes(struct table *table, int node)
+{
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        vip->stale_long_paths &= ~(1ull << node);
+        vip->stale_shorter_paths &= ~(1ull << node);
+    }
 }
 
 /* Returns the log index from which the VIP's route metric is derived: that of its last move. If every node
@@ -102,12 +233,9 @@ static uint64_t get_metric_log_index(const struct table *table, const struct vip
 uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *vip)
 {
     uint64_t index = get_metric_log_index(table, vip);
-    uint32_t metric = BGP_METRIC_URGENT - 1 - (uint32_t)(index % BGP_METRIC_URGENT);
+    uint32_t offset_in_band = BGP_METRIC_BAND - 1 - (uint32_t)(index % BGP_METRIC_BAND);
 
-    if (fenced_node_may_still_announce_vip(table, vip)) {
-        return metric;
-    }
-    return metric + BGP_METRIC_URGENT;
+    return (uint32_t)choose_path(table, vip) * BGP_METRIC_BAND + offset_in_band;
 }
 
 struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip)
@@ -117,13 +245,6 @@ struct vip_route bgp_build_vip_route(const struct table *table, const struct vip
     memset(&route, 0, sizeof route); /* Routes are compared with memcmp(). */
     route.kind = VIP_ROUTE_UNICAST;
     route.to.addr = vip->address.addr;
-    if (!vip_is_everywhere(vip)) {
-        /*
-         * The VIP is the route's preferred source, so that the kernel deletes the route when the VIP's
-         * address is removed.
-         */
-        route.source = vip->address.addr;
-    }
     route.to.len = addr_bits(&vip->address.addr);
     route.scope = VIP_SCOPE_UNSPECIFIED;
     route.priority = bgp_compute_route_metric(table, vip);

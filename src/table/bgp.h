@@ -9,8 +9,22 @@
 /* Returns whether two lists of BGP neighbors are equal, including their order and session states. */
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b);
 
-/* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`,
- * all nodes that may own the VIP and share a subnet with the owner. */
+/* Returns whether two lists of BGP neighbors are equal apart from their `details`. */
+bool neighbors_equal_without_details(const struct neighbor *a, unsigned n_a, const struct neighbor *b,
+                                     unsigned n_b);
+
+/* Returns the address families (LINK_IPV4, LINK_IPV6) of the VIPs that the node offers on the session. */
+uint8_t neighbor_get_families(const struct neighbor *neighbor);
+
+/* Returns the address families whose routes the router has: on an established session, or during the
+ * router's graceful restart. */
+uint8_t neighbor_get_routed_families(const struct neighbor *neighbor);
+
+/* Returns the address families of the routed VIPs that `node` announces, or of all for SLOT_NONE. */
+uint8_t bgp_get_vip_families(const struct table *table, int node);
+
+/* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`
+ * and a service, all nodes that may own the VIP and share a subnet with the owner. */
 uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *vip);
 
 /*
@@ -21,11 +35,25 @@ bool bgp_find_owner_address_in_subnet(const struct table *table, int node, const
                                       struct addr *ret);
 
 /*
- * A route metric below BGP_METRIC_URGENT makes the node announce the shortest AS path that it can. That is
- * needed while the previous owner is fenced and has not rejoined, because that node may still announce the
- * VIP too.
+ * The metric of a VIP's route, divided by BGP_METRIC_BAND, selects the length of the AS path that the node
+ * announces. The path is normally long. It is one step shorter than that of any fenced node which may still
+ * announce the VIP, so that routers prefer the new owner after one failure and after a second one.
  */
-#define BGP_METRIC_URGENT (1u << 22)
+#define BGP_METRIC_BAND (1u << 22)
+
+enum bgp_path
+{
+    BGP_PATH_SHORT = 0,
+    BGP_PATH_MEDIUM,
+    BGP_PATH_LONG,
+};
+
+/* Records in each routed VIP whether `node` may go on announcing it. Must be called just before the node is
+ * fenced, while its VIPs have not moved yet. */
+void bgp_record_stale_routes(struct table *table, int node);
+
+/* Records that `node` announces no VIP of other nodes any more, because it has been admitted again. */
+void bgp_forget_stale_routes(struct table *table, int node);
 
 /* Returns the metric of the VIP's kernel route. Routers prefer the lowest metric, so a later owner gets a
  * lower one. */

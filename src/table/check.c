@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "table/apply.h"
+#include "table/community.h"
 #include "table/detail.h"
 #include "table/target.h"
 #include "table/timing.h"
@@ -185,6 +186,8 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "long-lease is at most 30 minutes";
     } else if (settings->arbiter[0] != '\0' && !target_is_program(settings->arbiter)) {
         wrong = "arbiter is gateway, or the name of a program in hooks-dir";
+    } else if (!community_list_is_valid(settings->bgp_communities)) {
+        wrong = "bgp: communities is a list like 65000:100,no-export";
     }
     if (wrong != NULL) {
         return refuse(apply, OUTCOME_INVALID, "%s", wrong);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "table/apply.h"
+#include "table/community.h"
 #include "table/attribute.h"
 #include "table/detail.h"
 #include "table/route.h"
@@ -129,6 +130,14 @@ static bool check_pinned(const struct apply *apply, int8_t pinned)
            (check_node(apply, pinned) && check_nodes(apply, 1ull << pinned));
 }
 
+static bool check_communities(const struct apply *apply, const char *list)
+{
+    if (!community_list_is_valid(list)) {
+        return refuse(apply, OUTCOME_INVALID, "%s is no list of BGP communities", list);
+    }
+    return true;
+}
+
 static bool check_track(const struct apply *apply, const char *track)
 {
     char names[TRACKED_MAX][DEV_SIZE];
@@ -180,6 +189,8 @@ static bool attribute_may(const struct apply *apply, const struct vip_spec *spec
         return check_routes(apply, spec->texts.route);
     case ATTRIBUTE_RULES:
         return check_rules(apply, spec->texts.rule);
+    case ATTRIBUTE_COMMUNITIES:
+        return check_communities(apply, spec->texts.community);
     case ATTRIBUTE_PROGRAM:
         return check_attach(apply, settings->attach);
     case ATTRIBUTE_NODES:

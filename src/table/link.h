@@ -44,6 +44,38 @@ void links_assign(struct link *to, uint16_t *n_to, const struct link *from, uint
 #define LINK_IPV4 1
 #define LINK_IPV6 2
 
+/* Returns LINK_IPV4 or LINK_IPV6 for the address family 4 or 6. */
+static inline uint8_t link_family_bit(uint8_t family)
+{
+    return family == 6 ? LINK_IPV6 : LINK_IPV4;
+}
+
+enum neighbor_bfd
+{
+    NEIGHBOR_BFD_OFF = 0,
+    NEIGHBOR_BFD_DOWN,
+    NEIGHBOR_BFD_UP,
+};
+
+#define NEIGHBOR_DETAILS_FORMAT 6
+
+/* What a node reports about a BGP session from NEIGHBOR_DETAILS_FORMAT on. In earlier formats all is zero. */
+struct neighbor_details
+{
+    int64_t since_ms;       /* the Unix time at which the session went up or down */
+    uint32_t router_as;     /* 0 while it is neither configured nor learnt */
+    uint32_t n_routes;      /* the routes that BIRD has exported to the router */
+    struct addr source;     /* the node's address in the session; family 0 if it is not known */
+    uint8_t families;       /* LINK_IPV4 and LINK_IPV6: the VIPs that the node offers on the session */
+    uint8_t up_families;    /* those of `families` that the router has accepted */
+    uint8_t multihop_ttl;   /* 0 for a router on the link */
+    uint8_t bfd;            /* a value of enum neighbor_bfd */
+    bool is_gateway;        /* The node's file does not name the router; it is a default gateway. */
+    bool is_restarting;     /* The router is in a graceful restart, and keeps the node's routes. */
+    bool uses_host_daemon;  /* The host's own routing daemon has the session, and `up` is only assumed. */
+    bool has_password;
+};
+
 /* A router to which a node announces VIPs by BGP, as the node reported it. */
 struct neighbor
 {
@@ -51,7 +83,8 @@ struct neighbor
     char dev[DEV_SIZE]; /* the interface that leads to it; empty: there is none */
     uint32_t as;        /* the node's own, with this router */
     bool up;
-    char why[NEIGHBOR_WHY_SIZE]; /* there is no session; empty: nobody has said */
+    char why[NEIGHBOR_WHY_SIZE]; /* why the session is down or, while it is up, what is wrong with it; may be empty */
+    struct neighbor_details details;
 };
 
 /* One that VIPs need besides their own, as a node reported it; down where it is missing. */

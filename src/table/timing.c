@@ -200,5 +200,5 @@ bool settings_equal(const struct settings *a, const struct settings *b)
             return false;
         }
     }
-    return streq(a->arbiter, b->arbiter);
+    return streq(a->arbiter, b->arbiter) && streq(a->bgp_communities, b->bgp_communities);
 }

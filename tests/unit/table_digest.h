@@ -85,6 +85,10 @@ static uint64_t digest_node(uint64_t hash, const struct node *node)
 
         hash = digest_number(digest_addr(hash, &neighbor->at.addr), (uint64_t)neighbor->at.port << 32 | neighbor->as);
         hash = digest_text(digest_number(digest_text(hash, neighbor->dev), neighbor->up), neighbor->why);
+        if (neighbor->details.families != 0) { /* since format 6 */
+            hash = digest_number(digest_addr(hash, &neighbor->details.source), (uint64_t)neighbor->details.since_ms);
+            hash = digest_number(digest_number(hash, neighbor->details.router_as), neighbor->details.n_routes);
+        }
     }
     for (unsigned i = 0; i < node->kernel_errors.n; i++) { /* since format 6 */
         const struct kernel_error *error = &node->kernel_errors.items[i];
@@ -144,6 +148,9 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
         return hash;
     }
     hash = digest_number(digest_number(digest_number(hash, vip->unreached), vip->silence), vip->home);
+    if ((vip->stale_long_paths | vip->stale_shorter_paths) != 0) { /* since format 6 */
+        hash = digest_number(digest_number(hash, vip->stale_long_paths), vip->stale_shorter_paths);
+    }
     hash = vip->held_ms != 0 ? digest_number(hash, (uint64_t)vip->held_ms) : hash; /* of the third format */
     FOR_FIRST(vip_attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if (vip_attribute->since > 1 && vip_attribute->since <= table->format) {

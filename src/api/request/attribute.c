@@ -128,6 +128,7 @@ static struct value *make_attribute_value(const struct api_call *call, const str
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
         return api_split_comma_list(call, field);
     case ATTRIBUTE_NUMBER:
     case ATTRIBUTE_TIME:
