@@ -135,12 +135,15 @@ static void test_routed_vip_needs_bgp_route_and_blackhole_rule(void **state)
     f->vip->address = parse_prefix("192.0.2.7/32");
     f->vip->settings.bgp = true;
     f->input.bgp_table = UPLINK_TABLE;
-    assert_int_equal(list_needed_routes_and_rules(f), 2);
+    assert_int_equal(list_needed_routes_and_rules(f), 3);
     assert_int_equal(f->objects[0].kind, VIP_OBJECT_BGP_ROUTE);
     assert_int_equal(f->objects[0].route.table, UPLINK_TABLE);
-    assert_int_equal(f->objects[1].kind, VIP_OBJECT_BLACKHOLE_RULE);
-    assert_string_equal(f->objects[1].rule.iif, "eth0");
-    assert_true(vip_object_is_rule(f->objects[1].kind));
+    assert_int_equal(f->objects[1].kind, VIP_OBJECT_BLACKHOLE_ROUTE);
+    assert_string_equal(PREFIX_TEXT(&f->objects[1].route.to), "192.0.2.7/32");
+    assert_int_equal(f->objects[2].kind, VIP_OBJECT_BLACKHOLE_RULE);
+    assert_string_equal(f->objects[2].rule.iif, "eth0");
+    assert_int_equal(f->objects[2].rule.table, f->objects[1].route.table);
+    assert_true(vip_object_is_rule(f->objects[2].kind));
 }
 
 static void test_rule_of_host_is_copied_with_exception_for_neighbours(void **state)

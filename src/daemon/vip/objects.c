@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
 #include "table/vip_texts.h"
@@ -14,7 +15,7 @@ bool vip_object_is_rule(enum vip_object_kind kind)
     case VIP_OBJECT_ROUTE:
     case VIP_OBJECT_DEFAULT_ROUTE:
     case VIP_OBJECT_BGP_ROUTE:
-    case VIP_OBJECT_ANYCAST_ROUTE:
+    case VIP_OBJECT_BLACKHOLE_ROUTE:
         return false;
     case VIP_OBJECT_RULE:
     case VIP_OBJECT_BLACKHOLE_RULE:
@@ -42,10 +43,14 @@ void vip_object_make_subnet_route(const struct prefix *prefix, struct vip_object
 
 void vip_object_make_bgp_route(const struct vip_objects_input *input, struct vip_object *ret)
 {
-    init_route_or_rule(ret, vip_is_everywhere(input->vip) ? VIP_OBJECT_ANYCAST_ROUTE : VIP_OBJECT_BGP_ROUTE,
-                       "");
+    init_route_or_rule(ret, VIP_OBJECT_BGP_ROUTE, "");
     ret->route = bgp_build_vip_route(input->table, input->vip);
     ret->route.table = input->bgp_table;
+
+    /* The kernel deletes a route together with its preferred source, but only in the main table of IPv4. */
+    if (input->bgp_table == 0 && ret->route.to.addr.family == 4 && !vip_is_everywhere(input->vip)) {
+        ret->route.source = ret->route.to.addr;
+    }
 }
 
 static bool needs_subnet_route(const struct vip_objects_input *input)
@@ -87,8 +92,8 @@ static void list_default_route(const struct vip *vip, vip_object_fn *callback, v
     callback(ud, &object);
 }
 
-static void list_bgp_route_and_blackhole_rule(const struct vip_objects_input *input, vip_object_fn *callback,
-                                              void *ud)
+static void list_bgp_route_and_blackhole(const struct vip_objects_input *input, vip_object_fn *callback,
+                                         void *ud)
 {
     const struct addr *addr = &input->vip->address.addr;
     struct vip_object object;
@@ -96,10 +101,17 @@ static void list_bgp_route_and_blackhole_rule(const struct vip_objects_input *in
     vip_object_make_bgp_route(input, &object);
     callback(ud, &object);
 
+    init_route_or_rule(&object, VIP_OBJECT_BLACKHOLE_ROUTE, "");
+    object.route.kind = VIP_ROUTE_BLACKHOLE;
+    object.route.table = GATEWAY_TABLE_BLACKHOLES;
+    object.route.scope = VIP_SCOPE_UNSPECIFIED;
+    object.route.to = (struct prefix){.addr = *addr, .len = addr_bits(addr)};
+    callback(ud, &object);
+
     init_route_or_rule(&object, VIP_OBJECT_BLACKHOLE_RULE, "");
-    object.rule.act = VIP_RULE_BLACKHOLE;
+    object.rule.act = VIP_RULE_LOOKUP;
+    object.rule.table = GATEWAY_TABLE_BLACKHOLES;
     object.rule.suppress = -1;
-    object.rule.to = (struct prefix){.addr = *addr, .len = addr_bits(addr)};
     TEXT_COPY(object.rule.iif, input->link->name);
     callback(ud, &object);
 }
@@ -192,7 +204,7 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
     }
 
     if (vip->settings.bgp && !vip_is_everywhere(vip)) {
-        list_bgp_route_and_blackhole_rule(input, callback, ud);
+        list_bgp_route_and_blackhole(input, callback, ud);
     }
 
     const char *rules = table_get_vip_string(input->table, vip, VIP_SET_RULE);

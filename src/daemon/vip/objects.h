@@ -20,15 +20,17 @@ enum vip_object_kind
     /* The default route for `vip set --source`. It has no next hops yet: they are those of the host's default
      * route on the VIP's interface. */
     VIP_OBJECT_DEFAULT_ROUTE,
-    /* The route that BIRD announces while this node holds the VIP. */
+    /* The route that BIRD announces: while this node holds the VIP or, for a VIP that every node forwards,
+     * with or without the address. */
     VIP_OBJECT_BGP_ROUTE,
-    /* The route that BIRD announces for a VIP that every node forwards, with or without the address. */
-    VIP_OBJECT_ANYCAST_ROUTE,
     /* A rule from `vip set --rule`, or the copy of a rule that the host has for an address in the VIP's
      * subnet. */
     VIP_OBJECT_RULE,
-    /* The rule that drops packets for a routed VIP that has just left. Without it, a forwarding host would
+    /* The route that drops packets for a routed VIP that has just left. Without it, a forwarding host would
      * send them back to a router that has not yet learnt of the move. */
+    VIP_OBJECT_BLACKHOLE_ROUTE,
+    /* The rule that applies the blackhole routes to packets from one interface. All routed VIPs of the
+     * interface share it, because the kernel evaluates rules one by one. */
     VIP_OBJECT_BLACKHOLE_RULE,
 };
 
@@ -49,7 +51,7 @@ struct vip_objects_input
     const struct link *link; /* the interface that carries the VIP on this node */
     int32_t ifindex;         /* that interface's index; only needed if the host has rules */
     const struct host_rules *host_rules;
-    uint32_t bgp_table; /* the routing table from which BIRD reads */
+    uint32_t bgp_table; /* the routing table from which BIRD reads, or 0 for the main table */
     /* The node may hold the VIP. If false, the address merely has not been removed yet. */
     bool is_held;
 };

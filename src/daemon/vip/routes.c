@@ -5,19 +5,34 @@
 
 #include "base/backoff.h"
 #include "base/buffer.h"
+#include "base/fnv.h"
 #include "daemon/timer.h"
 #include "daemon/vip/objects.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/vip_texts.h"
 
-#define VIP_OBJECTS_MAX 4096 /* routes and rules of VIPs on one node */
+/* Every VIP of the cluster may be a routed VIP of this node. Each then has a blackhole route, a route for
+ * BGP, and a second one while its metric changes. */
+#define OBJECTS_PER_ROUTED_VIP 3
+#define OTHER_OBJECTS_MAX 4096 /* all other routes and rules of VIPs on one node */
+#define VIP_OBJECTS_MAX (OTHER_OBJECTS_MAX + OBJECTS_PER_ROUTED_VIP * VIPS_MAX)
+#define INDEX_BUCKETS 4096
+
+/* A pass that has waited this long for the kernel to change the routes of routed VIPs continues after a
+ * pause. A node's fence or return changes the metrics of thousands of routes at once. */
+#define ROUTED_BUDGET_MS 8
+#define ROUTED_PAUSE_MS 1
+
+/* The route of an anycast VIP that an earlier process left stays this long while this one has no lease. */
+#define ADOPTED_ROUTE_GRACE_MS 5000
+
 #define REPAIR_BUDGET_MS                                                                                     \
     4 /* A repair that has waited this long for the kernel continues in the next pass.                       \
        */
 #define REPAIR_DELAY_MS 20
 #define VERIFIED_PER_ROUND 32    /* routes and rules that vip_routes_repair_some() adds again */
-#define BLACKHOLE_LINGER_MS 2000 /* The blackhole rule outlives its VIP's address by this time. */
+#define BLACKHOLE_LINGER_MS 2000 /* The blackhole route outlives its VIP's address by this time. */
 #define WARNING_SIZE 320
 
 /* An entry that another program deletes again and again is restored with exponential backoff. */
@@ -30,7 +45,7 @@
 /* A route or rule as the kernel gets it, with interface names resolved. It is compared with memcmp(). */
 struct kernel_object
 {
-    struct addr vip; /* has no family for a subnet route, which VIPs share */
+    struct addr vip; /* has no family for a route or rule that VIPs share */
     uint8_t kind;    /* enum vip_object_kind */
     struct vip_rule rule;
     struct gateway gateway;
@@ -39,7 +54,9 @@ struct kernel_object
 struct route_entry
 {
     struct kernel_object object;
-    bool is_needed; /* The current pass has found a VIP that needs this route or rule. */
+    uint32_t next_in_bucket; /* one more than the index of the next entry in the bucket, or 0 */
+    bool is_deleted;         /* The entry leaves the list at the end of the current pass. */
+    bool is_needed;          /* The current pass has found a VIP that needs this route or rule. */
     bool is_installed;
     bool is_unverified;    /* It was added, but the kernel may have deleted it since. */
     int error;             /* the result of the last addition */
@@ -54,6 +71,7 @@ struct vip_routes
     const struct context *context;
     struct vip_routes_deps deps;
     struct timer repair_timer;
+    struct timer pause_timer;
     bool is_repairing;    /* The current pass is a repair. */
     bool must_verify_all; /* The next repair marks all entries as unverified. */
     time_ns repair_ns;    /* how long the current repair has waited for the kernel */
@@ -62,11 +80,14 @@ struct vip_routes
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
     char warning[WARNING_SIZE];
-    /*
-     * The entry that the last search found. The next search starts after it, because VIPs list their routes
-     * and rules in the same order in every pass.
-     */
-    int last_found;
+    uint32_t bgp_table;
+    uint64_t opened_ms;
+    bool has_had_lease;
+    time_ns routed_ns; /* how long the current pass has waited for the routes of routed VIPs */
+    bool is_paused;    /* The current pass has left such routes to the next one. */
+    /* The entries are indexed by their VIP. A bucket has one more than the index of its first entry, or 0. */
+    uint32_t buckets[INDEX_BUCKETS];
+    int n_other_entries; /* the entries that count against OTHER_OBJECTS_MAX */
     int n_entries;
     struct route_entry entries[VIP_OBJECTS_MAX];
 };
@@ -98,7 +119,8 @@ static int execute_object_request(void *arg)
     const struct kernel_object *object = &request->object;
 
     if (vip_object_is_rule(object->kind)) {
-        return gateway_set_rule(&object->rule, object->vip.family, request->is_addition, &request->reason);
+        return gateway_set_rule(&object->rule, object->gateway.family, request->is_addition,
+                                &request->reason);
     }
     return gateway_set_route(&object->gateway, request->is_addition, &request->reason);
 }
@@ -129,14 +151,70 @@ static int delete_route_or_rule(struct vip_routes *routes, const struct kernel_o
 
 /* ---------------------------------------------------------------- The list of entries */
 
+static bool is_route_of_routed_vip(const struct kernel_object *object)
+{
+    return object->kind == VIP_OBJECT_BGP_ROUTE || object->kind == VIP_OBJECT_BLACKHOLE_ROUTE;
+}
+
+static uint32_t *get_bucket(struct vip_routes *routes, const struct addr *vip)
+{
+    return &routes->buckets[fnv32_hash(vip, sizeof *vip) % INDEX_BUCKETS];
+}
+
+/* Returns the VIP's entry after `previous`, or its first one if `previous` is NULL. Returns NULL at the end.
+ */
+static struct route_entry *find_next_entry_of_vip(struct vip_routes *routes, const struct addr *vip,
+                                                  const struct route_entry *previous)
+{
+    uint32_t position = previous ? previous->next_in_bucket : *get_bucket(routes, vip);
+
+    while (position != 0) {
+        struct route_entry *entry = &routes->entries[position - 1];
+        if (addr_equal(&entry->object.vip, vip)) {
+            return entry;
+        }
+        position = entry->next_in_bucket;
+    }
+    return NULL;
+}
+
+static void add_entry_to_index(struct vip_routes *routes, int index)
+{
+    struct route_entry *entry = &routes->entries[index];
+    uint32_t *bucket = get_bucket(routes, &entry->object.vip);
+
+    entry->next_in_bucket = *bucket;
+    *bucket = (uint32_t)index + 1;
+}
+
+/* Removes the entries with `is_deleted` from the list. The others keep their order. */
+static void compact_entries(struct vip_routes *routes)
+{
+    int n_kept = 0;
+
+    memset(routes->buckets, 0, sizeof routes->buckets);
+    for (int i = 0; i < routes->n_entries; i++) {
+        const struct route_entry *entry = &routes->entries[i];
+        if (!entry->is_deleted) {
+            memmove(&routes->entries[n_kept], entry, sizeof *entry);
+            add_entry_to_index(routes, n_kept);
+            n_kept++;
+        } else if (!is_route_of_routed_vip(&entry->object)) {
+            routes->n_other_entries--;
+        }
+    }
+    routes->n_entries = n_kept;
+    routes->has_logged_full = false;
+}
+
 /*
  * Returns the entry for a route or rule, and creates it if there is none. Returns NULL if the list is full.
  */
 static struct route_entry *find_or_create_entry(struct vip_routes *routes, const struct kernel_object *object)
 {
-    for (int i = 0; i < routes->n_entries; i++) {
-        routes->last_found = (routes->last_found + 1) % routes->n_entries;
-        struct route_entry *entry = &routes->entries[routes->last_found];
+    struct route_entry *entry = find_next_entry_of_vip(routes, &object->vip, NULL);
+
+    for (; entry; entry = find_next_entry_of_vip(routes, &object->vip, entry)) {
         if (memcmp(&entry->object, object, sizeof *object) == 0) {
             return entry;
         }
@@ -144,10 +222,36 @@ static struct route_entry *find_or_create_entry(struct vip_routes *routes, const
     if (routes->n_entries == VIP_OBJECTS_MAX) {
         return NULL;
     }
-    struct route_entry *entry = &routes->entries[routes->n_entries++];
+    if (!is_route_of_routed_vip(object)) {
+        if (routes->n_other_entries == OTHER_OBJECTS_MAX) {
+            return NULL;
+        }
+        routes->n_other_entries++;
+    }
+    entry = &routes->entries[routes->n_entries];
     memset(entry, 0, sizeof *entry);
     memcpy(&entry->object, object, sizeof *object);
+    add_entry_to_index(routes, routes->n_entries);
+    routes->n_entries++;
     return entry;
+}
+
+static void continue_paused_pass(void *ud)
+{
+    vip_routes_reconcile(ud);
+}
+
+/* Returns whether a change of this route or rule must wait for the next pass, and schedules that pass. */
+static bool must_postpone_change(struct vip_routes *routes, const struct kernel_object *object)
+{
+    if (!is_route_of_routed_vip(object) || routes->routed_ns < ROUTED_BUDGET_MS * MS) {
+        return false;
+    }
+    if (!routes->is_paused) {
+        routes->is_paused = true;
+        timer_start_unless_due_sooner(&routes->pause_timer, continue_paused_pass, ROUTED_PAUSE_MS);
+    }
+    return true;
 }
 
 /* Returns whether this pass is a repair that has time left. If its time is used up, schedules another one. */
@@ -169,9 +273,13 @@ static const char *get_route_or_rule_word(const struct kernel_object *object)
     return vip_object_is_rule(object->kind) ? "rule" : "route";
 }
 
-/* Formats the VIP to which the route or rule belongs or, for a subnet route, the subnet. Returns `ret`. */
+/* Formats the VIP to which the route or rule belongs or, for a shared one, its subnet or interface. Returns
+ * `ret`. */
 static const char *format_owning_vip_or_subnet(const struct kernel_object *object, char ret[PREFIX_TEXT_MAX])
 {
+    if (object->kind == VIP_OBJECT_BLACKHOLE_RULE) {
+        return text_format(ret, PREFIX_TEXT_MAX, "%s", object->rule.iif);
+    }
     if (object->vip.family == 0) {
         return prefix_format(&object->gateway.route.to, ret);
     }
@@ -233,11 +341,16 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
         timer_start_unless_due_sooner(&routes->repair_timer, run_repair, earliest_ms - now_ms);
         return;
     }
+    if (must_postpone_change(routes, &entry->object)) {
+        return;
+    }
     struct kernel_reason reason;
     time_ns started = daemon_now();
     int err = add_route_or_rule(routes, &entry->object, &reason);
     if (entry->is_installed) {
         routes->repair_ns += daemon_now() - started;
+    } else if (is_route_of_routed_vip(&entry->object)) {
+        routes->routed_ns += daemon_now() - started;
     }
     if (requester_is_late_or_busy(err)) {
         return;
@@ -271,7 +384,7 @@ static void ensure_resolved_route_or_rule(const struct object_owner *owner,
         if (!routes->has_logged_full) {
             report_route_or_rule_failure(
                 owner, object, setting,
-                FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", VIP_OBJECTS_MAX));
+                FORMAT_TEMP("vipd keeps at most %d routes and rules of VIPs on one node", OTHER_OBJECTS_MAX));
         }
         routes->has_logged_full = true;
         return;
@@ -325,13 +438,13 @@ _Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for all gateways"
  * interface. Returns false if there are none. */
 static bool resolve_default_route(const struct object_owner *owner, struct kernel_object *object)
 {
-    const struct vip_routes *routes = owner->routes;
+    struct vip_routes *routes = owner->routes;
     struct gateways found = {.family = owner->vip.family, .ifindex = find_ifindex(routes, owner->dev)};
+    const struct route_entry *entry = find_next_entry_of_vip(routes, &owner->vip, NULL);
 
-    FOR_FIRST(entry, routes->entries, routes->n_entries) {
+    for (; entry; entry = find_next_entry_of_vip(routes, &owner->vip, entry)) {
         const struct kernel_object *known = &entry->object;
-        if (known->kind == VIP_OBJECT_DEFAULT_ROUTE && addr_equal(&known->vip, &owner->vip) &&
-            known->gateway.ifindex[0] == found.ifindex) {
+        if (known->kind == VIP_OBJECT_DEFAULT_ROUTE && known->gateway.ifindex[0] == found.ifindex) {
             memcpy(object, known, sizeof *object);
             return true;
         }
@@ -377,12 +490,14 @@ static bool resolve_object(const struct object_owner *owner, const struct vip_ob
     case VIP_OBJECT_DEFAULT_ROUTE:
         return resolve_default_route(owner, ret);
     case VIP_OBJECT_BGP_ROUTE:
-    case VIP_OBJECT_ANYCAST_ROUTE:
         ret->gateway.mark = GATEWAY_MARK_BGP;
         ret->gateway.ifindex[0] = find_ifindex(owner->routes, owner->dev);
         break;
-    case VIP_OBJECT_RULE:
     case VIP_OBJECT_BLACKHOLE_RULE:
+        memset(&ret->vip, 0, sizeof ret->vip);
+        break;
+    case VIP_OBJECT_BLACKHOLE_ROUTE:
+    case VIP_OBJECT_RULE:
         break;
     }
     return true;
@@ -414,7 +529,7 @@ static struct vip_objects_input make_vip_objects_input(const struct vip_routes *
                                       .vip = vip,
                                       .link = link,
                                       .host_rules = host_rules,
-                                      .bgp_table = routes->context->config->bgp.table,
+                                      .bgp_table = routes->bgp_table,
                                       .is_held = is_held};
 
     /* The search by name is too slow to be made needlessly for thousands of VIPs. */
@@ -475,19 +590,40 @@ void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_su
     routes->n_lost = n_lost;
 }
 
+void vip_routes_set_bgp_table(struct vip_routes *routes, uint32_t table)
+{
+    routes->bgp_table = table;
+}
+
 void vip_routes_install(struct vip_routes *routes, int slot)
 {
+    const struct addr *vip = context_vip_addr(routes->context, slot);
+    struct route_entry *entry = find_next_entry_of_vip(routes, vip, NULL);
+
     /* The kernel may have deleted the VIP's earlier routes together with its address. */
-    FOR_FIRST(entry, routes->entries, routes->n_entries) {
-        if (addr_equal(&entry->object.vip, context_vip_addr(routes->context, slot))) {
-            entry->is_needed = false;
-            entry->is_installed = false;
-        }
+    for (; entry; entry = find_next_entry_of_vip(routes, vip, entry)) {
+        entry->is_needed = false;
+        entry->is_installed = false;
     }
+
+    /* The routes of a new address are never postponed; the caller limits how many addresses it adds. */
+    time_ns routed_ns = routes->routed_ns;
+    routes->routed_ns = 0;
     ensure_vip_routes_and_rules(routes, slot, true);
+    routes->routed_ns = routed_ns;
 }
 
 /* ---------------------------------------------------------------- A pass over all VIPs */
+
+/* Returns whether a BGP route may be one that an earlier process left, and that this one will need as soon as
+ * it has its first lease. Deleting it would withdraw the route during a restart. */
+static bool awaits_first_lease(const struct vip_routes *routes, bool is_anycast, uint64_t now_ms)
+{
+    if (routes->has_had_lease || now_ms >= routes->opened_ms + ADOPTED_ROUTE_GRACE_MS) {
+        return false;
+    }
+    return is_anycast || !routes->context->caught_up;
+}
 
 /* Returns whether an entry that no VIP needs must stay for now, and schedules its later deletion. */
 static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry)
@@ -496,14 +632,23 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     const struct kernel_object *object = &entry->object;
     int slot = table_vip_by_addr(context->table, &object->vip);
     uint64_t now_ms = daemon_now_ms();
+    bool is_bgp_route = object->kind == VIP_OBJECT_BGP_ROUTE;
+    bool is_anycast = is_bgp_route && slot != SLOT_NONE && vip_is_everywhere(&context->table->vips[slot]);
 
+    if (is_bgp_route && awaits_first_lease(routes, is_anycast, now_ms)) {
+        timer_start_unless_due_sooner(&routes->repair_timer, run_repair,
+                                      routes->opened_ms + ADOPTED_ROUTE_GRACE_MS - now_ms);
+        return true;
+    }
     /* A VIP that this node may no longer hold keeps its routes and rules until its address is removed. */
-    if (object->kind != VIP_OBJECT_ANYCAST_ROUTE && slot != SLOT_NONE &&
-        netlink_has(context->netlink, &object->vip) && !context_may_hold(context, slot)) {
+    if (!is_anycast && slot != SLOT_NONE && netlink_has(context->netlink, &object->vip) &&
+        !context_may_hold(context, slot)) {
         return true;
     }
     if (entry->delete_at_ms == 0) {
-        entry->delete_at_ms = now_ms + (object->kind == VIP_OBJECT_BLACKHOLE_RULE ? BLACKHOLE_LINGER_MS : 0);
+        bool lingers =
+            object->kind == VIP_OBJECT_BLACKHOLE_ROUTE || object->kind == VIP_OBJECT_BLACKHOLE_RULE;
+        entry->delete_at_ms = now_ms + (lingers ? BLACKHOLE_LINGER_MS : 0);
     }
     if (now_ms >= entry->delete_at_ms) {
         return false;
@@ -512,23 +657,67 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     return true;
 }
 
+/* Returns whether the entry is a BGP route whose successor, with another metric, is not in the kernel yet. */
+static bool awaits_successor(struct vip_routes *routes, const struct route_entry *entry)
+{
+    const struct addr *vip = &entry->object.vip;
+
+    if (entry->object.kind != VIP_OBJECT_BGP_ROUTE) {
+        return false;
+    }
+    const struct route_entry *other = find_next_entry_of_vip(routes, vip, NULL);
+    for (; other; other = find_next_entry_of_vip(routes, vip, other)) {
+        if (other->object.kind == VIP_OBJECT_BGP_ROUTE && other->is_needed && !other->is_installed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Has the next pass add the successor of a deleted BGP route again, if the kernel took it for a duplicate.
+ * IPv6 does that with a route that differs only in its interface. */
+static void reinstall_successor(struct vip_routes *routes, const struct kernel_object *deleted)
+{
+    struct route_entry *entry = find_next_entry_of_vip(routes, &deleted->vip, NULL);
+
+    for (; entry; entry = find_next_entry_of_vip(routes, &deleted->vip, entry)) {
+        if (entry->object.kind == VIP_OBJECT_BGP_ROUTE && entry->is_needed &&
+            entry->error == GATEWAY_EXISTS) {
+            entry->is_installed = false;
+            timer_start_unless_due_sooner(&routes->pause_timer, continue_paused_pass, 0);
+        }
+    }
+}
+
 static void delete_unneeded_entries(struct vip_routes *routes)
 {
+    bool has_deleted = false;
+
     for (int i = routes->n_entries - 1; i >= 0; i--) {
         struct route_entry *entry = &routes->entries[i];
         if (entry->is_needed) {
             entry->delete_at_ms = 0;
             continue;
         }
-        if (must_keep_entry(routes, entry)) {
+        if (must_keep_entry(routes, entry) || awaits_successor(routes, entry) ||
+            must_postpone_change(routes, &entry->object)) {
             continue;
         }
-        if (delete_route_or_rule(routes, &entry->object) != 0) {
-            continue; /* The next pass tries again. */
+        time_ns started = daemon_now();
+        /* After a failure, the next pass tries again. */
+        if (delete_route_or_rule(routes, &entry->object) == 0) {
+            entry->is_deleted = true;
+            has_deleted = true;
         }
-        routes->n_entries--;
-        memmove(entry, entry + 1, (size_t)(routes->n_entries - i) * sizeof *entry);
-        routes->has_logged_full = false;
+        if (entry->is_deleted && entry->object.kind == VIP_OBJECT_BGP_ROUTE) {
+            reinstall_successor(routes, &entry->object);
+        }
+        if (is_route_of_routed_vip(&entry->object)) {
+            routes->routed_ns += daemon_now() - started;
+        }
+    }
+    if (has_deleted) {
+        compact_entries(routes);
     }
 }
 
@@ -632,6 +821,11 @@ void vip_routes_reconcile(struct vip_routes *routes)
     if (context_is_stopping(context) || adopt_count_earlier_addresses(routes->deps.adopt) > 0) {
         return;
     }
+    if (core_is_leased(context->core, now)) {
+        routes->has_had_lease = true;
+    }
+    routes->routed_ns = 0;
+    routes->is_paused = false;
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
         entry->is_needed = false;
     }
@@ -758,6 +952,7 @@ struct vip_routes *vip_routes_new(const struct context *context, const struct vi
     routes->context = context;
     routes->deps = *deps;
     timer_init(&routes->repair_timer, context, routes);
+    timer_init(&routes->pause_timer, context, routes);
     return routes;
 }
 
@@ -780,12 +975,35 @@ static bool adopt_subnet_route(void *ud, const struct route *route)
     return find_or_create_entry(routes, &resolved) != NULL;
 }
 
+/* Creates an entry for a BGP route of an earlier process. A later pass keeps or deletes the route. */
+static void adopt_bgp_route(void *ud, const struct gateway *gateway)
+{
+    struct vip_routes *routes = ud;
+    struct kernel_object object;
+
+    memset(&object, 0, sizeof object);
+    object.vip = gateway->route.to.addr;
+    object.kind = VIP_OBJECT_BGP_ROUTE;
+    memcpy(&object.gateway, gateway, sizeof object.gateway);
+    if (gateway->family == 6) {
+        /* Earlier versions gave the route a source, by which IPv6 does not tell routes apart. */
+        object.gateway.route.source = (struct addr){0};
+    }
+    (void)find_or_create_entry(routes, &object); /* The list has capacity for the routes of all VIPs. */
+}
+
 int vip_routes_open(struct vip_routes *routes)
 {
+    routes->opened_ms = daemon_now_ms();
+
     /* This process does not know its VIPs yet, so it cannot tell which of these routes are still needed. */
     (void)log_error(LOG_NETLINK, "routes", gateway_flush_marked(GATEWAY_MARK));
 
-    int err = route_for_each_hop(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
+    int err = gateway_for_each_host_route(GATEWAY_MARK_BGP, adopt_bgp_route, routes);
+    if (err != 0) {
+        return err;
+    }
+    err = route_for_each_hop(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
     if (err != 0) {
         return err;
     }

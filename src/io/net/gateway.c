@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
@@ -366,6 +367,65 @@ int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, str
         return err;
     }
     return map_errno_to_gateway_result(nlsock_send_change(request, ret_reason), adds);
+}
+
+/* ------------------------------------------------------------------ listing marked routes */
+
+struct host_route_reader
+{
+    uint8_t mark;
+    gateway_host_route_fn *callback;
+    void *ud;
+};
+
+static bool pass_host_route_to_callback(void *ud, const struct nlmsghdr *message)
+{
+    const struct host_route_reader *reader = ud;
+    struct parsed_route route;
+    struct gateway gateway;
+
+    if (!nlparse_route(message, &route) || route.header.rtm_protocol != reader->mark) {
+        return true;
+    }
+    if (route.header.rtm_type != RTN_UNICAST || (route.header.rtm_flags & RTM_F_CLONED) != 0) {
+        return true;
+    }
+    if (route.destination.addr.family == 0 || prefix_is_subnet(&route.destination) ||
+        route.hops[0].has_gateway) {
+        return true;
+    }
+    memset(&gateway, 0, sizeof gateway);
+    gateway.family = route.destination.addr.family;
+    gateway.mark = reader->mark;
+    gateway.ifindex[0] = route.hops[0].ifindex;
+    gateway.route.table = route.table == RT_TABLE_MAIN ? 0 : route.table;
+    gateway.route.priority = route.priority;
+    gateway.route.to = route.destination;
+    gateway.route.source = route.preferred_source;
+    gateway.route.scope = VIP_SCOPE_UNSPECIFIED;
+    gateway.route.n_hops = 1;
+    gateway.route.hops[0].weight = 1;
+    reader->callback(reader->ud, &gateway);
+    return true;
+}
+
+static int read_host_routes_of_family(uint8_t family, struct host_route_reader *reader)
+{
+    const struct rtmsg header = {.rtm_family = family, .rtm_protocol = reader->mark};
+    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
+
+    return nlsock_dump_family(request, 0, pass_host_route_to_callback, reader);
+}
+
+int gateway_for_each_host_route(uint8_t mark, gateway_host_route_fn *callback, void *ud)
+{
+    struct host_route_reader reader = {.mark = mark, .callback = callback, .ud = ud};
+
+    int err = read_host_routes_of_family(AF_INET, &reader);
+    if (err < 0) {
+        return err;
+    }
+    return read_host_routes_of_family(AF_INET6, &reader);
 }
 
 /* ------------------------------------------------------------------ deleting all marked routes and rules */

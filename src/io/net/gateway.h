@@ -13,6 +13,11 @@
 #define GATEWAY_MARK 0x77     /* `ip route` shows this routing protocol number as `proto 119`. */
 #define GATEWAY_MARK_BGP 0x78 /* BIRD announces the routes that have this number, `proto 120`. */
 
+/* vipd's BIRD reads the routes of VIPs from this table. No rule refers to it, so it routes no packet. */
+#define GATEWAY_TABLE_BGP 0x78000000
+/* This table has a blackhole route for each routed VIP that is on this host or has just left it. */
+#define GATEWAY_TABLE_BLACKHOLES 0x78000001
+
 #define GATEWAY_EXISTS 1 /* The route or rule to be added exists already. */
 
 /* A route of a VIP, with its interfaces resolved for this node. */
@@ -42,6 +47,12 @@ NODISCARD int gateway_set_route(const struct gateway *gateway, bool adds, struct
  * error message. */
 NODISCARD int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds,
                                struct kernel_reason *ret_reason);
+
+typedef void gateway_host_route_fn(void *ud, const struct gateway *gateway);
+
+/* Calls `callback` for each on-link route to a single address, in any table, whose protocol number is `mark`.
+ * Returns 0 or -errno. */
+NODISCARD int gateway_for_each_host_route(uint8_t mark, gateway_host_route_fn *callback, void *ud);
 
 /* Removes all rules, and the routes of all tables, whose protocol number is `mark`. Returns 0 or the first
  * -errno. */
