@@ -7,17 +7,22 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *line = malloc(size + 1);
-    struct bird_session session = {.up = false};
+    char *text = malloc(size + 1);
+    struct bird_status status = {.code = 0};
 
-    FUZZ_CHECK(line != NULL);
+    FUZZ_CHECK(text != NULL);
     if (size > 0) {
-        memcpy(line, data, size);
+        memcpy(text, data, size);
     }
-    line[size] = '\0';
-    int neighbor = bird_parse_session_line(line, &session);
-    FUZZ_CHECK(neighbor >= -1 && neighbor < NEIGHBORS_MAX);
-    FUZZ_CHECK(strlen(session.why) < sizeof session.why && !(session.up && session.why[0] != '\0'));
-    free(line);
+    text[size] = '\0';
+    for (char *rest = text; rest != NULL;) {
+        bird_parse_reply_line(strsep(&rest, "\n"), &status);
+    }
+    FUZZ_CHECK(status.session_number <= NEIGHBORS_MAX && status.n_bfd_peers <= NEIGHBORS_MAX);
+    FUZZ_CHECK(strlen(status.config_error) < sizeof status.config_error);
+    FOR_ALL(session, status.sessions) {
+        FUZZ_CHECK(strlen(session->why) < sizeof session->why && !(session->up && session->why[0] != '\0'));
+    }
+    free(text);
     return 0;
 }

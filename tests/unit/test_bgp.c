@@ -13,6 +13,7 @@
 
 #include "io/bgp/bird.h"
 #include "table/bgp.h"
+#include "table/community.h"
 
 static void test_session_line_gives_state_and_error(void **state)
 {
@@ -20,7 +21,7 @@ static void test_session_line_gives_state_and_error(void **state)
     static const struct
     {
         const char *line;
-        int neighbor;
+        int neighbor; /* -1 if the line describes none */
         bool up;
         const char *why;
     } CASES[] = {
@@ -42,39 +43,148 @@ static void test_session_line_gives_state_and_error(void **state)
 
     (void)state;
     for (size_t i = 0; i < LENGTH(CASES); i++) {
-        struct bird_session session = {.up = false};
-        assert_int_equal(bird_parse_session_line(CASES[i].line, &session), CASES[i].neighbor);
-        assert_int_equal(session.up, CASES[i].up);
-        assert_string_equal(session.why, CASES[i].why);
+        struct bird_status status = {.code = 1002};
+        bird_parse_reply_line(CASES[i].line, &status);
+        const struct bird_session *session = &status.sessions[MAX(CASES[i].neighbor, 0)];
+        assert_int_equal(status.session_number, CASES[i].neighbor + 1);
+        assert_int_equal(session->up, CASES[i].up);
+        assert_string_equal(session->why, CASES[i].why);
     }
 }
 
-static void test_longest_configuration_fits_the_buffer(void **state)
+static void test_replies_give_error_bfd_and_details(void **state)
 {
-    struct bird_config config = {.as = UINT32_MAX,
-                                 .router_id = UINT32_MAX,
-                                 .hold_s = 65535,
-                                 .table = UINT32_MAX,
-                                 .bfd = true,
-                                 .n = NEIGHBORS_MAX};
-    char password[81] = "";
-    char text[BIRD_CONFIG_SIZE];
+    static const char *const LINES[] = {
+        "0002-Reading configuration from /x/bird.conf",
+        "8002 /x/bird.conf:24:25 syntax error",
+        "1020-bfd1:",
+        " IP address                Interface  State      Since         Interval  Timeout",
+        " 10.1.0.1                  eth0       Up         10:18:05.899    0.300    0.900",
+        " 10.1.0.2                  eth0       Down       10:18:05.899    1.000    0.000",
+        "0000 ",
+        "1002-neighbor1  BGP        ---        up     10:18:05.899  Established   ",
+        "1006-  BGP state:          Established",
+        "     Neighbor AS:      4200000000",
+        "     Source address:   10.1.0.11",
+        "   Channel ipv4",
+        "     State:          UP",
+        "     Routes:         0 imported, 3 filtered, 500 exported, 0 preferred",
+        "   Channel ipv6",
+        "     State:          DOWN",
+        " ",
+        "1002-neighbor3  BGP        ---        start  10:18:05.899  Idle          Socket: Connection closed",
+        "1006-  BGP state:          Idle",
+        "     Neighbor graceful restart active",
+        "   Channel ipv6",
+        "     State:          UP",
+        "0000 ",
+    };
+    struct bird_status status = {.code = 0};
+    unsigned n_replies = 0;
 
-    (void)state;
-    memset(password, 'p', sizeof password - 1);
-    config.password = password;
-    for (int i = 0; i < NEIGHBORS_MAX; i++) {
-        assert_int_equal(
-            endpoint_parse("[fe80:1111:2222:3333:4444:5555:6666:7777]:65535", &config.neighbors[i].at), 0);
-        memset(config.neighbors[i].dev, 'x', DEV_SIZE - 1);
+    for (size_t i = 0; i < LENGTH(LINES); i++) {
+        if (bird_parse_reply_line(LINES[i], &status)) {
+            n_replies++;
+        }
     }
-    size_t length = bird_format_config(&config, text);
-    assert_int_equal(length, strlen(text));
-    assert_true(length < BIRD_CONFIG_SIZE - 1 && strcmp(text + length - 2, "}\n") == 0);
-    assert_non_null(strstr(
-        text, "neighbor fe80:1111:2222:3333:4444:5555:6666:7777%xxxxxxxxxxxxxxx port 65535 external;"));
+    assert_int_equal(n_replies, 3);
+    assert_false(status.has_accepted_config);
+    assert_string_equal(status.config_error, "/x/bird.conf:24:25 syntax error");
+    assert_int_equal(status.n_bfd_peers, 1);
+    assert_string_equal(ADDR_TEXT(&status.bfd_peers[0].addr), "10.1.0.1");
+    assert_int_equal(status.sessions[0].router_as, 4200000000u);
+    assert_int_equal(status.sessions[0].n_exported, 500);
+    assert_int_equal(status.sessions[0].up_families, LINK_IPV4);
+    assert_string_equal(ADDR_TEXT(&status.sessions[0].source), "10.1.0.11");
+    assert_true(status.sessions[2].is_router_restarting);
+    assert_int_equal(status.sessions[2].up_families, 0);
 }
 
+static void test_earlier_options_are_recognized_in_the_file(void **state)
+{
+    struct bird_config config = {
+        .as = 65100, .password = "", .include = "", .communities = "", .n_neighbors = 1};
+    char text[4096];
+
+    assert_int_equal(addr_parse("10.1.0.1", &config.neighbors[0].addr), 0);
+    for (int keeps = 0; keeps <= 1; keeps++) {
+        struct buffer file = buffer_from_array(text, sizeof text);
+        config.keeps_earlier_options = keeps;
+        bird_format_config(&config, &file);
+        assert_int_equal(bird_file_has_earlier_options(text), keeps);
+        assert_int_equal(strstr(text, "local as 65100;") != NULL, keeps);
+    }
+}
+
+static void test_only_well_formed_communities_are_valid(void **state)
+{
+    static const char *const VALID[] = {"", "0:0", "65535:65535", "4294967295:1:2",
+                                        "1:2,no-export,no-advertise"};
+    static const char *const INVALID[] = {
+        ",",    "1",    "1:",   ":1",      "65536:1", "1:65536",  "1:2,",
+        "1:2:", "1: 2", "-1:2", "1:2:3:4", "1:2);",   "no-expor", "4294967296:1:2"};
+
+    for (size_t i = 0; i < LENGTH(VALID); i++) {
+        assert_true(community_list_is_valid(VALID[i]));
+    }
+    for (size_t i = 0; i < LENGTH(INVALID); i++) {
+        assert_false(community_list_is_valid(INVALID[i]));
+    }
+}
+
+static void fence_node_and_move_vip(struct table *table, int node, int8_t to)
+{
+    bgp_record_stale_routes(table, node);
+    table->nodes[node].status = NODE_FENCED;
+    table->vips[0].owner = to;
+}
+
+static void admit_node(struct table *table, int node)
+{
+    table->nodes[node].status = NODE_ADMITTED;
+    bgp_forget_stale_routes(table, node);
+}
+
+static enum bgp_path get_path(const struct table *table)
+{
+    return bgp_compute_route_metric(table, &table->vips[0]) / BGP_METRIC_BAND;
+}
+
+static void test_path_is_shorter_than_that_of_each_fenced_announcer(void **state)
+{
+    struct table *table = calloc(1, sizeof *table);
+
+    assert_non_null(table);
+    table->format = 6;
+    table->vips_end = 1;
+    table->vips[0] =
+        (struct vip){.used = true, .owner = 0, .prev = 4, .moved = 100, .settings = {.bgp = true}};
+    for (int slot = 0; slot < 5; slot++) {
+        table->nodes[slot].used = true;
+        table->nodes[slot].gen = 5;
+        admit_node(table, slot);
+    }
+
+    /* Node 4 has released the VIP and shut down, and node 3 never had it. */
+    table->nodes[4].leaving = true;
+    fence_node_and_move_vip(table, 4, 0);
+    fence_node_and_move_vip(table, 3, 0);
+    assert_int_equal(get_path(table), BGP_PATH_LONG);
+
+    fence_node_and_move_vip(table, 0, 1);
+    assert_int_equal(get_path(table), BGP_PATH_MEDIUM);
+    fence_node_and_move_vip(table, 1, 2);
+    assert_int_equal(get_path(table), BGP_PATH_SHORT);
+
+    /* Node 1 still announces the medium path. */
+    admit_node(table, 0);
+    assert_int_equal(get_path(table), BGP_PATH_SHORT);
+    admit_node(table, 1);
+    assert_int_equal(get_path(table), BGP_PATH_LONG);
+    free(table);
+}
+
+/* The table has a format below 6. */
 static void test_later_owner_gets_lower_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
@@ -85,7 +195,7 @@ static void test_later_owner_gets_lower_metric(void **state)
     table->nodes[0] = (struct node){.used = true, .status = NODE_ADMITTED, .fence = 10, .gen = 5};
     table->nodes[1] = (struct node){.used = true, .status = NODE_ADMITTED, .fence = 10};
     uint32_t before = bgp_compute_route_metric(table, &vip);
-    assert_true(before >= BGP_METRIC_URGENT);
+    assert_true(before >= BGP_METRIC_BAND);
     vip.moved = 101;
     assert_true(bgp_compute_route_metric(table, &vip) < before);
     for (enum node_status status = NODE_CLEARED; status <= NODE_FENCED; status++) {
@@ -98,11 +208,11 @@ static void test_later_owner_gets_lower_metric(void **state)
          */
         table->nodes[0].status = status;
         table->nodes[0].fence = 101;
-        assert_true(bgp_compute_route_metric(table, &vip) < BGP_METRIC_URGENT);
+        assert_true(bgp_compute_route_metric(table, &vip) < BGP_METRIC_BAND);
 
         /* Node 0 was fenced after the move, when it no longer had the VIP. */
         table->nodes[0].fence = 102;
-        assert_true(bgp_compute_route_metric(table, &vip) >= BGP_METRIC_URGENT);
+        assert_true(bgp_compute_route_metric(table, &vip) >= BGP_METRIC_BAND);
     }
     free(table);
 }
@@ -123,35 +233,40 @@ static struct node make_bgp_node(const char *address, bool draining)
 static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
-    struct vip vip = {.used = true, .moved = 100, .owner = 1, .settings = {.bgp = true}};
     struct addr owner;
 
     (void)state;
     assert_non_null(table);
-    assert_int_equal(prefix_parse("10.9.0.50/32", &vip.address, NULL), 0);
+    struct vip *vip = &table->vips[0];
+    *vip = (struct vip){.used = true, .moved = 100, .owner = 1, .settings = {.bgp = true}};
+    assert_int_equal(prefix_parse("10.9.0.50/32", &vip->address, NULL), 0);
     table->nodes[0] = make_bgp_node("10.1.1.10/24", false);
     table->nodes[1] = make_bgp_node("10.1.1.11/24", false);
     table->nodes[2] = make_bgp_node("10.1.2.12/24", false);
     table->nodes[3] = make_bgp_node("10.1.1.13/24", true);
-    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 1 << 1);
-    vip.settings.every_node = true;
-    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 1 << 0 | 1 << 1);
-    assert_true(bgp_find_owner_address_in_subnet(table, 0, &vip, &owner));
+    assert_int_equal(bgp_get_announcing_nodes(table, vip), 1 << 1);
+    vip->settings.every_node = true;
+    assert_int_equal(bgp_get_announcing_nodes(table, vip), 1 << 1); /* The VIP has no service yet. */
+    TEXT_COPY(table->services[0].name, "shop");
+    table->services[0].n_vips = 1;
+    table->services_end = 1;
+    assert_int_equal(bgp_get_announcing_nodes(table, vip), 1 << 0 | 1 << 1);
+    assert_true(bgp_find_owner_address_in_subnet(table, 0, vip, &owner));
     assert_true(addr_equal(&owner, &table->nodes[1].links[0].prefixes[0].addr));
 
-    uint32_t all = bgp_compute_route_metric(table, &vip);
-    vip.moved = 101;
+    uint32_t all = bgp_compute_route_metric(table, vip);
+    vip->moved = 101;
     /* A move must not change the metric, or the nodes would announce different metrics for a moment. */
-    assert_int_equal(bgp_compute_route_metric(table, &vip), all);
+    assert_int_equal(bgp_compute_route_metric(table, vip), all);
     table->nodes[0].status = NODE_FENCED;
     table->nodes[0].fence = 110;
-    uint32_t first = bgp_compute_route_metric(table, &vip);
-    assert_true(first < BGP_METRIC_URGENT);
+    uint32_t first = bgp_compute_route_metric(table, vip);
+    assert_true(first < BGP_METRIC_BAND);
     table->nodes[3].status = NODE_FENCED;
     table->nodes[3].fence = 120;
-    assert_true(bgp_compute_route_metric(table, &vip) < first);
-    vip.owner = SLOT_NONE;
-    assert_int_equal(bgp_get_announcing_nodes(table, &vip), 0);
+    assert_true(bgp_compute_route_metric(table, vip) < first);
+    vip->owner = SLOT_NONE;
+    assert_int_equal(bgp_get_announcing_nodes(table, vip), 0);
     free(table);
 }
 
@@ -159,7 +274,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_session_line_gives_state_and_error),
-        cmocka_unit_test(test_longest_configuration_fits_the_buffer),
+        cmocka_unit_test(test_replies_give_error_bfd_and_details),
+        cmocka_unit_test(test_earlier_options_are_recognized_in_the_file),
+        cmocka_unit_test(test_only_well_formed_communities_are_valid),
+        cmocka_unit_test(test_path_is_shorter_than_that_of_each_fenced_announcer),
         cmocka_unit_test(test_later_owner_gets_lower_metric),
         cmocka_unit_test(test_nodes_in_owners_subnet_announce_same_metric),
     };

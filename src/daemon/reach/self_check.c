@@ -6,6 +6,7 @@
 #include "daemon/vip/host.h"
 #include "io/net/neighbours.h"
 #include "io/net/route.h"
+#include "table/bgp.h"
 
 #define GATEWAYS_TRACKED 4
 #define GATEWAY_FAILURES_MAX                                                                                 \
@@ -347,7 +348,8 @@ static void send_router_echoes(struct self_check *check, int vip, bool is_from_o
                                  .token = make_router_token(check, vip)};
 
     FOR_FIRST(router, self->neighbors, self->n_neighbors) {
-        if (!router->up || router->at.addr.family != addr->family) {
+        if ((neighbor_get_routed_families(router) & link_family_bit(addr->family)) == 0 ||
+            router->at.addr.family != addr->family) {
             continue;
         }
         const struct echo_source source = {.from = is_from_own_address ? (struct addr){0} : *addr,
@@ -364,6 +366,11 @@ static bool check_routed_vip(struct self_check *check, int vip)
 {
     struct own_vip_state *state = &check->vips[vip];
 
+    if (check->context->config->bgp.skips_echoes) {
+        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, true);
+        reach_round_add_result(check->round, vip, REACH_UNKNOWN);
+        return false;
+    }
     if (check->n_routed_in_tick == ROUTED_VIPS_PER_TICK) {
         reach_round_schedule_probe(check->round, vip, 0, true);
         return false;

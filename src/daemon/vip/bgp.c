@@ -1,28 +1,36 @@
 #include "daemon/vip/bgp.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "base/big_endian.h"
 #include "daemon/timer.h"
-#include "io/bgp/bird.h"
+#include "daemon/vip/bfd_guard.h"
+#include "daemon/vip/bgp_file.h"
+#include "daemon/vip/bgp_retention.h"
+#include "daemon/vip/redirects.h"
 #include "table/bgp.h"
 
 /* A BGP session that goes down is noticed within this time. If BIRD exits, that is noticed at once. */
 #define POLL_INTERVAL_MS 500
 #define BGP_PORT 179
 
-struct bird_file
-{
-    char path[PATH_MAX];
-    char text[BIRD_CONFIG_SIZE];
-};
+/* A session that lacks BFD or routes is reported after this time. Both follow the session by a moment. */
+#define FAULT_DELAY_MS 5000
+
+/* BIRD is given a file that it has rejected again at this interval, as an included file may be corrected. */
+#define RELOAD_RETRY_MS 5000
+
+/* With BFD, routers may give up a BIRD that is stuck long before the hold time has passed. */
+#define REPLY_TIMEOUT_WITH_BFD_MS 3000
+
+/* After a pass over the routes, polls make no further one for this many times its duration. A pass takes tens
+ * of milliseconds with the largest number of VIPs. */
+#define RECONCILE_PAUSE_FACTOR 100
+#define RECONCILE_PAUSE_MAX_MS 3000
+
+#define FAMILIES_N 2
+static const uint8_t FAMILY_BITS[FAMILIES_N] = {LINK_IPV4, LINK_IPV6};
 
 struct bgp
 {
@@ -30,211 +38,491 @@ struct bgp
     struct bgp_deps deps;
     const struct bgp_ops *ops;
     void *ud;
-    struct bird bird;
     struct timer poll_timer;
-    bool must_reload; /* BIRD has not yet read the current file. */
+    struct bgp_neighbors wanted;
+    struct bgp_file file;
+    struct redirects redirects;
+    struct bfd_guard bfd_guard;
+    bool was_leased;
+    time_ns next_reconcile;
+
+    struct bird bird;
+    bool must_reload;         /* BIRD has not yet read the current file. */
+    uint64_t reloaded_ms;     /* when BIRD was last asked to read its file */
+    uint64_t reconfigured_ms; /* when the file last changed */
+    char config_error[BIRD_ERROR_SIZE];
+    bool bird_runs_bfd;
+
     /* The first poll has ended, with the sessions' states or with the result that BIRD does not run. */
     bool has_polled;
-    struct bird_config config;
-    struct bird_file written;
-    int logged_error;
+    unsigned n_sessions;
+    struct neighbor sessions[NEIGHBORS_MAX]; /* the result of the last poll, in the order of `wanted` */
+    uint64_t faulty_since_ms[NEIGHBORS_MAX]; /* since when an established session has had a fault, or 0 */
+    struct bgp_retention retentions[FAMILIES_N];
 };
 
-/* ---------------------------------------------------------------- BIRD's configuration file */
-
-/* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
-static int write_bird_file(void *arg)
+static bool is_enabled(const struct context *context)
 {
-    const struct bird_file *file = arg;
-    char folder[PATH_MAX];
-    char new_path[PATH_MAX + sizeof ".new"];
-    size_t size = strlen(file->text);
-
-    TEXT_PRINT(folder, "%.*s", (int)(strrchr(file->path, '/') - file->path), file->path);
-    TEXT_PRINT(new_path, "%s.new", file->path);
-    if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
-        return -errno;
+    if (context->config->witness) {
+        return false;
     }
-    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        return -errno;
-    }
-    if (write(fd, file->text, size) != (ssize_t)size) {
-        return -EIO;
-    }
-    if (rename(new_path, file->path) < 0) {
-        return -errno;
-    }
-    return 0;
+    return context->table->settings.bgp_as != 0 || context->config->bgp.uses_host_daemon;
 }
 
-/* Writes the file if its text has changed. After a failure, the next poll tries again. */
-static void update_bird_file(struct bgp *bgp)
-{
-    struct bird_file file = bgp->written;
+/* ---------------------------------------------------------------- The state of the sessions */
 
-    bird_format_config(&bgp->config, file.text);
-    if (streq(file.text, bgp->written.text)) {
+static const struct neighbor *find_previous_session(const struct bgp *bgp, const struct neighbor *session)
+{
+    FOR_FIRST(previous, bgp->sessions, bgp->n_sessions) {
+        if (addr_equal(&previous->at.addr, &session->at.addr) && streq(previous->dev, session->dev)) {
+            return previous;
+        }
+    }
+    return NULL;
+}
+
+/* Returns a session that is down, with everything that does not come from BIRD. */
+static struct neighbor make_session(const struct bgp *bgp, const struct bgp_neighbor *wanted)
+{
+    const struct config_bgp *own = &bgp->context->config->bgp;
+    struct neighbor session = {
+        .at = {.addr = wanted->session.addr, .port = BGP_PORT},
+        .as = bgp_file_get_as(bgp->context),
+        .details = {.router_as = wanted->session.as,
+                    .source = wanted->source,
+                    .families = wanted->session.families,
+                    .multihop_ttl = wanted->session.multihop_ttl,
+                    .is_gateway = wanted->is_gateway,
+                    .uses_host_daemon = own->uses_host_daemon,
+                    .has_password = own->password[0] != '\0'},
+    };
+
+    TEXT_COPY(session.dev, wanted->dev);
+    return session;
+}
+
+static enum neighbor_bfd get_bfd_state(const struct bird_status *status, const struct bird_neighbor *wanted)
+{
+    FOR_FIRST(peer, status->bfd_peers, status->n_bfd_peers) {
+        if (addr_equal(&peer->addr, &wanted->addr) &&
+            (wanted->dev[0] == '\0' || streq(peer->dev, wanted->dev))) {
+            return NEIGHBOR_BFD_UP;
+        }
+    }
+    return wanted->bfd ? NEIGHBOR_BFD_DOWN : NEIGHBOR_BFD_OFF;
+}
+
+static void apply_bird_status(struct neighbor *session, const struct bgp_neighbor *wanted,
+                              const struct neighbor *previous, const struct bird_status *status)
+{
+    const struct bird_session *state = &status->sessions[wanted->session.index];
+    struct neighbor_details *details = &session->details;
+
+    session->up = state->up;
+    details->bfd = (uint8_t)get_bfd_state(status, &wanted->session);
+    if (state->up) {
+        details->router_as = state->router_as;
+        details->n_routes = state->n_exported;
+        details->up_families = state->up_families & details->families;
+        if (state->source.family != 0) {
+            details->source = state->source;
+        }
+    } else if (state->is_router_restarting && previous) {
+        details->is_restarting = true;
+        details->up_families = neighbor_get_routed_families(previous);
+        TEXT_COPY(session->why, "it is in a graceful restart, and keeps the routes");
+    } else {
+        TEXT_COPY(session->why, wanted->obstacle ? wanted->obstacle : state->why);
+    }
+}
+
+/* Returns how many routes of these address families this node should be announcing. */
+static uint32_t count_wanted_routes(const struct context *context, uint8_t families)
+{
+    int self = context_own_slot(context);
+    time_ns now = daemon_now();
+    uint32_t n = 0;
+
+    if (self == SLOT_NONE || !core_is_leased(context->core, now)) {
+        return 0;
+    }
+    FOR_VIPS(slot, vip, context->table) {
+        if ((link_family_bit(vip->address.addr.family) & families) == 0 ||
+            !has_bit(bgp_get_announcing_nodes(context->table, vip), self)) {
+            continue;
+        }
+        if (vip->owner != self ||
+            (context_host_has_vip(context, vip) && core_may_hold(context->core, slot, now))) {
+            n++;
+        }
+    }
+    return n;
+}
+
+/* Describes in `why` what has been wrong with an established session for FAULT_DELAY_MS. */
+static void describe_lasting_fault(struct bgp *bgp, unsigned index, struct neighbor *session)
+{
+    const struct neighbor_details *details = &session->details;
+    uint32_t n_wanted = count_wanted_routes(bgp->context, details->up_families);
+    bool lacks_routes = details->n_routes < n_wanted;
+    bool lacks_bfd = bgp->context->table->settings.bgp_bfd && details->bfd != NEIGHBOR_BFD_UP;
+    uint64_t now_ms = daemon_now_ms();
+
+    if (!session->up || (!lacks_routes && !lacks_bfd)) {
+        bgp->faulty_since_ms[index] = 0;
         return;
     }
-    int err = requester_run_request(bgp->context->requester, write_bird_file, &file, sizeof file);
-    if (err == 0 || err == REQUESTER_LATE) {
-        bgp->written = file;
-        bgp->must_reload = true;
-        bgp->logged_error = 0;
-    } else if (err != REQUESTER_BUSY && err != bgp->logged_error) {
-        bgp->logged_error = log_error(LOG_NETLINK, "the file for BIRD", err);
+    if (bgp->faulty_since_ms[index] == 0) {
+        bgp->faulty_since_ms[index] = now_ms;
+    }
+    if (now_ms < bgp->faulty_since_ms[index] + FAULT_DELAY_MS) {
+        return;
+    }
+    if (lacks_routes) {
+        TEXT_PRINT(session->why, "BIRD announces only %u of %u routes", details->n_routes, n_wanted);
+    } else if (bgp->bfd_guard.is_port_taken) {
+        TEXT_COPY(session->why, "BFD is off, because another daemon has its UDP port");
+    } else {
+        TEXT_COPY(session->why, "BFD is down");
     }
 }
 
-/* ---------------------------------------------------------------- Neighbors */
-
-/* Appends a neighbor to `config`. A neighbor that was configured before keeps the state of its session. */
-static void add_neighbor(const struct bgp *bgp, struct bird_config *config, const struct addr *addr,
-                         const char *dev)
+/* Returns the current state of the session with the wanted neighbor at `index`. `status` is NULL if BIRD does
+ * not run. */
+static struct neighbor examine_session(struct bgp *bgp, unsigned index, const struct bird_status *status)
 {
-    struct neighbor *neighbor = &config->neighbors[config->n++];
+    const struct bgp_neighbor *wanted = &bgp->wanted.list[index];
+    struct neighbor session = make_session(bgp, wanted);
+    const struct neighbor *previous = find_previous_session(bgp, &session);
 
-    FOR_FIRST(known, bgp->config.neighbors, bgp->config.n) {
-        if (addr_equal(&known->at.addr, addr)) {
-            *neighbor = *known;
-        }
+    if (session.details.uses_host_daemon) {
+        session.up = wanted->obstacle == NULL;
+        session.details.up_families = session.up ? session.details.families : 0;
+        TEXT_COPY(session.why, session.up ? "" : wanted->obstacle);
+    } else if (!status) {
+        TEXT_COPY(session.why, "BIRD does not run");
+    } else {
+        apply_bird_status(&session, wanted, previous, status);
+        describe_lasting_fault(bgp, index, &session);
     }
-    neighbor->at = (struct endpoint){.addr = *addr, .port = BGP_PORT};
-    neighbor->as = config->as;
-    strncpy(neighbor->dev, dev, sizeof neighbor->dev - 1);
+    if (bgp->config_error[0] != '\0') {
+        /* The message begins with a path, of which the last component must suffice. */
+        const char *slash = memrchr(bgp->config_error, '/', strcspn(bgp->config_error, " "));
+        TEXT_PRINT(session.why, "BIRD rejects %.50s", slash ? slash + 1 : bgp->config_error);
+    }
+    if (previous && previous->up == session.up && previous->details.since_ms != 0) {
+        session.details.since_ms = previous->details.since_ms;
+    } else {
+        session.details.since_ms = daemon_wall_ms();
+    }
+    return session;
 }
 
-/* Adds the neighbors from the node's file, each with the interface in whose subnet it is. */
-static void add_configured_neighbors(const struct bgp *bgp, struct bird_config *config)
+/* Continues from what the table has about this node, so that a restart of the daemon changes nothing. */
+static void resume_from_table(struct bgp *bgp)
 {
-    const struct config_bgp *own = &bgp->context->config->bgp;
-    const struct report *report = own_report_get(bgp->deps.own_report);
+    const struct node *self = context_find_node(bgp->context, bgp->context->self);
 
-    FOR_FIRST(addr, own->neighbors, own->n) {
-        const char *dev = "";
-        FOR_FIRST(link, report->links, report->n_links) {
-            if (link_carries(link, addr)) {
-                dev = link->name;
+    if (!self) {
+        return;
+    }
+    bgp->n_sessions = self->n_neighbors;
+    memcpy(bgp->sessions, self->neighbors, sizeof bgp->sessions);
+    FOR_FIRST(link, self->links, self->n_links) {
+        for (int i = 0; i < FAMILIES_N; i++) {
+            if ((link->bgp & FAMILY_BITS[i]) != 0) {
+                TEXT_COPY(bgp->retentions[i].dev, link->name);
             }
         }
-        add_neighbor(bgp, config, addr, dev);
     }
 }
 
-/* Adds the host's default gateways of one address family, which may fill half of the list. */
-static void add_default_gateways(const struct bgp *bgp, struct bird_config *config, int family)
+/* Returns whether an interface has begun or ceased to carry routed VIPs without a session. */
+static bool update_retentions(struct bgp *bgp, bool bird_runs)
 {
-    const struct gateways *gateways = host_get_gateways(bgp->deps.host, family);
+    struct bgp_retention_input input = {.table = bgp->context->table,
+                                        .self = context_own_slot(bgp->context),
+                                        .neighbors = bgp->sessions,
+                                        .n_neighbors = bgp->n_sessions,
+                                        .bird_runs = bird_runs,
+                                        .reconfigured_ms = bgp->reconfigured_ms,
+                                        .hold_ms = bgp_file_get_hold_ms(bgp->context),
+                                        .now_ms = daemon_now_ms()};
+    bool has_changed = false;
 
-    FOR_FIRST(hop, gateways->hops, MIN(gateways->n, NEIGHBORS_MAX / 2)) {
-        add_neighbor(bgp, config, &hop->via,
-                     mirror_name(netlink_mirror(bgp->context->netlink), hop->ifindex));
+    for (int i = 0; i < FAMILIES_N; i++) {
+        char before[DEV_SIZE];
+
+        TEXT_COPY(before, bgp_retention_get_dev(&bgp->retentions[i]));
+        input.family = FAMILY_BITS[i];
+        bgp_retention_update(&bgp->retentions[i], &input);
+        if (!streq(before, bgp_retention_get_dev(&bgp->retentions[i]))) {
+            has_changed = true;
+        }
     }
+    return has_changed;
 }
 
-/*
- * Returns the BGP router id: the node's IPv4 address or, if it listens on IPv6, a number derived from the
- * random id of its data directory.
- */
-static uint32_t choose_router_id(const struct context *context)
+/* Stores the state of the sessions. `status` is NULL if vipd's BIRD does not run. */
+static void update_sessions(struct bgp *bgp, const struct bird_status *status)
 {
-    const struct addr *listen = &context->config->listen.addr;
-
-    if (listen->family == 4) {
-        return (uint32_t)big_endian_get(listen->bytes, 4);
-    }
-    return (uint32_t)context->identity | 1u;
-}
-
-static void update_bird_config(struct bgp *bgp)
-{
-    const struct settings *settings = &bgp->context->table->settings;
-    const struct config_bgp *own = &bgp->context->config->bgp;
-    struct bird_config config = {.as = own->as ? own->as : settings->bgp_as,
-                                 .router_id = choose_router_id(bgp->context),
-                                 .hold_s =
-                                     (settings->bgp_hold_ms ? settings->bgp_hold_ms : BGP_HOLD_MS) / 1000,
-                                 .bfd = settings->bgp_bfd,
-                                 .table = own->table,
-                                 .password = own->password};
-
-    if (own->n > 0) {
-        add_configured_neighbors(bgp, &config);
-    } else {
-        add_default_gateways(bgp, &config, 4);
-        add_default_gateways(bgp, &config, 6);
-    }
-    bgp->config = config;
-}
-
-/* Stores the state of the sessions. `sessions` is NULL if BIRD does not run. */
-static void on_sessions_polled(void *ud, const struct bird_session sessions[NEIGHBORS_MAX])
-{
-    struct bgp *bgp = ud;
-    struct bird_config *config = &bgp->config;
-    const struct report *report = own_report_get(bgp->deps.own_report);
+    struct neighbor sessions[NEIGHBORS_MAX] = {0};
     bool is_first_poll = !bgp->has_polled;
 
-    bgp->has_polled = true;
-    for (unsigned i = 0; i < config->n; i++) {
-        config->neighbors[i].up = sessions && sessions[i].up;
-        TEXT_COPY(config->neighbors[i].why, sessions ? sessions[i].why : "BIRD does not run");
+    if (is_first_poll) {
+        resume_from_table(bgp);
     }
-    if (is_first_poll ||
-        !neighbors_equal(report->neighbors, report->n_neighbors, config->neighbors, config->n)) {
+    for (unsigned i = 0; i < bgp->wanted.n; i++) {
+        sessions[i] = examine_session(bgp, i, status);
+    }
+    bool have_sessions_changed = !neighbors_equal(bgp->sessions, bgp->n_sessions, sessions, bgp->wanted.n);
+    memcpy(bgp->sessions, sessions, sizeof sessions);
+    bgp->n_sessions = bgp->wanted.n;
+    bgp->has_polled = true;
+    bool has_retention_changed = update_retentions(bgp, status != NULL);
+    if (is_first_poll || have_sessions_changed || has_retention_changed) {
         bgp->ops->sessions_changed(bgp->ud);
     }
 }
 
-static void poll_bird(void *ud)
+static void update_config_error(struct bgp *bgp, const struct bird_status *status)
+{
+    if (!status || status->has_accepted_config) {
+        bgp->config_error[0] = '\0';
+    } else if (status->config_error[0] != '\0' && !streq(status->config_error, bgp->config_error)) {
+        TEXT_COPY(bgp->config_error, status->config_error);
+        log_write(LOG_BIRD_CONFIG, "error=\"%s\"", bgp->config_error);
+    }
+}
+
+static void on_bird_status(void *ud, const struct bird_status *status)
 {
     struct bgp *bgp = ud;
 
-    update_bird_config(bgp);
-    vip_routes_reconcile(bgp->deps.routes); /* This withdraws anycast routes if the lease has ended. */
-    update_bird_file(bgp);
-    bird_query_sessions(&bgp->bird, bgp->must_reload);
-    bgp->must_reload = false;
+    bgp->bird_runs_bfd = status && status->runs_bfd;
+    update_config_error(bgp, status);
+    if (is_enabled(bgp->context) && !bgp->context->config->bgp.uses_host_daemon) {
+        update_sessions(bgp, status);
+    }
 }
 
-void bgp_fill_report(const struct bgp *bgp, struct report *report)
+/* ---------------------------------------------------------------- Polling */
+
+static bool has_established_session(const struct bgp *bgp)
+{
+    FOR_FIRST(session, bgp->sessions, bgp->n_sessions) {
+        if (session->up) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Gives the sessions of vipd 0.5 the present options as soon as their reset withdraws no route. */
+static void end_earlier_options_if_harmless(struct bgp *bgp)
 {
     const struct context *context = bgp->context;
-    const struct node *self = context_find_node(context, context->self);
 
-    if (self && !bgp->has_polled && context->table->settings.bgp_as != 0) {
-        /*
-         * Until BIRD has answered, a restarted daemon reports the session states that the table has for it.
-         * Otherwise it would lose its routed VIPs.
-         */
-        report->n_neighbors = self->n_neighbors;
-        memcpy(report->neighbors, self->neighbors, report->n_neighbors * sizeof *report->neighbors);
-    } else {
-        report->n_neighbors = (uint8_t)bgp->config.n;
-        memcpy(report->neighbors, bgp->config.neighbors, report->n_neighbors * sizeof *report->neighbors);
+    if (!bgp->file.keeps_earlier_options || !bgp->has_polled) {
+        return;
     }
-    FOR_FIRST(neighbor, report->neighbors, report->n_neighbors) {
-        const struct link *link = link_named(report->links, report->n_links, neighbor->dev);
-        if (link && neighbor->up) {
-            report->links[link - report->links].bgp |= neighbor->at.addr.family == 6 ? LINK_IPV6 : LINK_IPV4;
-        }
+    if (has_established_session(bgp) &&
+        bgp_get_vip_families(context->table, context_own_slot(context)) != 0) {
+        return;
+    }
+    bgp->file.keeps_earlier_options = false;
+    vip_routes_set_bgp_table(bgp->deps.routes, bgp_file_get_kernel_table(&bgp->file, context));
+    bgp->next_reconcile = 0;
+}
+
+/* The routes of anycast VIPs depend on the lease, whose end causes no other pass. */
+static void reconcile_routes_if_due(struct bgp *bgp)
+{
+    time_ns started = daemon_now();
+    bool is_leased = core_is_leased(bgp->context->core, started);
+
+    if (is_leased == bgp->was_leased && started < bgp->next_reconcile) {
+        return;
+    }
+    bgp->was_leased = is_leased;
+    vip_routes_reconcile(bgp->deps.routes);
+    bgp->next_reconcile =
+        started + MIN(RECONCILE_PAUSE_FACTOR * (daemon_now() - started), RECONCILE_PAUSE_MAX_MS * MS);
+}
+
+static void leave_bfd_to_other_daemon(struct bgp *bgp)
+{
+    bfd_guard_poll(&bgp->bfd_guard, bgp->context, bgp->file.has_bfd, bgp->bird_runs_bfd);
+    if (!bgp->bfd_guard.is_port_taken) {
+        return;
+    }
+    FOR_FIRST(neighbor, bgp->wanted.list, bgp->wanted.n) {
+        neighbor->session.bfd = false;
+    }
+}
+
+/* Writes BIRD's file with the first `n_sessions` wanted neighbors, and queries BIRD. */
+static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    if (bgp_file_update(&bgp->file, bgp->context, bgp->wanted.list, n_sessions)) {
+        bgp->must_reload = true;
+        bgp->reconfigured_ms = now_ms;
+    }
+    if (bgp->config_error[0] != '\0' && now_ms >= bgp->reloaded_ms + RELOAD_RETRY_MS) {
+        bgp->must_reload = true;
+    }
+
+    /* A write that exceeded the requester's timeout is still running, so BIRD would read the previous file.
+     */
+    bool reloads = bgp->must_reload && !requester_has_late_request(bgp->context->requester);
+    if (reloads) {
+        bgp->must_reload = false;
+        bgp->reloaded_ms = now_ms;
+    }
+
+    /* BIRD may be busy with thousands of routes, and its sessions survive that for the hold time. */
+    bgp->bird.reply_timeout_ms =
+        bgp->file.has_bfd ? REPLY_TIMEOUT_WITH_BFD_MS : bgp_file_get_hold_ms(bgp->context);
+    bird_query_sessions(&bgp->bird, reloads);
+}
+
+/* Ends the sessions of a BIRD that vipd has configured earlier. Returns whether nothing is left to do. */
+static bool retire_bird(struct bgp *bgp)
+{
+    if (!bgp->file.exists) {
+        return true;
+    }
+    uint64_t previous_hash = bgp->file.text_hash;
+    configure_and_query_bird(bgp, 0);
+    return previous_hash != 0 && previous_hash == bgp->file.text_hash && !bgp->must_reload;
+}
+
+static void disable_bgp(struct bgp *bgp)
+{
+    if (bgp->has_polled) {
+        bgp->has_polled = false;
+        bgp->n_sessions = 0;
+        memset(bgp->retentions, 0, sizeof bgp->retentions);
+        bgp->ops->sessions_changed(bgp->ud);
+    }
+    if (retire_bird(bgp)) {
+        timer_stop(&bgp->poll_timer);
+    }
+}
+
+static void poll_sessions(void *ud)
+{
+    struct bgp *bgp = ud;
+    const struct context *context = bgp->context;
+
+    if (!context->caught_up) {
+        return; /* The settings are outdated, and the interfaces are not known yet. */
+    }
+    if (!is_enabled(context)) {
+        disable_bgp(bgp);
+        return;
+    }
+    end_earlier_options_if_harmless(bgp);
+    bgp_neighbors_update(&bgp->wanted, context, bgp->deps.host, own_report_get(bgp->deps.own_report),
+                         bgp->file.keeps_earlier_options);
+    reconcile_routes_if_due(bgp);
+    redirects_poll(&bgp->redirects, context);
+    if (context->config->bgp.uses_host_daemon) {
+        (void)retire_bird(bgp); /* The next poll continues in any case. */
+        update_sessions(bgp, NULL);
+    } else {
+        leave_bfd_to_other_daemon(bgp);
+        configure_and_query_bird(bgp, bgp->wanted.n);
     }
 }
 
 void bgp_table_changed(struct bgp *bgp)
 {
-    bool is_enabled = bgp->context->table->settings.bgp_as != 0 && !bgp->context->config->witness;
+    const struct context *context = bgp->context;
 
-    if (is_enabled) {
-        vip_routes_reconcile(bgp->deps.routes);
+    if (!is_enabled(context)) {
+        return;
     }
-    if (is_enabled && !timer_is_active(&bgp->poll_timer)) {
-        timer_repeat(&bgp->poll_timer, poll_bird, 0, POLL_INTERVAL_MS);
-    } else if (!is_enabled && timer_is_active(&bgp->poll_timer)) {
-        timer_stop(&bgp->poll_timer);
-        bgp->config.n = 0;
-        bgp->ops->sessions_changed(bgp->ud);
+    /* A new VIP's communities should be in BIRD's file before its route is in the kernel. */
+    bool is_file_outdated = bgp->file.exists && bgp->file.revision != context->table->revision;
+    if (is_file_outdated || !timer_is_active(&bgp->poll_timer)) {
+        timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
+    }
+    vip_routes_reconcile(bgp->deps.routes);
+}
+
+/* ---------------------------------------------------------------- This node's report */
+
+static void mark_interface(struct report *report, const char *dev, uint8_t families)
+{
+    const struct link *link = link_named(report->links, report->n_links, dev);
+
+    if (link) {
+        report->links[link - report->links].bgp |= families;
+    }
+}
+
+/*
+ * Marks an interface for each address family that has none. The host's routing daemon may have routers that
+ * vipd cannot see, such as those of unnumbered links. The interface is one with a router of the other family,
+ * or else the one with the node's own address.
+ */
+static void mark_fallback_interface(const struct context *context, struct report *report)
+{
+    const char *dev = context_find_interface_with_address(context, &context->config->listen.addr);
+    uint8_t missing = LINK_IPV4 | LINK_IPV6;
+
+    FOR_FIRST(link, report->links, report->n_links) {
+        if (link->bgp != 0) {
+            missing &= (uint8_t)~link->bgp;
+            dev = link->name;
+        }
+    }
+    mark_interface(report, dev, missing);
+}
+
+/* Reports what the table has for this node. Otherwise a restarted daemon would lose its routed VIPs while it
+ * waits for BIRD's first reply. */
+static void repeat_previous_report(const struct context *context, struct report *report)
+{
+    const struct node *self = context_find_node(context, context->self);
+
+    if (!self) {
+        return;
+    }
+    report->n_neighbors = self->n_neighbors;
+    memcpy(report->neighbors, self->neighbors, sizeof report->neighbors);
+    FOR_FIRST(link, self->links, self->n_links) {
+        mark_interface(report, link->name, link->bgp);
+    }
+}
+
+void bgp_fill_report(const struct bgp *bgp, struct report *report)
+{
+    const struct context *context = bgp->context;
+
+    if (!is_enabled(context)) {
+        return;
+    }
+    if (!bgp->has_polled) {
+        repeat_previous_report(context, report);
+        return;
+    }
+    report->n_neighbors = (uint8_t)bgp->n_sessions;
+    memcpy(report->neighbors, bgp->sessions, sizeof report->neighbors);
+    FOR_FIRST(session, report->neighbors, report->n_neighbors) {
+        mark_interface(report, session->dev, session->details.up_families);
+        if (context->table->format < NEIGHBOR_DETAILS_FORMAT) {
+            session->details = (struct neighbor_details){.since_ms = 0};
+        }
+    }
+    for (int i = 0; i < FAMILIES_N; i++) {
+        mark_interface(report, bgp_retention_get_dev(&bgp->retentions[i]), FAMILY_BITS[i]);
+    }
+    if (context->config->bgp.uses_host_daemon && context->config->bgp.n == 0) {
+        mark_fallback_interface(context, report);
     }
 }
 
@@ -249,7 +537,7 @@ struct bgp *bgp_new(const struct context *context, const struct bgp_deps *deps, 
     bgp->deps = *deps;
     bgp->ops = ops;
     bgp->ud = ud;
-    bgp->bird = (struct bird){.loop = context->loop, .told = on_sessions_polled, .ud = bgp};
+    bgp->bird = (struct bird){.loop = context->loop, .on_status = on_bird_status, .ud = bgp};
     timer_init(&bgp->poll_timer, context, bgp);
     return bgp;
 }
@@ -261,11 +549,16 @@ void bgp_free(struct bgp *bgp)
 
 int bgp_open(struct bgp *bgp)
 {
-    const char *data = bgp->context->config->data;
+    const struct context *context = bgp->context;
 
-    TEXT_PRINT(bgp->written.path, "%.1023s/bgp/bird.conf", data);
-    if (TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", data) >= BIRD_PATH_SIZE) {
+    if (TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", context->config->data) >= BIRD_PATH_SIZE) {
         return -ENAMETOOLONG;
+    }
+    bgp_file_open(&bgp->file, context);
+    bgp->bird_runs_bfd = bgp->file.has_bfd;
+    vip_routes_set_bgp_table(bgp->deps.routes, bgp_file_get_kernel_table(&bgp->file, context));
+    if (bgp->file.exists) {
+        timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
     }
     return 0;
 }

@@ -4,9 +4,9 @@
 /* Configures BIRD with this node's BGP neighbors, and polls the state of their sessions
  * (docs/design/routed-vips.md).
  *
- * The neighbors are those in the node's file, or else the host's default gateways. BIRD learns the routes of
- * VIPs from the kernel (vip/routes.h), so its configuration names no VIP. An interface without an established
- * session carries no routed VIPs. If the file cannot be written, BIRD keeps its previous configuration. */
+ * vip/bgp_neighbors.h chooses the neighbors, and vip/bgp_file.h writes BIRD's file. BIRD learns the routes of
+ * VIPs from the kernel (vip/routes.h). An interface carries routed VIPs while a router behind it has their
+ * routes, and for a while after that if moving them would not help (vip/bgp_retention.h). */
 
 #include "daemon/context.h"
 #include "daemon/own_report.h"
@@ -35,8 +35,8 @@ struct bgp *bgp_new(const struct context *context, const struct bgp_deps *deps, 
 void bgp_free(struct bgp *bgp);
 
 /*
- * Sets the paths of BIRD's configuration file and control socket. Returns 0, or -ENAMETOOLONG if the path of
- * the data directory is too long.
+ * Sets the paths of BIRD's configuration file and control socket, and the kernel's table for the routes.
+ * Returns 0, or -ENAMETOOLONG if the path of the data directory is too long.
  */
 NODISCARD int bgp_open(struct bgp *bgp);
 
@@ -44,7 +44,7 @@ NODISCARD int bgp_open(struct bgp *bgp);
 void bgp_close(struct bgp *bgp);
 
 /*
- * Starts or stops polling BIRD, depending on whether the cluster has an AS number. If it has, this also
+ * Starts polling if the cluster has an AS number or the host has a routing daemon of its own, and then
  * updates the metrics of the VIPs' routes.
  */
 void bgp_table_changed(struct bgp *bgp);

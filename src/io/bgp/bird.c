@@ -1,4 +1,4 @@
-/* A client of BIRD's control socket: sends `show protocols`, and collects one line for each BGP session.
+/* A client of BIRD's control socket: sends the commands of one query, and collects their replies.
  *
  * If BIRD is not running or exits, the callback is notified at once, and the next query reconnects. A line
  * that exceeds the buffer, or a reply that never ends, closes the connection as if BIRD had exited. */
@@ -13,28 +13,18 @@
 #include "io/process/handles.h"
 
 #define LINE_BUFFER_BYTES 1024
-#define COMMAND_BUFFER_BYTES 64
-
-/*
- * BIRD counts as unresponsive if a query is still without a reply after this many further calls of
- * bird_query_sessions(). A busy host may delay BIRD, and its BGP sessions survive such a delay for at least
- * three seconds.
- */
-#define UNANSWERED_QUERIES_MAX 6
-
-/* These reply codes end the reply to `show protocols`. The greeting (0001) and the reply to `configure`
- * (0003) are ignored. */
-#define CODE_OK "0000 "
-#define CODE_NO_PROTOCOLS_MATCH "8003 "
+#define COMMAND_BUFFER_BYTES 96
 
 struct bird_connection
 {
     struct handles handles;
     uv_poll_t poll;
     struct bird *bird;
-    bool reload_pending;   /* The next query is preceded by the command `configure`. */
-    unsigned n_unanswered; /* calls of bird_query_sessions() since the last complete reply */
-    struct bird_session sessions[NEIGHBORS_MAX];
+    bool reload_pending; /* The next query is preceded by the command `configure`. */
+    bool awaits_reply;
+    uint64_t queried_ms;        /* when the last query was sent, by the loop's clock */
+    unsigned n_pending_replies; /* BIRD's greeting counts as a reply. */
+    struct bird_status status;
     size_t buffered_bytes;
     char buffer[LINE_BUFFER_BYTES];
 };
@@ -48,25 +38,20 @@ void bird_close(struct bird *bird)
 static void disconnect_and_report_failure(struct bird *bird)
 {
     bird_close(bird);
-    bird->told(bird->ud, NULL);
-}
-
-static bool has_reply_code(const char *line, const char *code)
-{
-    return strncmp(line, code, strlen(code)) == 0;
+    bird->on_status(bird->ud, NULL);
 }
 
 static void parse_bird_reply_line(struct bird_connection *connection, const char *line)
 {
-    struct bird_session session;
-    int neighbor = bird_parse_session_line(line, &session);
+    bool ends_reply = bird_parse_reply_line(line, &connection->status);
 
-    if (neighbor >= 0) {
-        connection->sessions[neighbor] = session;
+    if (!ends_reply || connection->n_pending_replies == 0) {
+        return;
     }
-    if (has_reply_code(line, CODE_OK) || has_reply_code(line, CODE_NO_PROTOCOLS_MATCH)) {
-        connection->n_unanswered = 0;
-        connection->bird->told(connection->bird->ud, connection->sessions);
+    connection->n_pending_replies--;
+    if (connection->n_pending_replies == 0) {
+        connection->awaits_reply = false;
+        connection->bird->on_status(connection->bird->ud, &connection->status);
     }
 }
 
@@ -110,6 +95,7 @@ static int connect_to_bird(struct bird *bird)
         return -ENOMEM;
     }
     connection->bird = bird;
+    connection->n_pending_replies = 1;
     bird->connection = connection;
 
     int fd = socket_open(AF_UNIX, SOCK_STREAM, 0);
@@ -124,15 +110,16 @@ static int connect_to_bird(struct bird *bird)
     return 0;
 }
 
-/* Sends `show protocols`, after `configure` if a reload is pending. Returns whether the socket took the whole
- * command. A partial write is not continued, because a full socket means that BIRD does not read. */
-static bool send_session_query(const struct bird_connection *connection)
+/* Sends the commands of a query, after `configure` if a reload is pending. Returns whether the socket took
+ * all of them. A partial write is not continued, because a full socket means that BIRD does not read. */
+static bool send_session_query(struct bird_connection *connection)
 {
-    char command[COMMAND_BUFFER_BYTES];
-    int len = TEXT_PRINT(command, "%sshow protocols \"neighbor*\"\n",
+    char commands[COMMAND_BUFFER_BYTES];
+    int len = TEXT_PRINT(commands, "%sshow bfd sessions\nshow protocols all \"neighbor*\"\n",
                          connection->reload_pending ? "configure\n" : "");
 
-    return send(connection->handles.fd, command, (size_t)len, MSG_NOSIGNAL) == len;
+    connection->n_pending_replies += connection->reload_pending ? 3 : 2;
+    return send(connection->handles.fd, commands, (size_t)len, MSG_NOSIGNAL) == len;
 }
 
 void bird_query_sessions(struct bird *bird, bool reload_config)
@@ -145,12 +132,10 @@ void bird_query_sessions(struct bird *bird, bool reload_config)
     if (reload_config) {
         connection->reload_pending = true;
     }
-    if (connection->n_unanswered >= UNANSWERED_QUERIES_MAX) {
-        disconnect_and_report_failure(bird);
-        return;
-    }
-    if (connection->n_unanswered > 0) {
-        connection->n_unanswered++;
+    if (connection->awaits_reply) {
+        if (uv_now(bird->loop) >= connection->queried_ms + bird->reply_timeout_ms) {
+            disconnect_and_report_failure(bird);
+        }
         return;
     }
     if (!send_session_query(connection)) {
@@ -158,6 +143,7 @@ void bird_query_sessions(struct bird *bird, bool reload_config)
         return;
     }
     connection->reload_pending = false;
-    connection->n_unanswered = 1;
-    memset(connection->sessions, 0, sizeof connection->sessions);
+    connection->awaits_reply = true;
+    connection->queried_ms = uv_now(bird->loop);
+    memset(&connection->status, 0, sizeof connection->status);
 }

@@ -1,0 +1,222 @@
+/* Keeps the configuration file of vipd's BIRD up to date; see bgp_file.h. */
+
+#include "daemon/vip/bgp_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/big_endian.h"
+#include "base/file.h"
+#include "base/fnv.h"
+#include "io/net/gateway.h"
+#include "table/vip_texts.h"
+
+/* A file without communities of VIPs fits into this size, with the longest path to include. */
+#define SETTINGS_TEXT_SIZE (8192 + NEIGHBORS_MAX * PATH_MAX)
+
+/* The argument of write_file(). */
+struct write_request
+{
+    char path[PATH_MAX];
+    char text[];
+};
+
+/* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
+static int write_file(void *arg)
+{
+    const struct write_request *request = arg;
+    char folder[PATH_MAX];
+    char new_path[PATH_MAX + sizeof ".new"];
+    size_t size = strlen(request->text);
+
+    TEXT_PRINT(folder, "%.*s", (int)(strrchr(request->path, '/') - request->path), request->path);
+    TEXT_PRINT(new_path, "%s.new", request->path);
+    if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
+        return -errno;
+    }
+    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    if (write(fd, request->text, size) != (ssize_t)size) {
+        return -EIO;
+    }
+    if (rename(new_path, request->path) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+/*
+ * Returns the BGP router id: the node's IPv4 address or, if it listens on IPv6, a number derived from the
+ * random id of its data directory.
+ */
+static uint32_t choose_router_id(const struct context *context)
+{
+    const struct addr *listen = &context->config->listen.addr;
+
+    if (listen->family == 4) {
+        return (uint32_t)big_endian_get(listen->bytes, 4);
+    }
+    return (uint32_t)context->identity | 1u;
+}
+
+uint32_t bgp_file_get_kernel_table(const struct bgp_file *file, const struct context *context)
+{
+    const struct config_bgp *own = &context->config->bgp;
+
+    if (own->table != 0 || own->uses_host_daemon || file->keeps_earlier_options) {
+        return own->table;
+    }
+    return GATEWAY_TABLE_BGP;
+}
+
+uint32_t bgp_file_get_as(const struct context *context)
+{
+    return context->config->bgp.as != 0 ? context->config->bgp.as : context->table->settings.bgp_as;
+}
+
+uint32_t bgp_file_get_hold_ms(const struct context *context)
+{
+    uint32_t hold_ms = context->table->settings.bgp_hold_ms;
+
+    return hold_ms != 0 ? hold_ms : BGP_HOLD_MS;
+}
+
+static struct bird_config make_config(const struct bgp_file *file, const struct context *context,
+                                      const struct bgp_neighbor *neighbors, unsigned n)
+{
+    struct bird_config config = {.as = bgp_file_get_as(context),
+                                 .router_id = choose_router_id(context),
+                                 .hold_s = bgp_file_get_hold_ms(context) / 1000,
+                                 .table = bgp_file_get_kernel_table(file, context),
+                                 .keeps_earlier_options = file->keeps_earlier_options,
+                                 .password = context->config->bgp.password,
+                                 .include = context->config->bgp.include,
+                                 .communities = context->table->settings.bgp_communities};
+
+    FOR_FIRST(neighbor, neighbors, n) {
+        /* BIRD's strings cannot contain a quote. */
+        if (strchr(neighbor->session.dev, '"') == NULL) {
+            config.neighbors[config.n_neighbors] = neighbor->session;
+            config.n_neighbors++;
+        }
+    }
+    return config;
+}
+
+static int compare_vips(const void *left, const void *right)
+{
+    const struct bird_vip *a = left;
+    const struct bird_vip *b = right;
+    int order = strcmp(a->communities, b->communities);
+
+    return order != 0 ? order : addr_compare(&a->addr, &b->addr);
+}
+
+/* Lists the routed VIPs that have communities, on whichever node they are, so that a move does not change the
+ * file. `ret` has capacity for all VIPs. Returns their number. */
+static size_t list_vips_with_communities(const struct table *table, struct bird_vip *ret)
+{
+    size_t n = 0;
+
+    FOR_USED_VIPS(slot, vip, table) {
+        const char *communities = table_get_vip_string(table, vip, VIP_SET_COMMUNITY);
+        if (vip->settings.bgp && communities[0] != '\0') {
+            ret[n] = (struct bird_vip){.addr = vip->address.addr, .communities = communities};
+            n++;
+        }
+    }
+    qsort(ret, n, sizeof *ret, compare_vips);
+    return n;
+}
+
+static uint64_t hash_settings(const struct bird_config *config)
+{
+    char text[SETTINGS_TEXT_SIZE];
+    struct buffer buffer = buffer_from_array(text, sizeof text);
+
+    bird_format_config(config, &buffer);
+    return fnv64_update(FNV64_OFFSET_BASIS, text, buffer.used);
+}
+
+/* Generates the file, and writes it unless its hash is *text_hash, which is updated. Returns 0 or a negative
+ * errno. */
+static int write_config_if_changed(const char *path, const struct context *context,
+                                   const struct bird_config *config, uint64_t *text_hash)
+{
+    char nothing[1];
+    struct buffer counter = buffer_from_array(nothing, sizeof nothing);
+
+    bird_format_config(config, &counter);
+    size_t request_size = sizeof(struct write_request) + counter.lost + 1;
+    AUTO_FREE struct write_request *request = calloc(1, request_size);
+    if (!request) {
+        return -ENOMEM;
+    }
+    struct buffer text = buffer_from_array(request->text, counter.lost + 1);
+    bird_format_config(config, &text);
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, text.bytes, text.used);
+    if (hash == *text_hash) {
+        return 0;
+    }
+    TEXT_COPY(request->path, path);
+    int err = requester_run_request(context->requester, write_file, request, request_size);
+    if (err != 0 && err != REQUESTER_LATE) {
+        return err;
+    }
+    *text_hash = hash;
+    return 0;
+}
+
+bool bgp_file_update(struct bgp_file *file, const struct context *context,
+                     const struct bgp_neighbor *neighbors, unsigned n)
+{
+    const struct table *table = context->table;
+    struct bird_config config = make_config(file, context, neighbors, n);
+    uint64_t settings_hash = hash_settings(&config);
+    uint64_t previous_hash = file->text_hash;
+
+    if (settings_hash == file->settings_hash && table->revision == file->revision) {
+        return false;
+    }
+    AUTO_FREE struct bird_vip *vips = malloc(((size_t)table->vips_end + 1) * sizeof *vips);
+    if (!vips) {
+        return false;
+    }
+    config.vips = vips;
+    config.n_vips = list_vips_with_communities(table, vips);
+    int err = write_config_if_changed(file->path, context, &config, &file->text_hash);
+    if (err != 0) {
+        if (err != REQUESTER_BUSY && err != file->logged_error) {
+            file->logged_error = log_error(LOG_NETLINK, "the file for BIRD", err);
+        }
+        return false;
+    }
+    file->exists = true;
+    file->has_bfd = false;
+    FOR_FIRST(neighbor, config.neighbors, config.n_neighbors) {
+        file->has_bfd |= neighbor->bfd;
+    }
+    file->settings_hash = settings_hash;
+    file->revision = table->revision;
+    file->logged_error = 0;
+    return file->text_hash != previous_hash;
+}
+
+void bgp_file_open(struct bgp_file *file, const struct context *context)
+{
+    char text[SETTINGS_TEXT_SIZE] = "";
+
+    TEXT_PRINT(file->path, "%.1023s/bgp/bird.conf", context->config->data);
+    file->exists = access(file->path, F_OK) == 0;
+    if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {
+        file->keeps_earlier_options = bird_file_has_earlier_options(text);
+        file->has_bfd = bird_file_has_bfd(text);
+    }
+}

@@ -1,0 +1,24 @@
+#ifndef VIPD_DAEMON_VIP_REDIRECTS_H
+#define VIPD_DAEMON_VIP_REDIRECTS_H
+
+/* Makes this host forget ICMP redirects for routed VIPs after a move.
+ *
+ * A router that forwards a packet back into the sender's subnet redirects the sender to the VIP's owner. The
+ * kernel goes on using that next hop for five minutes, wherever the VIP is by then. */
+
+#include "daemon/context.h"
+
+/* The struct begins zeroed. */
+struct redirects
+{
+    uint64_t last_move_index; /* the log index of the latest move of a routed VIP */
+    uint64_t watch_until_ms;
+    bool has_warned;
+    int logged_error;
+};
+
+/* Removes the kernel's redirects for routed VIPs, if one has moved lately. The event loop calls this function
+ * about twice a second. */
+void redirects_poll(struct redirects *redirects, const struct context *context);
+
+#endif
