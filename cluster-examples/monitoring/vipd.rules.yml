@@ -130,6 +130,22 @@ groups:
           summary: "{{ $value }} servers have the role of {{ $labels.check }}{{ $labels.service }}, which only one should have"
           action: "vipctl status"
 
+      - alert: VipdBgpSessionDown
+        expr: vipd_bgp_session_up == 0 or vipd_bgp_session_faulty == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The BGP session of {{ $labels.instance }} with {{ $labels.neighbor }} is down or faulty"
+          action: "vipctl bgp"
+
+      - alert: VipdBgpNoSession
+        expr: max by (cluster) (vipd_bgp_session_up) == 0
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "No node has a BGP session, so routers may have no route to the VIPs"
+          action: "vipctl bgp"
+
       - alert: VipdHookFails
         expr: increase(vipd_hooks_failed_total[15m]) + increase(vipd_hooks_dropped_total[15m]) > 0
         labels: {severity: ticket}

@@ -99,6 +99,7 @@ tests:
       - {series: 'vipd_loop_delay_seconds_bucket{cluster="p", instance="a", le="0.25"}', values: '0+9x200'}
       - {series: 'vipd_loop_delay_seconds_bucket{cluster="p", instance="a", le="+Inf"}', values: '0+9x200'}
       - {series: 'vipd_check_up{cluster="p", instance="a", check="gw"}', values: '0x200'}
+      - {series: 'vipd_bgp_session_up{cluster="p", instance="a", neighbor="10.0.0.1", dev="eth0"}', values: '0x200'}
       - {series: 'vipd_hooks_failed_total{cluster="p", instance="a"}', values: '0+1x200'}
       - {series: 'vipd_hooks_dropped_total{cluster="p", instance="a"}', values: '0x200'}
       - {series: 'vipd_backend_up{cluster="p", instance="a", service="shop", backend="10.0.0.9:80"}', values: '0x200'}
@@ -115,6 +116,8 @@ tests:
           - {labels: '{alertname="VipdLeaderFlaps"}', value: 1}
           - {labels: '{alertname="VipdLoopLate"}', value: 1}
           - {labels: '{alertname="VipdCheckFails"}', value: 1}
+          - {labels: '{alertname="VipdBgpSessionDown"}', value: 1}
+          - {labels: '{alertname="VipdBgpNoSession"}', value: 1}
           - {labels: '{alertname="VipdHookFails"}', value: 1}
           - {labels: '{alertname="VipdBackendDown"}', value: 1}
           - {labels: '{alertname="VipdServiceRefuses"}', value: 1}

@@ -8,6 +8,7 @@
 #include "api/api.h"
 #include "api/request/call.h"
 #include "api/service/service.h"
+#include "api/vip/bgp.h"
 #include "ownership/core.h"
 #include "table/history.h"
 #include "table/service_text.h"
@@ -354,6 +355,51 @@ static void add_service_metrics(struct metrics_writer *writer, const struct api_
         metrics->flows_forgotten);
 }
 
+static void add_bgp_sample(struct metrics_writer *writer, const struct neighbor *neighbor, uint64_t value)
+{
+    add_sample(
+        writer, value,
+        value_row(writer->call->arena, "neighbor %s, dev %s", ADDR_TEXT(&neighbor->at.addr), neighbor->dev));
+}
+
+static void add_bgp_metrics(struct metrics_writer *writer)
+{
+    const struct table *table = writer->call->table;
+    int slot = table_node_by_name(table, writer->call->daemon->node);
+
+    if (slot == SLOT_NONE) {
+        return;
+    }
+    const struct node *self = &table->nodes[slot];
+    if (self->n_neighbors == 0 || self->neighbors[0].details.uses_host_daemon) {
+        return;
+    }
+    begin_metric_family(writer, "bgp_session_up", "gauge",
+                        "Whether this node's BGP session with the router is established.");
+    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+        if (!api_is_bgp_session_dispensable(table, self, neighbor)) {
+            add_bgp_sample(writer, neighbor, neighbor->up);
+        }
+    }
+    begin_metric_family(writer, "bgp_session_faulty", "gauge",
+                        "Whether the established session lacks routes, BFD or the current configuration.");
+    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+        add_bgp_sample(writer, neighbor, neighbor->up && neighbor->why[0] != '\0');
+    }
+    begin_metric_family(writer, "bgp_routes", "gauge", "Routes that BIRD announces to the router.");
+    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+        if (neighbor->details.families != 0) {
+            add_bgp_sample(writer, neighbor, neighbor->details.n_routes);
+        }
+    }
+    begin_metric_family(writer, "bgp_bfd_up", "gauge", "Whether the BFD session with the router is up.");
+    FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
+        if (neighbor->details.bfd != NEIGHBOR_BFD_OFF) {
+            add_bgp_sample(writer, neighbor, neighbor->details.bfd == NEIGHBOR_BFD_UP);
+        }
+    }
+}
+
 struct value *api_show_metrics(const struct api_call *call)
 {
     const struct api_metrics *metrics = call->daemon->metrics;
@@ -363,6 +409,7 @@ struct value *api_show_metrics(const struct api_call *call)
         add_cluster_metrics(&writer, metrics);
         add_health_check_metrics(&writer, metrics);
         add_role_metrics(&writer);
+        add_bgp_metrics(&writer);
         if (call->table->services_end > 0) {
             add_service_metrics(&writer, metrics);
             add_backend_metrics(&writer);

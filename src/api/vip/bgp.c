@@ -36,26 +36,152 @@ static const char *describe_session_error(const struct neighbor *neighbor)
     return neighbor->why[0] != '\0' ? neighbor->why : "it does not answer";
 }
 
+/* Returns what to check for a session that is down or has a fault, or NULL if its `why` says all. */
+static const char *get_session_advice(const struct neighbor *neighbor)
+{
+    static const struct
+    {
+        const char *why;
+        const char *advice;
+    } ADVICE[] = {
+        {"BIRD does not run",
+         "systemctl status vipd-bgp, there; if the host has a routing daemon of its own, "
+         "put bgp: {daemon: own} into the node's file"},
+        {"BIRD rejects", "journalctl -u vipd there has BIRD's whole message"},
+        {"BIRD announces", "journalctl -u vipd -u vipd-bgp, there"},
+        {"BFD is off",
+         "vipctl settings set bgp.bfd=off, or let that daemon announce the VIPs: bgp: {daemon: own}"},
+        {"BFD is down", "switch BFD on at the router; if it insists on source ports from 49152, set "
+                        "net.ipv4.ip_local_port_range to \"49152 65535\" on the node and restart vipd-bgp"},
+        {"Received: Bad peer AS", "the router expects another AS number: vipctl bgp router"},
+        {"Bad peer AS",
+         "the router has another AS number than the node expects; for iBGP, name the router with "
+         "its 'as' in the node's file"},
+        {"Connection refused", "the router must accept BGP connections from the node: vipctl bgp router"},
+    };
+
+    for (size_t i = 0; i < LENGTH(ADVICE); i++) {
+        if (strstr(neighbor->why, ADVICE[i].why) != NULL) {
+            return ADVICE[i].advice;
+        }
+    }
+    if (!neighbor->up && neighbor->why[0] == '\0') {
+        return "check the firewall (TCP port 179), that both sides have the same password or none, and "
+               "whether "
+               "the router demands TTL security";
+    }
+    return NULL;
+}
+
+static bool has_interface_for_routed_vips(const struct node *node)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (link->bgp != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool api_is_bgp_session_dispensable(const struct table *table, const struct node *node,
+                                    const struct neighbor *neighbor)
+{
+    uint8_t families = neighbor_get_families(neighbor);
+
+    if (neighbor->up || !neighbor->details.is_gateway ||
+        (bgp_get_vip_families(table, SLOT_NONE) & families) != 0) {
+        return false;
+    }
+    FOR_FIRST(other, node->neighbors, node->n_neighbors) {
+        if (other->up && (neighbor_get_families(other) & families) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *get_session_state_word(const struct neighbor *neighbor)
+{
+    if (!neighbor->up) {
+        return "down";
+    }
+    return neighbor->details.uses_host_daemon ? "unknown" : "up";
+}
+
+/* Returns BIRD's count of the session's routes, or the intended count if the node has reported none. */
+static uint32_t count_session_routes(const struct neighbor *neighbor,
+                                     const struct announced_counts *announced)
+{
+    uint8_t families = neighbor_get_routed_families(neighbor);
+    uint32_t n = 0;
+
+    if (neighbor->details.families != 0 && !neighbor->details.uses_host_daemon) {
+        return neighbor->details.n_routes;
+    }
+    if ((families & LINK_IPV4) != 0) {
+        n += announced->ipv4;
+    }
+    if ((families & LINK_IPV6) != 0) {
+        n += announced->ipv6;
+    }
+    return n;
+}
+
+static struct value *list_families(const struct api_call *call, uint8_t families)
+{
+    struct value *list = value_array(call->arena);
+
+    if ((families & LINK_IPV4) != 0) {
+        value_push(call->arena, list, value_string(call->arena, "ipv4"));
+    }
+    if ((families & LINK_IPV6) != 0) {
+        value_push(call->arena, list, value_string(call->arena, "ipv6"));
+    }
+    return list;
+}
+
 static void add_session_row(const struct api_call *call, struct value *rows, const struct node *node,
                             const struct neighbor *neighbor, const struct announced_counts *announced)
 {
-    uint32_t n_vips = neighbor->at.addr.family == 6 ? announced->ipv6 : announced->ipv4;
-    struct addr local_addr;
+    static const char *const BFD_WORDS[] = {
+        [NEIGHBOR_BFD_OFF] = NULL, [NEIGHBOR_BFD_DOWN] = "down", [NEIGHBOR_BFD_UP] = "up"};
+    const struct neighbor_details *details = &neighbor->details;
+    struct addr local_addr = details->source;
 
-    struct value *row = value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u",
-                                  node->name, ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as,
-                                  neighbor->up ? "up" : "down", neighbor->up ? n_vips : 0);
-    if (node_address_beside(node, &neighbor->at.addr, &local_addr)) {
+    struct value *row =
+        value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
+                  ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as,
+                  get_session_state_word(neighbor), count_session_routes(neighbor, announced));
+    if (local_addr.family != 0 || node_address_beside(node, &neighbor->at.addr, &local_addr)) {
         value_fill(call->arena, row, "address %s", ADDR_TEXT(&local_addr));
     }
-    if (!neighbor->up) {
-        value_fill(call->arena, row, "why %s", describe_session_error(neighbor));
+    value_fill(call->arena, row, "families %p, needed %d, daemon %s",
+               list_families(call, neighbor_get_families(neighbor)),
+               !api_is_bgp_session_dispensable(call->table, node, neighbor),
+               details->uses_host_daemon ? "own" : "vipd");
+    value_fill(call->arena, row, "since_ms %jd?, router_as %u?, bfd %s?, multihop %u?, password %d?",
+               details->since_ms, details->router_as, BFD_WORDS[details->bfd],
+               (unsigned)details->multihop_ttl, details->has_password);
+    if (!neighbor->up || neighbor->why[0] != '\0') {
+        value_fill(call->arena, row, "why %s, advice %s?", describe_session_error(neighbor),
+                   get_session_advice(neighbor));
     }
     value_push(call->arena, rows, row);
 }
 
+static bool has_anycast_vip(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip_is_everywhere(vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct value *api_list_bgp_sessions(const struct api_call *call)
 {
+    const char *asked = call->view->asked != NULL ? call->view->asked : call->daemon->node;
     struct value *rows = value_array(call->arena);
     struct announced_counts announced[NODES_MAX];
 
@@ -65,18 +191,20 @@ struct value *api_list_bgp_sessions(const struct api_call *call)
             add_session_row(call, rows, node, neighbor, &announced[slot]);
         }
     }
-    return value_row(call->arena, "node %s, as %u, bfd %d, rows %p", call->daemon->node,
-                     call->table->settings.bgp_as, call->table->settings.bgp_bfd, rows);
+    return value_row(call->arena, "node %s, as %u, bfd %d, every_node %d, rows %p", asked,
+                     call->table->settings.bgp_as, call->table->settings.bgp_bfd,
+                     has_anycast_vip(call->table), rows);
 }
 
 const char *api_describe_missing_bgp_session(const struct api_call *call, int slot, unsigned neighbor_index)
 {
     const struct node *node = &call->table->nodes[slot];
 
-    if (call->table->settings.bgp_as == 0 || node->witness || node->status != NODE_ADMITTED) {
+    if (node->witness || node->status != NODE_ADMITTED) {
         return NULL;
     }
-    if (node->n_neighbors == 0 && neighbor_index == 0) {
+    if (node->n_neighbors == 0 && neighbor_index == 0 && call->table->settings.bgp_as != 0 &&
+        !has_interface_for_routed_vips(node)) {
         return "no BGP session: it has no default gateway, and its file names no router";
     }
     if (neighbor_index >= node->n_neighbors) {
@@ -84,7 +212,7 @@ const char *api_describe_missing_bgp_session(const struct api_call *call, int sl
     }
 
     const struct neighbor *neighbor = &node->neighbors[neighbor_index];
-    if (neighbor->up) {
+    if (neighbor->up || api_is_bgp_session_dispensable(call->table, node, neighbor)) {
         return NULL;
     }
 
@@ -128,36 +256,78 @@ static void add_rejected_routes_finding(const struct api_call *call, int node)
                         .vip = first_vip,
                         .effect = api_format(call, "%s may not go there for ten minutes or more", first_vip),
                         .command = "vipctl bgp router",
-                        .advice = "correct the router's filter; a new BGP session of the node ends the wait",
+                        .advice =
+                            "correct the router's filter; a new BGP session of the node ends the wait. If "
+                            "the router answers no echoes from VIPs, put bgp: {echo: false} into the "
+                            "nodes' files",
                     });
+}
+
+/* Returns what is wrong with a session that is up, or NULL. */
+static const char *describe_session_fault(const struct api_call *call, const struct node *node,
+                                          const struct neighbor *neighbor)
+{
+    if (!neighbor->up || node->status != NODE_ADMITTED) {
+        return NULL;
+    }
+    if (neighbor->why[0] != '\0') {
+        return neighbor->why;
+    }
+    uint8_t refused = neighbor_get_families(neighbor) & (uint8_t)~neighbor_get_routed_families(neighbor);
+    if (refused != 0) {
+        refused &= bgp_get_vip_families(call->table, SLOT_NONE);
+    }
+    if (refused == 0) {
+        return NULL;
+    }
+    return (refused & LINK_IPV4) != 0 ? "the router takes no IPv4 routes" : "the router takes no IPv6 routes";
+}
+
+static const char *describe_effect_of_missing_session(const struct node *node)
+{
+    FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
+        if (neighbor_get_routed_families(neighbor) != 0) {
+            return NULL;
+        }
+    }
+    if (has_interface_for_routed_vips(node)) {
+        return "it keeps its VIPs with --bgp until another node has a session";
+    }
+    return "no VIP with --bgp may go there";
+}
+
+static void add_session_finding(const struct api_call *call, int slot, unsigned index)
+{
+    const struct node *node = &call->table->nodes[slot];
+    const struct neighbor *neighbor = &node->neighbors[index];
+    const char *missing = api_describe_missing_bgp_session(call, slot, index);
+    struct finding finding = {.check = "bgp", .node = node->name, .command = "vipctl bgp"};
+    const char *fault = NULL;
+
+    if (index < node->n_neighbors) {
+        fault = describe_session_fault(call, node, neighbor);
+        finding.advice = get_session_advice(neighbor);
+    }
+    if (missing != NULL) {
+        finding.effect = describe_effect_of_missing_session(node);
+        if (strstr(missing, "BIRD does not run") != NULL) {
+            finding.command = "systemctl status vipd-bgp, there";
+        }
+        api_add_finding(call, api_format(call, "node %s has %s", node->name, missing), &finding);
+    } else if (fault != NULL) {
+        api_add_finding(call,
+                        api_format(call, "node %s, in its BGP session with router %s: %s", node->name,
+                                   ADDR_TEXT(&neighbor->at.addr), fault),
+                        &finding);
+    }
 }
 
 void api_add_bgp_findings(const struct api_call *call, int slot)
 {
-    const struct node *node = &call->table->nodes[slot];
-    const char *effect = "no VIP with --bgp may go there";
-
-    FOR_FIRST(neighbor, node->neighbors, node->n_neighbors) {
-        if (neighbor->up) {
-            effect = NULL;
-        }
-    }
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
-        const char *missing = api_describe_missing_bgp_session(call, slot, i);
-
-        if (missing != NULL) {
-            api_add_finding(call, api_format(call, "node %s has %s", node->name, missing),
-                            &(struct finding){
-                                .check = "bgp",
-                                .node = node->name,
-                                .effect = effect,
-                                .command = strstr(missing, "BIRD") != NULL
-                                               ? "systemctl status vipd-bgp, there"
-                                               : "vipctl bgp",
-                            });
-        }
+        add_session_finding(call, slot, i);
     }
-    if (call->table->settings.bgp_as != 0) {
+    if (call->table->nodes[slot].n_neighbors > 0) {
         add_rejected_routes_finding(call, slot);
     }
 }

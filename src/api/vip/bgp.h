@@ -9,6 +9,14 @@
 struct value *api_list_bgp_sessions(const struct api_call *call);
 
 /*
+ * Returns whether the session is down, and the cluster can do without it. That is so for a default gateway
+ * whose address family no routed VIP has, such as one from a router advertisement, provided that the node has
+ * a session of the other family.
+ */
+bool api_is_bgp_session_dispensable(const struct table *table, const struct node *node,
+                                    const struct neighbor *neighbor);
+
+/*
  * Returns a message that says why the node with the index `slot` has no BGP session with its neighbour
  * number `neighbor_index`. Returns NULL if the session is up or not needed.
  */
@@ -20,7 +28,7 @@ const char *api_describe_missing_bgp_session(const struct api_call *call, int sl
  */
 const char *api_describe_routed_vip_in_subnet(const struct api_call *call, const struct vip *vip);
 
-/* Adds findings for the missing BGP sessions of the node in `slot`, and for routes that its routers
+/* Adds findings for the missing or faulty BGP sessions of the node in `slot`, and for routes that its routers
  * rejected. */
 void api_add_bgp_findings(const struct api_call *call, int slot);
 

@@ -63,6 +63,19 @@ static bool has_place(const struct table *table, const struct vip_spec *spec)
     return has || !reported;
 }
 
+/* Returns whether any node can announce routes. One with a routing daemon of its own needs no AS number. */
+static bool has_router(const struct table *table)
+{
+    FOR_EACH_NODE(slot, node, table) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            if (link->bgp != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* A routed VIP that no node can announce, or that needs no route: its subnet is there. */
 static bool refuse_routed(const struct api_call *call, const struct prefix *address)
 {
@@ -79,7 +92,7 @@ static bool refuse_routed(const struct api_call *call, const struct prefix *addr
             return true;
         }
     }
-    if (table->settings.bgp_as == 0) {
+    if (table->settings.bgp_as == 0 && !has_router(table)) {
         api_reject(call, CONTROL_UNSAFE, "vipctl settings set bgp.as=65100", "the nodes have no AS number, so none can announce %s", text);
         return true;
     }
