@@ -52,6 +52,12 @@ def scale_table(rows):
     return columns, [[r.get(key) for key in keys] for r in rows]
 
 
+def routes_table(rows):
+    columns = ["routed VIPs", "rounds", "after the lease ms", "worst ms", "target ms"]
+    keys = ["vips", "rounds", "median_ms", "worst_ms", "target_ms"]
+    return columns, [[r[key] for key in keys] for r in rows]
+
+
 def rest_table(rows):
     columns = ["timing", "nodes", "VIPs", "ARP/s", "% of a core", "wake-ups/s", "memory MB", "packets/s"]
     keys = ["timing", "nodes", "vips", "requests_s", "cpu_median_percent", "wakeups_s", "memory_mb", "packets_s"]
@@ -85,7 +91,7 @@ def services_table(rows):
 
 TABLES = {"outage": outage_table, "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
-          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table}  # fmt: skip
+          "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "routes": routes_table}  # fmt: skip
 
 
 def as_text(part, result):

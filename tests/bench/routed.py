@@ -30,6 +30,7 @@ FRR = pathlib.Path("/usr/lib/frr")
 WATCH_S = 14
 LOSS_FREE_S = 1.5  # An outage is over after this time without loss.
 DEADLINE_S = 60
+MANY_VIPS, MANY_VIPS_TARGET_MS = 2000, 2000
 
 BIRD = """\
 log stderr all;
@@ -332,6 +333,39 @@ def measure(rounds, seconds):
             rows.append({"system": system.name, "fault": fault, "rounds": len(outages), "median_ms": median(outages),
                          "worst_ms": max(outages), "twice_worst_ms": max(twice)})  # fmt: skip
     return rows
+
+
+def count_spine_routes_to_rack(cluster, rack):
+    """Returns the number of VIPs that the spine sends to that rack alone."""
+    shown = clusters.run("ip", "-n", f"{cluster.prefix}-spine", "route", "show", "root", "10.9.0.0/16").stdout
+    return sum(f" via 10.0.{rack}.1 " in line for line in shown.splitlines() if line.startswith("10.9."))
+
+
+def measure_many_vips(rounds):
+    """Cuts off a node with MANY_VIPS routed VIPs, and measures when the spine sends all of them to the other rack."""
+    if not (FRR / "bgpd").exists() or shutil.which("bird", path=os.environ.get("PATH", "") + ":/usr/sbin") is None:
+        print("  left out: FRR or BIRD is not there (tests/install installs them)", flush=True)
+        return []
+    took_ms = []
+    with contextlib.closing(Vipd()) as system:
+        cluster = system.cluster
+        document = cluster.folder / "many.yaml"
+        settings = "bgp: true, nodes: [a, b], prefer: {a: 100}, failback: auto"
+        vips = [f"  v{i}: {{address: 10.9.{1 + i // 200}.{1 + i % 200}/32, {settings}}}\n" for i in range(MANY_VIPS)]
+        document.write_text("vips:\n" + "".join(vips))
+        cluster.any().vipctl("apply", "-f", document, "--force", "--wait", timeout=DEADLINE_S)
+        timing = cluster.any().vipctl("settings")["timing"]
+        lease_ms = timing["promise_ms"] - timing["margin_ms"] - timing["interval_ms"]  # The lease ends no sooner than this.
+        for _ in range(rounds):
+            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 1) == MANY_VIPS, DEADLINE_S, "all routes to a", every=0.2)
+            struck = time.monotonic()
+            cluster["a"].carry(False)
+            clusters.wait_until(lambda: count_spine_routes_to_rack(cluster, 2) == MANY_VIPS, DEADLINE_S, "all routes to b", every=0.05)
+            took_ms.append(1000 * (time.monotonic() - struck) - lease_ms)
+            print(f"  {MANY_VIPS} VIPs: {took_ms[-1]:.0f} ms after the lease's end", flush=True)
+            system.heal()
+    return [{"vips": MANY_VIPS, "rounds": rounds, "median_ms": round(median(took_ms)), "worst_ms": round(max(took_ms)),
+             "target_ms": MANY_VIPS_TARGET_MS}]  # fmt: skip
 
 
 def run_node_name_udp_server(name):

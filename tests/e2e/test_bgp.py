@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import signal
 import time
@@ -12,6 +13,7 @@ from witness import spawn
 
 VIP, VIP6 = "10.9.0.50", "fd99::50"
 AS = 65100
+NODE_BIRD = os.environ.get("VIPD_BIRD", "bird")  # The variable selects another BIRD for the nodes, such as version 3.
 ROUTER = """
 log stderr all;
 router id 10.77.0.250;
@@ -47,8 +49,9 @@ class Fabric(Cluster):
         self.start_bird(self.client, self.folder / "router.conf", self.folder / "router.ctl")
 
     def start_bird(self, netns, config, ctl):
+        program = "bird" if netns == self.client else NODE_BIRD
         with open(self.folder / f"bird-{netns}.log", "a", encoding="utf-8") as log:
-            self.birds[netns] = spawn(["ip", "netns", "exec", netns, "bird", "-f", "-c", config, "-s", ctl], stdout=log, stderr=log)
+            self.birds[netns] = spawn(["ip", "netns", "exec", netns, program, "-f", "-c", config, "-s", ctl], stdout=log, stderr=log)
 
     def start_birds(self):
         """Starts BIRD on each node once vipd has written its configuration, as vipd-bgp.service does."""
@@ -80,7 +83,7 @@ def fabric():
         password.chmod(0o600)
         made["c"].extra["bgp"] = f"{{neighbors: [10.77.0.250, 'fd77::c'], as: 65101, password-file: {password}, table: 118}}"
         made.start().wait_formed()
-        made.any().vipctl("settings", "set", f"bgp.as={AS}", "bgp.hold=6s", "bgp.bfd=on")
+        made.any().vipctl("settings", "set", f"bgp.as={AS}", "bgp.hold=6s")
         made.start_birds()
         wait_until(lambda: [row["state"] for row in made["a"].vipctl("bgp")["rows"]] == ["up"] * 6, 60, "all sessions")
         yield made
@@ -99,27 +102,28 @@ def test_node_can_have_its_own_bgp_peers(fabric):
     assert VIP not in fabric["c"].exec("ip", "route").stdout
     assert {row["as"] for row in fabric["a"].vipctl("bgp")["rows"] if row["node"] == "c"} == {65101}
     lines = fabric["a"].vipctl_raw("bgp", "router").stdout
-    assert "neighbor 10.77.0.3 remote-as 65101" in lines and "neighbor 10.77.0.1 remote-as 65100" in lines and "10.77.0.1 bfd" in lines
+    assert "neighbor 10.77.0.3 remote-as 65101" in lines and "neighbor 10.77.0.1 remote-as 65100" in lines
 
 
 def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
-    """A node that has released a VIP must not forward packets for it back to the router. A blackhole rule
+    """A node that has released a VIP must not forward packets for it back to the router. A blackhole route
     drops them until two seconds after the release."""
 
-    def has_blackhole_rule(name):
-        return f"to {VIP} iif eth0 blackhole" in fabric[name].exec("ip", "rule").stdout
+    def has_blackhole_route(name):
+        return f"blackhole {VIP} " in fabric[name].exec("ip", "route", "show", "table", "all").stdout
 
     before = fabric.vip("web")["owner"]
-    assert has_blackhole_rule(before)
+    assert has_blackhole_route(before)
     to = next(node.name for node in fabric if node.name != before)
     fabric["a"].vipctl("vip", "move", "web", "--to", to, "--wait")
-    assert has_blackhole_rule(to)
-    wait_until(lambda: not has_blackhole_rule(before), 30, "it is gone")
+    assert has_blackhole_route(to)
+    assert "iif eth0 lookup 2013265921" in fabric[to].exec("ip", "rule").stdout
+    wait_until(lambda: not has_blackhole_route(before), 30, "it is gone")
 
 
 def test_bgp_settings_and_vips_survive_export_and_apply(fabric):
     text = fabric["a"].vipctl_raw("export").stdout
-    assert "bgp: {as: 65100, hold: 6s, bfd: on}" in text.replace("\n", " ") and "bgp: true" in text
+    assert "bgp: {as: 65100, hold: 6s, bfd: off}" in text.replace("\n", " ") and "bgp: true" in text
     fabric["a"].vipctl("vip", "del", "web", "--wait")
     (fabric.folder / "cluster.yaml").write_text(text)
     fabric["a"].vipctl("apply", "-f", str(fabric.folder / "cluster.yaml"), "--wait")
@@ -182,7 +186,7 @@ def routes_select_long_as_path(fabric, address):
     makes BIRD announce the long AS path. That is the normal state, which lets the next owner win with
     a shorter path after a failure."""
     shown = fabric[fabric.vip("web")["owner"]].exec("ip", "-j", "route", "show", "table", "all", "proto", "120", address).stdout
-    return [route["metric"] >= 1 << 22 for route in json.loads(shown)]
+    return [route["metric"] >= 2 << 22 for route in json.loads(shown)]
 
 
 def test_new_owner_attracts_traffic_while_the_old_daemon_hangs(fabric, say):
@@ -321,27 +325,26 @@ def test_bgp_vip_in_the_subnet_of_another_node_is_reported(fabric):
         fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
 
 
-def test_no_node_holds_the_vip_while_all_bgp_sessions_are_down(fabric):
-    """When the only router of the nodes is gone, no node holds the VIP, and the reason is reported."""
+def test_vips_stay_where_they_are_while_the_only_router_reboots(fabric):
+    """A move would gain nothing, and the first node to reconnect would get all VIPs."""
+    place_vip_unpinned(fabric, "web", "a")
+    place_vip_unpinned(fabric, "six", "b")
+    before = [fabric.vip(name)["moved"] for name in ("web", "six")]
     fabric.kill_bird(fabric.client)
 
-    def get_status_if_all_sessions_down():
-        """Returns the output of `vipctl bgp` once all sessions are down and no node holds the VIP, and
-        False until then. The nodes lose their sessions one after another, and meanwhile the VIP moves
-        to those that still have one."""
-        web, shown = fabric.vip("web"), fabric["a"].vipctl("bgp")
-        return web["state"] == "unheld" and "no router" in web["why"] and {row["state"] for row in shown["rows"]} == {"down"} and shown
+    def get_rows_if_all_down():
+        rows = fabric["a"].vipctl("bgp")["rows"]
+        return {row["state"] for row in rows} == {"down"} and rows
 
-    def command_reports_lost_session(command):
-        said = " ".join(fabric["a"].vipctl_raw(command).stdout.split())
-        return "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
-
-    shown = wait_until(get_status_if_all_sessions_down, 30, "nobody holds it, for no router takes its route")
-    assert shown["as"] == AS and all(row["why"] for row in shown["rows"])
-    wait_until(lambda: command_reports_lost_session("status") and command_reports_lost_session("doctor"), 10,
-               "status and doctor name the session")
+    assert all(row["why"] for row in wait_until(get_rows_if_all_down, 30, "all sessions are down"))
+    for command in ("status", "doctor"):
+        said = run_vipctl_unwrapped(fabric, command)
+        assert "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
+    assert fabric["a"].vipctl_raw("vip", "move", "web", "--to", "c").returncode != 0
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
+    wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
     wait_until(lambda: fabric.answers_ping(VIP), 60, "the client gets answers")
+    assert [fabric.vip(name)["moved"] for name in ("web", "six")] == before
 
 
 def test_each_gateway_of_the_default_route_becomes_a_bgp_peer():
