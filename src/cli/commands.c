@@ -646,8 +646,9 @@ static const struct command table[] = {
         "A node can hold a VIP with --bgp only while one of its routers takes its routes.", "  vipctl bgp\n", NULL, 0, 0, false, run_bgp,
     },
     {
-        "bgp router", "", MAINTAIN, "What the configuration of this node's router needs", NULL, "  vipctl bgp router\n", NULL, 0, 0, false,
-        run_bgp_router,
+        "bgp router", "[ADDRESS/LEN...]", MAINTAIN, "What the configuration of this node's router needs",
+        "With prefixes, the router accepts only VIPs within them; else any single address.",
+        "  vipctl bgp router\n  vipctl bgp router 10.9.0.0/24 fd99::/64\n", NULL, 0, 16, false, run_bgp_router,
     },
     {
         "settings", "", MAINTAIN, "The cluster's settings and timing", NULL, "  vipctl settings\n", NULL, 0, 0, false,
@@ -662,7 +663,9 @@ static const struct command table[] = {
         "arbiter             decides which of two nodes takes over: none (default),\n"
         "                    gateway, or a program in hooks-dir\n"
         "bgp.as              the AS number of the nodes, for VIPs with --bgp; 0 = none\n"
-        "bgp.hold            hold time of their sessions, 3s..1h; 0s = 9s; bgp.bfd=on|off\n"
+        "bgp.hold            hold time of their sessions, 3s..1h; 0s = 9s; a change resets the sessions\n"
+        "bgp.bfd             on or off: whether BFD watches the sessions\n"
+        "bgp.communities     of the routes of all VIPs, like 65000:100,no-export; or none\n"
         "failback            never, auto, or how long a preferred node must be well: 10m\n"
         "long-lease          how long an owner keeps its VIPs if a voter fails while\n"
         "                    another one is down, 1s..30m (default 3m); 0 = none\n"

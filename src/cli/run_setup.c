@@ -32,6 +32,14 @@ static void show_setting(struct cli *cli, const struct vipd_value *part, const s
     }
     if (vipd_type(item) == VIPD_TEXT) {
         say(cli, "%-20s%s\n", name, vipd_text(item, ""));
+    } else if (streq(key, "communities")) {
+        const char *separator = "";
+        say(cli, "%-20s%s", name, vipd_first(item) == NULL ? "none" : "");
+        FOR_EACH (community, item) {
+            say(cli, "%s%s", separator, vipd_text(community, ""));
+            separator = ",";
+        }
+        say(cli, "\n");
     } else if (unit != NULL) {
         say(cli, "%-20s%s\n", name, DURATION(n));
     } else {
@@ -115,6 +123,7 @@ static const struct setting
     { "bgp.as", "bgp", "as", SETTING_COUNT },
     { "bgp.hold", "bgp", "hold_ms", SETTING_DURATION },
     { "bgp.bfd", "bgp", "bfd", SETTING_WORD },
+    { "bgp.communities", "bgp", "communities", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },
 };

@@ -14,6 +14,7 @@
 #include "base/addr_error.h"
 #include "base/buffer.h"
 #include "base/near.h"
+#include "table/community.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
@@ -551,6 +552,33 @@ static int parse_interface_or_route_list(struct config_reader *reader, const str
     return 0;
 }
 
+/* Parses a list of BGP communities, and stores it as one comma-separated string. An item may be such a string
+ * itself, as `vipctl settings set` sends it. */
+static int parse_community_list(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    struct buffer list = buffer_from_array(get_attribute_field(reader, object), COMMUNITIES_SIZE);
+
+    memset(list.bytes, 0, list.size);
+    FOR_LISTED(item, value) {
+        int err = cluster_read_scalar(reader, item, "a BGP community");
+        if (err != 0) {
+            return err;
+        }
+        if (item->text[0] == '\0' || !community_list_is_valid(item->text)) {
+            return config_refuse(reader, item,
+                                 "'%.60s' is no BGP community: expected two numbers up to 65535 like "
+                                 "65000:100, three like 4200000000:1:2, no-export or no-advertise",
+                                 item->text);
+        }
+        buffer_append(buffer_append_separator(&list, ","), item->text);
+        if (list.lost > 0) {
+            return config_refuse(reader, item, "'%.60s' makes the list longer than %d characters", item->text,
+                                 COMMUNITIES_SIZE - 1);
+        }
+    }
+    return 0;
+}
+
 static int parse_vmac(struct config_reader *reader, const struct document_node *value, void *object)
 {
     uint16_t vmac = 0;
@@ -958,6 +986,9 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
         return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE,
                                          parse_interface_or_route_list,
                                          "a rule, like 'from 10.0.0.50 table 100', or a list of them"};
+    case ATTRIBUTE_COMMUNITIES:
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, parse_community_list,
+                                         "a list of BGP communities, like ['65000:100', no-export]"};
     case ATTRIBUTE_VMAC:
         return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_vmac,
                                          "true, or the number of a virtual router, 1 to 255"};

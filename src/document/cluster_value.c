@@ -197,6 +197,7 @@ bool cluster_is_default(const struct attribute *row, const void *of)
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:
@@ -298,6 +299,7 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
         put_list(to, field);
         break;
     case ATTRIBUTE_NODES:

@@ -38,13 +38,27 @@ struct config_notify
 
 #define CONFIG_PASSWORD_SIZE 81 /* TCP_MD5SIG_MAXKEYLEN, and the NUL */
 
+/* A BGP router that the node's file names. */
+struct config_neighbor
+{
+    struct addr addr;
+    char dev[DEV_SIZE];    /* the interface of a link-local address; otherwise empty */
+    struct addr source;    /* the node's address in the session; family 0 if not given */
+    uint32_t as;           /* 0 if not given */
+    uint32_t multihop_ttl; /* 0 for a router on the link */
+    uint8_t families;      /* LINK_IPV4 and LINK_IPV6; 0 if not given */
+};
+
 /* How this node announces routed VIPs, where it is not as the cluster has it. */
 struct config_bgp
 {
     unsigned n; /* 0: the routers are the default gateways */
-    struct addr neighbors[NEIGHBORS_MAX];
+    struct config_neighbor neighbors[NEIGHBORS_MAX];
     uint32_t as;    /* 0: the cluster's */
-    uint32_t table; /* of the kernel, for the routes; 0: the main one */
+    uint32_t table; /* of the kernel, for the routes; 0 if not given */
+    bool uses_host_daemon;  /* `daemon: own` */
+    bool skips_echoes;      /* `echo: false` */
+    char include[PATH_MAX]; /* a file with options of BIRD for each session, or "" */
     char password[CONFIG_PASSWORD_SIZE]; /* of the sessions; "" = none */
 };
 

@@ -1,16 +1,9 @@
-/* Parses two sections of the node's file: `notify`, which configures how the node sends notifications, and
- * `bgp`, which configures how it announces routed VIPs. */
+/* Parses the section `notify` of the node's file, which configures how the node sends notifications. */
 
 #include <string.h>
 
 #include "base/url.h"
 #include "document/cluster_read_private.h"
-
-/* The kernel reserves this range of routing tables for "default", "main" and "local". */
-#define RESERVED_TABLE_FIRST 253
-#define RESERVED_TABLE_LAST 255
-
-/* ------------------------------------------------------------------ notify */
 
 /* Returns whether a URL or mail address fits its field, and consists of printable ASCII characters other than
  * blanks, quotes, angle brackets and backslashes. */
@@ -110,77 +103,4 @@ static const struct config_key NOTIFY_KEYS[] = {
 int config_parse_notify(struct config_reader *reader, const struct document_node *value, void *field)
 {
     return config_read_map(reader, value, NOTIFY_KEYS, LENGTH(NOTIFY_KEYS), field, NULL);
-}
-
-/* ------------------------------------------------------------------ bgp */
-
-static bool parse_unicast_address(const struct document_node *value, struct addr *ret)
-{
-    if (value->kind != DOCUMENT_SCALAR || addr_parse(value->text, ret) != 0) {
-        return false;
-    }
-    return addr_is_unicast(ret);
-}
-
-static int parse_bgp_neighbors(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    struct config_bgp *bgp = field;
-
-    if (value->n == 0 || value->n > NEIGHBORS_MAX) {
-        return config_refuse(reader, value, "%d routers: expected 1 to %d", value->n, NEIGHBORS_MAX);
-    }
-    FOR_VALUES(item, value) {
-        if (!parse_unicast_address(item, &bgp->neighbors[bgp->n])) {
-            const char *found = item->kind == DOCUMENT_SCALAR ? item->text : document_kind_text(item->kind);
-
-            return config_refuse(reader, item, "expected a router's address, like 10.1.0.1, found '%.40s'",
-                                 found);
-        }
-        bgp->n++;
-    }
-    return 0;
-}
-
-static int parse_as_number(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    static const struct attribute AS_RANGE = {.min = 1, .max = UINT32_MAX};
-
-    return cluster_read_number(reader, value, &AS_RANGE, field);
-}
-
-static int parse_routing_table_number(struct config_reader *reader, const struct document_node *value,
-                                      void *field)
-{
-    static const struct attribute TABLE_RANGE = {
-        .min = 1, .max = UINT32_MAX, .expected = "a table's number, but not 253 to 255"};
-    uint32_t number = 0;
-
-    int err = cluster_read_number(reader, value, &TABLE_RANGE, &number);
-    if (err != 0) {
-        return err;
-    }
-    if (number >= RESERVED_TABLE_FIRST && number <= RESERVED_TABLE_LAST) {
-        return config_refuse(
-            reader, value,
-            "%u is a table of the host itself: expected another one, or no key 'table' for the main one",
-            number);
-    }
-    memcpy(field, &number, sizeof number);
-    return 0;
-}
-
-int config_parse_bgp(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    static const struct config_key BGP_KEYS[] = {
-        {"neighbors", CONFIG_LIST, false, parse_bgp_neighbors, 0, "a list of addresses, like [10.1.0.1]",
-         "the routers; default: the default gateways", NULL},
-        {"as", CONFIG_SCALAR, false, parse_as_number, offsetof(struct config_bgp, as),
-         "an AS number from 1 to 4294967295", "this node's AS number; default: the cluster's", NULL},
-        {"password-file", CONFIG_SCALAR, false, config_parse_password, offsetof(struct config_bgp, password),
-         "an absolute path", "a file with the password of the sessions, mode 0600", NULL},
-        {"table", CONFIG_SCALAR, false, parse_routing_table_number, offsetof(struct config_bgp, table),
-         "a number", "the kernel's table for the routes; default: the main one", NULL},
-    };
-
-    return config_read_map(reader, value, BGP_KEYS, LENGTH(BGP_KEYS), field, NULL);
 }

@@ -204,13 +204,14 @@ static void report_bgp_session(struct import *import, const struct manifest_vari
     if (is_true_word(peer->multihop)) {
         import_add_note(
             import, IMPORT_LOST, origin->at, origin->name,
-            "the session with %.60s is multihop, but vipd's routers must be in a subnet of the node",
+            "the session with %.60s is multihop: name the router in each node's file: `bgp: {neighbors: "
+            "[{address: ADDRESS, multihop: true}]}`",
             peer->address);
     }
     if (strtoul(peer->as, NULL, 10) == import->draft.bgp_as) {
         import_add_note(import, IMPORT_WARNING, origin->at, origin->name,
-                        "%.60s has the nodes' own AS number, but vipd speaks only external BGP: give the "
-                        "nodes another one in `bgp.as`, and change the router's configuration",
+                        "%.60s has the nodes' own AS number, so the session is internal: name the router in "
+                        "each node's file: `bgp: {neighbors: [{address: ADDRESS, as: NUMBER}]}`",
                         peer->address);
     }
 }

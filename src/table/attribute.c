@@ -62,6 +62,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "its node announces it to routers by BGP: it needs no subnet (default: no)"},
     {"every-node", VIP_SET_EVERY_NODE, ATTRIBUTE_BOOL, SETTING_FIELD(every_node), .since = 4, .value = "yes|no",
      .help = "with --bgp: all nodes in its node's network announce it, and forward connections of its services (default: no)"},
+    {"community", VIP_SET_COMMUNITY, ATTRIBUTE_COMMUNITIES, STRING_FIELD(community), .since = 6, .value = "AS:N,..",
+     .help = "with --bgp: BGP communities of its route, besides those of the setting bgp.communities; \"none\" ends that"},
     {"attach", VIP_SET_ATTACH, ATTRIBUTE_PROGRAM, SETTING_FIELD(attach), .since = 3, .value = "PROGRAM",
      .help = "a file in the nodes' hooks-dir that has a cloud send the VIP to its node: it needs no subnet; \"none\" ends that"},
     {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "where vip move took it"},
@@ -113,12 +115,13 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "frames a second that a node sends at most to announce VIPs, for switches that limit ARP"},
     {"arbiter", 0, ATTRIBUTE_PROGRAM, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: gateway, or a program in hooks-dir"},
-    {"bgp", .type = ATTRIBUTE_SECTION, .max = 3, .since = 3, .expected = "a map of as, hold and bfd", .help = "how nodes announce routed VIPs"},
+    {"bgp", .type = ATTRIBUTE_SECTION, .max = 4, .since = 3, .expected = "a map of as, hold, bfd and communities", .help = "how nodes announce routed VIPs"},
     {"bgp.as", 0, ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0: none", .help = "the AS number of the nodes"},
     {"bgp.hold", 0, ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
      .expected = "a time from 3s to 1h, or 0s: 9s", .help = "after which a router gives up the routes of a silent node"},
     {"bgp.bfd", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether it notices that earlier, by BFD"},
+    {"bgp.communities", 0, ATTRIBUTE_COMMUNITIES, MEMBER(settings, bgp_communities), .since = 6, .help = "BGP communities of the routes of all VIPs"},
     {"failback", 0, ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs are drawn back to preferred nodes"},
     {"hold-down", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map of after, window, first and max",
      .help = "how long a node that comes and goes is kept out"},
@@ -309,6 +312,7 @@ const char *attribute_describe_valid_values(const struct attribute *attribute,
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:
@@ -363,6 +367,7 @@ static enum setting_layout get_setting_layout(const struct attribute *attribute)
     case ATTRIBUTE_LINKS:
     case ATTRIBUTE_ROUTES:
     case ATTRIBUTE_RULES:
+    case ATTRIBUTE_COMMUNITIES:
     case ATTRIBUTE_ADDRESS:
     case ATTRIBUTE_NAME:
     case ATTRIBUTE_GROUP:

@@ -35,9 +35,10 @@ enum attribute_type
     ATTRIBUTE_PROGRAM,      /* a program name in a char[HOOK_PROGRAM_SIZE] */
 
     /* The fields of the following types are in struct vip_texts. */
-    ATTRIBUTE_LINKS,  /* a list of tracked interfaces in a char[TRACK_SIZE] */
-    ATTRIBUTE_ROUTES, /* a list of routes in a char[ROUTES_SIZE] */
-    ATTRIBUTE_RULES,  /* a list of policy routing rules in a char[RULES_SIZE] */
+    ATTRIBUTE_LINKS,       /* a list of tracked interfaces in a char[TRACK_SIZE] */
+    ATTRIBUTE_ROUTES,      /* a list of routes in a char[ROUTES_SIZE] */
+    ATTRIBUTE_RULES,       /* a list of policy routing rules in a char[RULES_SIZE] */
+    ATTRIBUTE_COMMUNITIES, /* a list of BGP communities in a char[COMMUNITIES_SIZE] */
 
     /* The fields of the following types are in struct vip_spec. */
     ATTRIBUTE_ADDRESS,

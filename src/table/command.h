@@ -140,6 +140,7 @@ enum vip_set
     VIP_SET_BGP = 1 << 20,
     VIP_SET_ATTACH = 1 << 21,
     VIP_SET_EVERY_NODE = 1 << 22,
+    VIP_SET_COMMUNITY = 1 << 23,
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 

@@ -31,6 +31,7 @@
 #define TRACKED_MAX 16          /* interfaces that the VIPs of a cluster need besides their own */
 #define NEIGHBORS_MAX 4          /* BGP routers of one node */
 #define BGP_HOLD_MS 9000
+#define COMMUNITIES_SIZE 128    /* bytes of a list of BGP communities, with commas and the NUL */
 #define NEIGHBOR_WHY_SIZE 64    /* bytes of the reason why there is no session with one, with the NUL */
 #define ROUTES_SIZE 512         /* bytes of the routes that one VIP brings along, with commas and the NUL */
 #define RULES_SIZE 128          /* likewise of its rules of policy routing */

@@ -159,6 +159,7 @@ struct settings
     uint32_t bgp_as; /* the nodes' own, by which they announce routed VIPs; 0 = none */
     uint32_t bgp_hold_ms; /* after which a router gives up a node that is silent; 0 = BGP_HOLD_MS */
     bool bgp_bfd;         /* by BFD it notices earlier */
+    char bgp_communities[COMMUNITIES_SIZE]; /* The routes of all VIPs carry these (table/community.h). */
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
     uint32_t long_lease_ms; /* the length of a long lease (table/long_lease.h); 0: there are none */

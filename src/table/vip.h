@@ -185,6 +185,7 @@ struct vip_texts
     char route[ROUTES_SIZE]; /* that come and go with it: "default via 10.0.0.1" (table/route.h) */
     char rule[RULES_SIZE];   /* likewise: "from 10.0.0.50 table 100" */
     char track[TRACK_SIZE]; /* interfaces that its node needs besides the one that carries it: "eth0,eth1" (table/track.h) */
+    char community[COMMUNITIES_SIZE]; /* the BGP communities of the VIP's route (table/community.h) */
 };
 
 /* The texts of all VIPs, for table/vip_texts.c alone. What is never touched takes no memory. */
@@ -208,6 +209,9 @@ struct vip
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
     uint64_t refused;   /* set of nodes whose kernel refused the address, and may do so still */
     uint64_t unreached; /* set of nodes where it was held and no client could have reached it, lately */
+    /* These are the sets of fenced nodes whose BIRD may still announce the VIP, by the length of their AS path (table/bgp.h). */
+    uint64_t stale_long_paths;
+    uint64_t stale_shorter_paths;
     struct conflict conflict; /* of the owner; ended by a move */
     enum reason reason; /* of the last move */
     int16_t group;         /* index into groups, or SLOT_NONE */

@@ -125,7 +125,9 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, home, NODES_MAX, .since = 2),
     UINT(vip, unreached, .since = 2),
     UINT_UPTO(vip, silence, SILENCE_LAST, .since = 2),
-    INT64(vip, held_ms, .since = 3));
+    INT64(vip, held_ms, .since = 3),
+    UINT(vip, stale_long_paths, .since = 6),
+    UINT(vip, stale_shorter_paths, .since = 6));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

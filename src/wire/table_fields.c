@@ -48,7 +48,8 @@ FIELDS(SETTINGS_FIELDS,
     UINT(settings, bgp_hold_ms, .since = 3),
     BOOL(settings, bgp_bfd, .since = 3),
     TEXT(settings, arbiter, .since = 6),
-    UINT(settings, long_lease_ms, .since = 6));
+    UINT(settings, long_lease_ms, .since = 6),
+    TEXT(settings, bgp_communities, .since = 6));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),
@@ -120,7 +121,19 @@ FIELDS(NEIGHBOR_FIELDS,
     TEXT(neighbor, dev),
     UINT(neighbor, as),
     BOOL(neighbor, up),
-    TEXT(neighbor, why));
+    TEXT(neighbor, why),
+    INT64(neighbor, details.since_ms, .since = 6),
+    UINT(neighbor, details.router_as, .since = 6),
+    UINT(neighbor, details.n_routes, .since = 6),
+    OTHER(neighbor, details.source, optional_address, .since = 6),
+    UINT_UPTO(neighbor, details.families, LINK_IPV4 | LINK_IPV6, .since = 6),
+    UINT_UPTO(neighbor, details.up_families, LINK_IPV4 | LINK_IPV6, .since = 6),
+    UINT(neighbor, details.multihop_ttl, .since = 6),
+    UINT_UPTO(neighbor, details.bfd, NEIGHBOR_BFD_UP, .since = 6),
+    BOOL(neighbor, details.is_gateway, .since = 6),
+    BOOL(neighbor, details.is_restarting, .since = 6),
+    BOOL(neighbor, details.uses_host_daemon, .since = 6),
+    BOOL(neighbor, details.has_password, .since = 6));
 
 FIELDS(KERNEL_ERROR_FIELDS,
     OTHER(kernel_error, vip, required_address),

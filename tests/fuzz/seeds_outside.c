@@ -186,6 +186,11 @@ static void lines(void)
                                "ff112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
     static const char BIRD_UP[] = "1002-neighbor1  BGP        ---        up     10:18:05.899  Established   ";
     static const char BIRD_REFUSED[] = " neighbor2  BGP        ---        start  10:18:05.899  Active        Socket: Connection refused";
+    static const char BIRD_STATUS[] = "8002 bird.conf:1:2 syntax error\n1020-bfd1:\n 10.1.0.1  eth0  Up\n0000 \n"
+                                      "1002-neighbor1  BGP  ---  up  10:18:05.899  Established\n1006-  Neighbor AS: 65001\n"
+                                      "   Source address: 10.1.0.2\n   Neighbor graceful restart active\n   Channel ipv4\n"
+                                      "   State: UP\n   Routes: 0 imported, 5 exported\n0000 \n";
+    static const char COMMUNITIES[] = "65000:100,4200000000:1:2,no-export,no-advertise";
     static const char WIDE[] = "\xff\xfe" "0\0" "0\0" "\n\0";
 
     static const char SECRETS[] = "xjoin vipd1:AAAA-_ \"https://user:pass@host:81/a?b#c\" http://host:9093/api/v2/alerts";
@@ -195,6 +200,8 @@ static void lines(void)
     seed("http_status", "short", "HTTP/1.0 404", 12);
     seed("bird", "up", BIRD_UP, sizeof BIRD_UP - 1);
     seed("bird", "refused", BIRD_REFUSED, sizeof BIRD_REFUSED - 1);
+    seed("bird", "status", BIRD_STATUS, sizeof BIRD_STATUS - 1);
+    seed("community", "list", COMMUNITIES, sizeof COMMUNITIES - 1);
     seed("key_text", "two", KEYS, sizeof KEYS - 1);
     seed("key_text", "wide", WIDE, sizeof WIDE - 1);
 }

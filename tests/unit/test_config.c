@@ -621,7 +621,7 @@ static void a_node_may_have_routers_of_its_own(void **state)
     write_key(of[0].text, of[0].mode);
     assert_good(text, &config);
     assert_int_equal(config.bgp.n, 2);
-    assert_int_equal(config.bgp.neighbors[1].family, 6);
+    assert_int_equal(config.bgp.neighbors[1].addr.family, 6);
     assert_int_equal(config.bgp.as, 65101);
     assert_int_equal(config.bgp.table, 118);
     assert_string_equal(config.bgp.password, "secret");

@@ -206,6 +206,9 @@ bool api_change_settings(const struct api_call *call, struct command *command)
     if (api_get_arg(call, "arbiter") != NULL) {
         memset(wanted.settings.arbiter, 0, sizeof wanted.settings.arbiter); /* The parser leaves a field as it is for "none". */
     }
+    if (value_get(api_get_arg(call, "bgp"), "communities") != NULL) {
+        memset(wanted.settings.bgp_communities, 0, sizeof wanted.settings.bgp_communities);
+    }
     if (!api_parse_attributes(call, "settings", call->request->args, cluster_read_settings, &wanted)) {
         return false;
     }
