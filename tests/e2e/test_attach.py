@@ -2,118 +2,14 @@
 VIP. The fake provider is an HTTP server in the namespace of the nodes' gateway, and routes the VIP to
 the node that the program has named."""
 
-import http.server
-import json
 import pathlib
-import threading
-import urllib.parse
 
-import kernel
 import pytest
-from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, UNSAFE, wait_until
+from providers import VIP, Cloud
 
-PROGRAMS = pathlib.Path(__file__).parents[2] / "src" / "packages" / "attach"
-VIP, PORT = "203.0.113.5", 8080
 WAIT_S = 60
-XML = "text/xml"
 SUCCEEDS_ONLY_ON_C = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
-
-
-class Provider(http.server.BaseHTTPRequestHandler):
-    """Implements the parts of the Hetzner Cloud and AWS APIs that the attach programs use."""
-
-    def send_http_response(self, code, text, kind="application/json"):
-        self.send_response(code)
-        self.send_header("Content-Type", kind)
-        self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
-
-    def do_GET(self):  # noqa: N802
-        cloud = self.server.cloud
-        if self.headers["Authorization"] != "Bearer secret":
-            self.send_http_response(401, '{"error": {"code": "unauthorized"}}')
-        elif self.path.startswith("/v1/servers?name="):
-            name = self.path.rpartition("=")[2]
-            self.send_http_response(200, json.dumps({"servers": [{"id": 100 + cloud.names.index(name), "name": name}]}))
-        elif self.path.startswith("/v1/floating_ips?"):
-            server = 100 + cloud.names.index(cloud.at[VIP]) if cloud.at.get(VIP) else None
-            page = int(self.path.rpartition("=")[2])
-            ips = [{"id": 7, "ip": VIP, "server": server}] if page == 2 else [{"id": 6, "ip": "2001:db8::/64", "server": None}]
-            self.send_http_response(200, json.dumps({"floating_ips": ips, "meta": {"pagination": {"next_page": 2 if page == 1 else None}}}))
-        elif self.path == "/v1/floating_ips/actions/9":
-            self.send_http_response(200, '{"action": {"id": 9, "status": "success"}}')
-        else:
-            self.send_http_response(404, "{}")
-
-    def do_POST(self):  # noqa: N802
-        cloud, body = self.server.cloud, self.rfile.read(int(self.headers["Content-Length"]))
-        if self.path == "/v1/floating_ips/7/actions/assign":
-            cloud.route_to_node(VIP, cloud.names[json.loads(body)["server"] - 100])
-            self.send_http_response(201, '{"action": {"id": 9, "status": "running"}}')
-            return
-        asked = {key: values[0] for key, values in urllib.parse.parse_qs(body.decode()).items()}
-        assert self.path == "/" and self.headers["Authorization"].startswith("AWS4-HMAC-SHA256 Credential=KEY/")
-        to = asked.get("DestinationCidrBlock", "").partition("/")[0]
-        if asked["Action"] == "DescribeRouteTables":
-            route = "<item><destinationCidrBlock>%s/32</destinationCidrBlock><instanceId>i-%s</instanceId></item>"
-            routes = "".join(route % item for item in cloud.at.items())
-            self.send_http_response(
-                200, f'<r xmlns="http://x/"><routeTableSet><item><routeSet>{routes}</routeSet></item></routeTableSet></r>', XML
-            )
-        elif (asked["Action"] == "CreateRoute") == (to in cloud.at):
-            self.send_http_response(400, "<Response><Errors><Error><Code>InvalidRoute.NotFound</Code></Error></Errors></Response>", XML)
-        else:
-            cloud.route_to_node(to, asked["InstanceId"].removeprefix("i-"))
-            self.send_http_response(200, "<r><return>true</return></r>", XML)
-
-    def log_message(self, *_):
-        pass
-
-
-class Cloud(Cluster):
-    def __init__(self, n=3, **kwargs):
-        super().__init__(n, **kwargs)
-        self.at, self.sent, self.had = {}, [], []
-        self.scripts = self.folder / "hooks.d"
-        self.scripts.mkdir(mode=0o755)
-        for node in self.nodes:
-            ip_batch(["route add default via 10.77.0.250"], node.netns)
-            node.extra["hooks-dir"] = node.folder / "hooks.d"
-            (node.folder / "hooks.d").mkdir(mode=0o755)
-        self.server = kernel.inside(self.client, lambda: http.server.ThreadingHTTPServer(("10.77.0.250", PORT), Provider))
-        self.server.cloud = self
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-        for node in self.nodes:
-            api = f"api=http://10.77.0.250:{PORT}"
-            self.install_program(node, "hcloud", (PROGRAMS / "hcloud").read_text(), f"# a comment\n{api}/v1\ntoken=secret\n")
-            self.install_program(node, "aws-route", (PROGRAMS / "aws-route").read_text(),
-                                 f"{api}\nregion=x\ntable=rtb-1\ninstance=i-{node.name}\nkey=KEY\nsecret=SECRET\n")  # fmt: skip
-
-    @staticmethod
-    def install_program(node, name, text, settings=""):
-        path = node.folder / "hooks.d" / name
-        path.write_text(text)
-        path.chmod(0o755)
-        path.with_name(f"{name}.conf").write_text(settings)
-
-    def route_to_node(self, address, name):
-        """Routes the address to the node. If another node with a running daemon still has the address,
-        this records it as a fault. A node whose daemon was killed does not count, because the packet
-        fence blocks its leftover address."""
-        self.had += [node.name for node in self.nodes if node.name != name and node.running and node.has(address)]
-        self.sent.append((address, name))
-        self.at[address] = name
-        ip("-n", self.client, "route", "replace", f"{address}/32", "via", self[name].ip4)
-
-    def answers_ping(self, address=VIP):
-        return run("ip", "netns", "exec", self.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
-
-    def close(self):
-        if hasattr(self, "server"):
-            self.server.shutdown()
-            self.server.server_close()
-        super().close()
 
 
 @pytest.fixture(scope="module")
@@ -128,9 +24,7 @@ def empty_cloud(cloud):
     names = [row["name"] for row in cloud.any().rows("vip", "list")]
     if names:
         cloud.any().vipctl("vip", "del", *names, "--wait")
-    cloud.at.clear()
-    cloud.sent.clear()
-    cloud.had.clear()
+    cloud.reset_provider()
     return cloud
 
 
