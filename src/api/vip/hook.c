@@ -84,6 +84,17 @@ static const char *program_of(const struct table *table, const struct vip *vip, 
     return hook != NULL ? hook->program : "";
 }
 
+/* Returns whether a failed run still matters. That of a provider's program does only on the VIP's owner, and on a node that the VIP avoids. */
+static bool is_failure_current(const struct api_call *call, const struct vip *vip, enum hook_point point)
+{
+    int self = table_node_by_id(call->table, call->daemon->id);
+
+    if (point < HOOK_POINTS_N || vip->owner == self) {
+        return true;
+    }
+    return point == HOOK_ATTACH && has_bit(vip->refused, self);
+}
+
 static void look_at_vip(const struct api_call *call,  struct seen *seen, int slot)
 {
     const struct api_hooks *hooks = call->daemon->hooks;
@@ -97,7 +108,7 @@ static void look_at_vip(const struct api_call *call,  struct seen *seen, int slo
         }
         any = true;
         look_at_program(call, seen, program);
-        if (hooks->last(hooks->ud, slot, (enum hook_point)i, &last) && last.failed) {
+        if (hooks->last(hooks->ud, slot, (enum hook_point)i, &last) && last.failed && is_failure_current(call, &call->table->vips[slot], (enum hook_point)i)) {
             seen->failed++;
             if (last.at_ms >= seen->last.at_ms) {
                 seen->vip = slot;
@@ -118,6 +129,11 @@ void api_add_hook_findings(const struct api_call *call)
 
     if (hooks == NULL || hooks->last == NULL) {
         return;
+    }
+    if (hooks->exposed_secret != NULL) {
+        api_add_problem(call, "secrets",
+                        api_format(call, "chown vipd %s; chmod 600 %s; then replace the secret", hooks->exposed_secret, hooks->exposed_secret),
+                        "%s has a token or a password, and users who may not change the cluster can read it", hooks->exposed_secret);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
         if (may_hold(table, self, &table->vips[slot])) {
