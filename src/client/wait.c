@@ -77,6 +77,14 @@ static void wait_failed(struct vipd_reply *reply, const char *why, uint32_t time
     ask_say(reply, CONTROL_TIMEOUT, "it goes on by itself; vipctl status and vipctl explain show how it stands", text);
 }
 
+static void wait_given_up(struct vipd_reply *reply, const char *why)
+{
+    char text[512];
+
+    TEXT_PRINT(text, "committed, but it could not be carried out: %s", why);
+    ask_say(reply, CONTROL_TIMEOUT, "vipctl doctor on that node shows the error; vipctl vip move VIP --to NODE tries again", text);
+}
+
 static void wait_gone(struct vipd_reply *reply)
 {
     char text[128];
@@ -139,7 +147,12 @@ int wait_until_real(const struct asking *asking, uint32_t timeout_ms)
         }
         bool refused = r == 0 && turn.reply.code != CONTROL_DONE && turn.reply.code != CONTROL_NO_QUORUM &&
                        turn.reply.code != CONTROL_TIMEOUT && turn.reply.code != CONTROL_FAILED;
+        bool is_given_up = r == 0 && turn.reply.code == CONTROL_DONE && value_get_bool(turn.reply.result, "given_up", false);
         value_arena_close(&turn.arena);
+        if (is_given_up) {
+            wait_given_up(reply, why);
+            return 0;
+        }
         if (r < 0 && exchange_is_gone(asking->client)) {
             wait_gone(reply);
             return 0;

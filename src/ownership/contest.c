@@ -13,6 +13,7 @@
  *
  * A VIP that a provider sends to its node (CONFLICT_ATTACHING) is added once a program has asked the provider for that (ACT_HOOK, EV_HOOK), and the
  * program goes on verifying it. It is tried again after growing pauses, and after ATTACH_TRIES counts as refused; it is ended with the right to the VIP.
+ * On the node to which the provider sent the VIP last, the address is added without waiting for the program (CONFLICT_RETURNED).
  *
  * What the cluster's own nodes announce, and what arrives within a lease of the move that brought the VIP here, is late
  * and no conflict: the gate closes, nothing else. */
@@ -20,6 +21,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "table/provider.h"
 
 #define PROBE_AGAIN (5000 * MS)
 #define PROBE_LOST (2000 * MS)
@@ -28,7 +30,10 @@
 #define REFUSED_LONG (600000 * MS) /* then other nodes are asked again */
 #define ATTACH_TIME_MS 20000 /* that the program may take */
 #define ATTACH_TRIES 3
-#define ATTACH_VERIFY (30000 * MS)
+#define VERIFY_PAUSE_MIN_NS (1000 * MS)
+#define VERIFY_PAUSE_MAX_NS (30000 * MS)
+#define FALLBACK_AFTER_NS (2000 * MS) /* A failure so long after the move is the last one, if the VIP can return. */
+#define CONFIRM_DELAY_NS (100 * MS)   /* This lets the after-take hook of a VIP that has returned run before its program. */
 #define DEFEND_INTERVAL (10000 * MS) /* RFC 5227, 1.1: from one announcement of an address in its defence to the next */
 #define LATE_TOLD (1000 * MS) /* of hosts that are no conflict one line in that time */
 #define DEFENDED_MAX 64       /* at a time and node: a flood of forged packets must not push all else out of the history */
@@ -38,6 +43,8 @@
 
 /* Until the kernel is tried again, and until the program is run again. */
 static const struct backoff REFUSED = {.first_ms = 200, .max_delay_ms = 10000}, ATTACH = {.first_ms = 1000, .max_delay_ms = 30000};
+/* These pauses apply while the VIP would work on its previous node, so that each of them prolongs an avoidable outage. */
+static const struct backoff ATTACH_WITH_FALLBACK = {.first_ms = 100, .max_delay_ms = 200};
 
 static uint32_t probe_interval_ms(const struct timing *timing, const struct vip *vip)
 {
@@ -130,6 +137,7 @@ static void begin(struct core *core, unsigned vip, time_ns now)
         c->error = v->conflict.error;
         set_kind(core, vip, v->conflict.kind);
     }
+    c->clear = is_current(core, vip) && provider_get_node(v) == core->slot;
 }
 
 /* What a provider sends here is looked after as long as it is here. */
@@ -319,8 +327,10 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
     if (event->kernel.present && (refused || attaching)) {
         set_kind(core, vip, CONFLICT_NONE);
         c->tries = 0;
-        c->at = vip_is_attached(&core->table->vips[vip]) ? event->now + ATTACH_VERIFY : 0;
-    } else if (event->kernel.failed && event->kernel.error && (refused || attaching || c->kind == CONFLICT_NONE)) {
+        c->at = vip_is_attached(&core->table->vips[vip]) ? event->now + VERIFY_PAUSE_MIN_NS : 0;
+    } else if (event->kernel.present && c->kind == CONFLICT_RETURNED && c->at == 0) {
+        c->at = event->now + CONFIRM_DELAY_NS;
+    } else if (event->kernel.failed && event->kernel.error && (refused || attaching || c->kind == CONFLICT_NONE || provider_is_kind_of_held_vip(c->kind))) {
         c->at = event->now + backoff_delay_ms(REFUSED, ++c->tries) * MS;
         c->error = event->kernel.error;
         core->agent.results = true; /* no echo of what is known: there is a next time */
@@ -338,11 +348,11 @@ void contest_kernel(struct core *core, unsigned vip, const struct event *event, 
 static void attach(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     struct contest *c = &core->agent.contests[vip];
-    bool held = bit_get(core->agent.present, vip);
+    bool verifies = bit_get(core->agent.present, vip) && !provider_is_unconfirmed(c->kind);
     struct action *action = core_act(actions, ACT_HOOK, 0);
     action->hook.vip = (uint16_t)vip;
-    action->hook.point = held ? HOOK_VERIFY : HOOK_ATTACH;
-    action->hook.cause = held ? HOOK_AGAIN : HOOK_MOVED;
+    action->hook.point = verifies ? HOOK_VERIFY : HOOK_ATTACH;
+    action->hook.cause = verifies ? HOOK_AGAIN : HOOK_MOVED;
     action->hook.moved = c->moved;
     action->hook.within_ms = ATTACH_TIME_MS;
     c->attaches = true;
@@ -366,29 +376,77 @@ static void stop_attaching(struct core *core, unsigned vip, struct actions *acti
     }
 }
 
+/* Returns the time of the next verification. A late call of the previous owner is likeliest soon after a move, so
+ * the verifications run 1, 2, 4, 8, 16 and 32 s after it, and then every 30 s. */
+static time_ns get_next_verify_time(const struct contest *c, time_ns now)
+{
+    time_ns pause = c->attached == 0 ? VERIFY_PAUSE_MAX_NS : now - c->attached;
+
+    pause = MAX(pause, VERIFY_PAUSE_MIN_NS);
+    return now + MIN(pause, VERIFY_PAUSE_MAX_NS);
+}
+
+static void handle_program_success(struct core *core, unsigned vip, const struct event *event)
+{
+    struct contest *c = &core->agent.contests[vip];
+
+    c->tries = 0;
+    c->clear = true;
+    if (event->hook.point == HOOK_ATTACH) {
+        c->attached = event->now;
+    }
+    if (!bit_get(core->agent.present, vip) && event->hook.point == HOOK_ATTACH) {
+        c->at = 0; /* contest_kernel() continues when the address was added. */
+        return;
+    }
+    c->at = get_next_verify_time(c, event->now);
+    if (event->hook.error == ATTACH_REPAIRED && core->table->format >= PROVIDER_FORMAT) {
+        set_kind(core, vip, CONFLICT_REPAIRED);
+    } else if (c->kind == CONFLICT_ATTACHING || provider_is_unconfirmed(c->kind)) {
+        set_kind(core, vip, CONFLICT_NONE);
+    }
+}
+
+static void handle_program_failure(struct core *core, unsigned vip, const struct event *event)
+{
+    const struct vip *v = &core->table->vips[vip];
+    struct contest *c = &core->agent.contests[vip];
+
+    c->tries++;
+    c->at = event->now + backoff_delay_ms(ATTACH, c->tries) * MS;
+    if (event->hook.point == HOOK_VERIFY) {
+        return;
+    }
+    c->error = event->hook.error;
+    if (c->kind == CONFLICT_RETURNED) {
+        set_kind(core, vip, CONFLICT_UNCONFIRMED);
+    }
+    if (c->kind != CONFLICT_ATTACHING) {
+        return;
+    }
+    bool has_fallback = provider_can_fall_back_to(core->table, provider_get_node(v), v);
+    if (c->tries >= ATTACH_TRIES || (has_fallback && event->now - c->since >= FALLBACK_AFTER_NS)) {
+        c->heard = event->now;
+        set_kind(core, vip, CONFLICT_REFUSED);
+    } else if (has_fallback) {
+        c->at = event->now + backoff_delay_ms(ATTACH_WITH_FALLBACK, c->tries) * MS;
+    }
+}
+
 void contest_attached(struct core *core, const struct event *event)
 {
     unsigned vip = event->hook.vip;
     struct contest *c = &core->agent.contests[vip];
-    bool attached = event->hook.error == 0;
     if (!c->attaches || c->moved != event->hook.moved || !is_current(core, vip)) {
         return; /* it is about an earlier move */
     }
     c->attaches = false;
     core->agent.dirty = true;
     core->agent.contest_at = 0;
-    c->tries = attached ? 0 : c->tries + 1;
-    time_ns pause = backoff_delay_ms(ATTACH, c->tries) * MS;
-    c->clear = c->clear || attached;
-    if (event->hook.point == HOOK_VERIFY) {
-        c->at = event->now + (attached ? ATTACH_VERIFY : pause);
-        return;
-    }
-    c->at = attached ? 0 : event->now + pause;
-    c->error = event->hook.error;
-    if (c->kind == CONFLICT_ATTACHING && c->tries >= ATTACH_TRIES) {
-        c->heard = event->now;
-        set_kind(core, vip, CONFLICT_REFUSED);
+    if (event->hook.error == 0 || event->hook.error == ATTACH_REPAIRED) {
+        handle_program_success(core, vip, event);
+    } else {
+        handle_program_failure(core, vip, event);
     }
 }
 
@@ -396,6 +454,9 @@ void contest_attached(struct core *core, const struct event *event)
 static void step_attached(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
     struct contest *c = &core->agent.contests[vip];
+    if (c->kind == CONFLICT_REPAIRED && core->table->vips[vip].conflict.kind == CONFLICT_REPAIRED) {
+        set_kind(core, vip, CONFLICT_NONE); /* The history has the event. */
+    }
     if (!core_is_leased(core, now) || !right_permitted(core, vip, now) || (c->attaches && now >= c->at)) {
         stop_attaching(core, vip, actions);
     } else if (!c->attaches && now >= c->at && bit_get(core->agent.present, vip) && !bit_get(core->agent.silent, vip)) {
@@ -470,6 +531,9 @@ static bool step_one(struct core *core, unsigned vip, time_ns now, struct action
         return true;
     }
     stop_attaching(core, vip, actions);
+    if (provider_is_kind_of_held_vip(c->kind)) {
+        set_kind(core, vip, CONFLICT_NONE); /* The VIP no longer has a program. */
+    }
     if (c->probing && now >= c->at) {
         c->probing = false;
     }

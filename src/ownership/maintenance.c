@@ -12,6 +12,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
+#include "table/provider.h"
 #include "table/role.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
@@ -408,6 +409,9 @@ static bool is_drained_except_for_roles(const struct core *core, int node, time_
     FOR_USED_VIPS(slot, vip, table) {
         if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
             return false;
+        }
+        if (vip->owner != node && provider_get_node(vip) == node && vip->conflict.kind != CONFLICT_NONE) {
+            return false; /* The VIP returns if its move fails at the provider. */
         }
         if (vip->prev == node && (!core_previous_owner_has_released(core, slot, now) || vip_state_moves(core_vip_state(core, slot, now, why)))) {
             return false;

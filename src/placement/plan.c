@@ -2,6 +2,7 @@
  * that decides is the last:
  *
  *      1. A disabled VIP goes to nobody. A VIP whose last move is not settled stays (L3), whatever else is wished.
+ *         A VIP whose move has failed at its provider belongs where the provider still sends it (plan_provider.c).
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
@@ -82,6 +83,16 @@ static void put_home(struct plan *plan, int unit, int home)
             }
             plan_bar(plan, vip);
         }
+    }
+}
+
+static void put_at_fallback_node(struct plan *plan, int unit)
+{
+    int node = plan_find_fallback_node(plan, unit);
+
+    if (node != SLOT_NONE) {
+        plan_put(plan, unit, node);
+        plan->scratch->aux[unit] |= PLAN_KEPT;
     }
 }
 
@@ -348,6 +359,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     set_costs(ret);
     plan_units(ret);
     put_fixed(ret);
+    for_undecided(ret, any, put_at_fallback_node);
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);
     for_undecided(ret, is_at_rest, put_staying);

@@ -112,6 +112,12 @@ bool plan_has_returned(const struct plan *plan, int unit); /* it moves because i
 uint64_t plan_candidates(const struct plan *plan, int unit); /* nodes that it may be given to now */
 int plan_best(const struct plan *plan, int unit, uint64_t nodes); /* steps 5 to 7; SLOT_NONE of no nodes */
 
+/* plan_provider.c */
+/* Returns whether the program of `attach` has failed on the VIP's owner for good. */
+bool plan_has_attach_failed(const struct vip *vip);
+/* Returns the node to which the unit must return, or on which it must stay, after a move has failed at the provider; or SLOT_NONE. */
+int plan_find_fallback_node(const struct plan *plan, int unit);
+
 /* plan_room.c: puts a unit that finds no place where those that are in the way can make room for it; false: nowhere. */
 bool plan_make_room(struct plan *plan, int unit);
 

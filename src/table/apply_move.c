@@ -2,6 +2,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/provider.h"
 
 /* L0; and a witness can never own. L3 (the last move is settled) is the leader's duty: what settles a move is heard,
  * not logged. */
@@ -28,6 +29,8 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
     }
     if (move->reason == REASON_MANUAL) {
         pinned = move->to;
+    } else if (move->to == provider_get_node(vip) && conflict_is_refusal(vip->conflict.kind)) {
+        return; /* A failed move is undone. provider_apply_report() ends the pin, unless the move is to be repeated. */
     } else if (pinned != SLOT_NONE && pinned != move->to && !table_may_own(apply->table, pinned, vip)) {
         pinned = SLOT_NONE;
     }

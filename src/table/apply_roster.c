@@ -322,6 +322,9 @@ void apply_forget_node(const struct apply *apply, int node)
         if (vip->home == node + 1) {
             vip->home = 0;
         }
+        if (vip->provider_node == node + 1) {
+            vip->provider_node = 0;
+        }
         vip->settings.n_prefers = forget_prefer(vip->settings.prefers, vip->settings.n_prefers, node);
     }
     for (int group = 0; group < GROUPS_MAX; group++) {

@@ -88,8 +88,9 @@ enum history_kind
     HISTORY_ROLE_MISSING_END,
     HISTORY_ROLE_SPLIT,
     HISTORY_ROLE_SPLIT_END,
+    HISTORY_REPAIRED, /* The provider did not send the VIP to its owner `to`, whose program has corrected that. */
 };
-#define HISTORY_KINDS_N 77
+#define HISTORY_KINDS_N 78
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */

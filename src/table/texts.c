@@ -105,6 +105,12 @@ const char *conflict_kind_text(enum conflict_kind kind)
         return "refused-long";
     case CONFLICT_ATTACHING:
         return "attaching";
+    case CONFLICT_RETURNED:
+        return "returned";
+    case CONFLICT_UNCONFIRMED:
+        return "unconfirmed";
+    case CONFLICT_REPAIRED:
+        return "repaired";
     }
     return "unknown";
 }
@@ -281,6 +287,8 @@ const char *history_kind_text(enum history_kind kind)
         return "role-split";
     case HISTORY_ROLE_SPLIT_END:
         return "role-split-end";
+    case HISTORY_REPAIRED:
+        return "repaired";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:

@@ -282,6 +282,11 @@ const struct event_kind EVENT_KINDS[] = {
         .alert = "VipdRoleSplit",
         .label = "check",
     },
+    [HISTORY_REPAIRED] = {
+        .message = "the provider did not send VIP $ to its owner @, which has repaired that",
+        .flags = VIP_ON_NODE,
+        .severity = SEVERITY_WARNING,
+    },
 };
 /* clang-format on */
 _Static_assert(LENGTH(EVENT_KINDS) == HISTORY_KINDS_N, "each kind of event has a row");

@@ -16,8 +16,10 @@
 #include "api/request/refusal.h"
 #include "api/request/rows.h"
 #include "api/service/service_rows.h"
+#include "api/vip/provider.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "table/provider.h"
 #include "table/zone.h"
 #include "wire/value.h"
 
@@ -131,6 +133,10 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
     }
     if (state != VIP_HELD) {
         snprintf(why, WHY_SIZE, "%.63s: %.120s", vip->name, state_why);
+        return false;
+    }
+    if (vip->conflict.kind == CONFLICT_RETURNED) {
+        snprintf(why, WHY_SIZE, "%.63s is held, but program %.31s has not ended yet", vip->name, vip->settings.attach);
         return false;
     }
     if (to != SLOT_NONE && vip->owner != to) {
@@ -296,6 +302,34 @@ static bool settled(const struct api_view *view, const struct control_request *r
     return until[0] != '\0' || all_settled(view, why); /* settings are real once applied */
 }
 
+/* Returns a VIP that the awaited change should move, and whose move has failed at its provider; or NULL. */
+static const struct vip *find_failed_provider_move(const struct api_view *view, const struct value *args)
+{
+    const struct table *table = view->table;
+    const char *until = value_get_string(args, "until", "");
+
+    if (view->local || table->applied < value_get_uint(args, "index", 0)) {
+        return NULL;
+    }
+    if (streq(until, "drain") || streq(until, "node.remove")) {
+        int node = table_node_find(table, value_get_string(args, "node", ""));
+        FOR_VIPS(slot, vip, table) {
+            if (vip->owner == node && provider_has_move_failed(vip) && (vip->conflict.kind == CONFLICT_UNCONFIRMED || !has_candidate(view, vip))) {
+                return vip;
+            }
+        }
+        return NULL;
+    }
+    int to = table_node_find(table, value_get_string(args, "to", ""));
+    FOR_ITEMS(item, value_get(args, "vips")) {
+        int slot = api_find_vip_slot(table, value_as_string(item, ""));
+        if (slot != SLOT_NONE && to != SLOT_NONE && provider_has_move_failed(&table->vips[slot]) && has_bit(table->vips[slot].refused, to)) {
+            return &table->vips[slot];
+        }
+    }
+    return NULL;
+}
+
 bool api_awaits_removal(const struct table *table, const struct control_request *request, uint64_t id)
 {
     int slot = table_node_find(table, value_get_string(request->args, "node", ""));
@@ -338,7 +372,11 @@ struct value *api_show_wait_state(const struct api_call *call)
     struct value *result = value_map(call->arena);
     bool done = settled(call->view, call->request, why);
     value_fill(call->arena, result, "settled %d", done);
-    if (!done) {
+    const struct vip *stuck = done ? NULL : find_failed_provider_move(call->view, call->request->args);
+    if (stuck != NULL) {
+        value_fill(call->arena, result, "why %s, given_up %d", api_describe_failed_provider_move(call->table, stuck, why, sizeof why),
+                   !provider_is_unconfirmed(stuck->conflict.kind));
+    } else if (!done) {
         value_fill(call->arena, result, "why %s", why);
     } else if (vips != NULL) {
         struct value *rows = value_array(call->arena);

@@ -8,6 +8,7 @@
 #include "api/request/attribute.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
+#include "api/vip/provider.h"
 #include "document/cluster_document.h"
 #include "table/attribute.h"
 #include "wire/value.h"
@@ -116,5 +117,6 @@ struct value *api_warn_of_split_groups(const struct table *table, struct value_a
                       table->groups[i].name);
         }
     }
+    api_warn_of_shared_floating_network(table, arena, vip_rows, warnings);
     return warnings;
 }

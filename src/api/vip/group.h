@@ -13,7 +13,8 @@ struct value *api_show_group(const struct api_call *call);
 
 /*
  * Returns an array with a warning for each group that has no node on which all its VIPs are allowed. If
- * `vip_rows` is not NULL, only the groups of the VIPs in that array are considered.
+ * `vip_rows` is not NULL, only the groups of the VIPs in that array are considered. A further warning names
+ * VIPs that need a group and have none.
  */
 struct value *api_warn_of_split_groups(const struct table *table, struct value_arena *arena,
                                        const struct value *vip_rows);

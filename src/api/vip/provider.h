@@ -1,0 +1,20 @@
+#ifndef VIPD_API_VIP_PROVIDER_H
+#define VIPD_API_VIP_PROVIDER_H
+
+/* Describes the faults of VIPs that a provider's API moves (docs/design/provider-addresses.md). */
+
+#include "api/request/call.h"
+
+/* Writes why a VIP for which provider_has_move_failed() is true has stayed on its owner. Returns `ret`. */
+const char *api_describe_failed_provider_move(const struct table *table, const struct vip *vip, char *ret,
+                                              size_t size);
+
+/* Adds a problem if VIPs wait for their provider's API, or cannot leave a drained node. */
+void api_add_provider_findings(const struct api_call *call);
+
+/* Appends a warning to `warnings` if two VIPs share a floating IPv6 network of Hetzner, but no group. If
+ * `vip_rows` is not NULL, one of the two must be in that array. */
+void api_warn_of_shared_floating_network(const struct table *table, struct value_arena *arena,
+                                         const struct value *vip_rows, struct value *warnings);
+
+#endif
