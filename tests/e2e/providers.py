@@ -3,6 +3,7 @@
 The server listens in the namespace of the nodes' gateway. All settings of the programs, including that of the
 instance metadata service, name this server."""
 
+import contextlib
 import hashlib
 import hmac
 import http.server
@@ -184,8 +185,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_header("RateLimit-Limit", str(HOURLY_LIMIT))
         self.send_header("RateLimit-Remaining", str(self.server.cloud.hetzner.remaining))
         self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text.encode())
+        with contextlib.suppress(ConnectionError):  # The daemon kills the program when the VIP moves.
+            self.end_headers()
+            self.wfile.write(text.encode())
 
     do_GET = do_POST = do_PUT = handle_request  # noqa: N815
 
