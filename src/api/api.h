@@ -82,6 +82,7 @@ struct api_hooks
     bool (*fit)(const void *ud, const char *program, char *ret_why, size_t size); /* whether it could be run here */
     uint64_t run, failed, dropped;
     bool dropped_lately; /* some were not run in the last ten minutes */
+    const char *exposed_secret; /* the path of a file with a secret that readers can read, or NULL */
 };
 
 struct api_notices;

@@ -44,6 +44,7 @@ X(MAINTENANCE_LOST, LOG_WARN, "the maintenance is paused: the vipctl that runs i
 X(HOOK, LOG_INFO, "a hook was run", "")
 X(HOOK_FAILED, LOG_WARN, "a hook failed; the VIP goes its way all the same", "vipctl vip show VIP on this node; vipctl doctor")
 X(ATTACH_FAILED, LOG_WARN, "the program that has a provider send a VIP here failed; it is run again, and after three failures another node takes the VIP", "vipctl vip show VIP on this node; vipctl doctor")
+X(ATTACH_REPAIRED, LOG_WARN, "the provider did not send a VIP to this node, its owner; the program has repaired that", "if it happens again without a move, find what else changes the address at the provider")
 X(HOOK_DROPPED, LOG_WARN, "a hook was not run", "fewer or faster hooks; docs/limits.md has the limits")
 X(NOTIFY, LOG_INFO, "a notification was delivered", "")
 X(NOTIFY_FAILED, LOG_WARN, "a notification could not be delivered; it is tried again", "vipctl notify show NAME")

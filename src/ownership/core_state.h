@@ -67,6 +67,7 @@ struct contest
     time_ns heard;   /* the other host, last; or the kernel's refusal, first */
     time_ns at;      /* probing: given up then; else asked, or tried, again then */
     uint32_t tries;  /* that failed in a row */
+    time_ns attached; /* when the program of `attach` had the provider send the VIP here; 0 = not in this run */
     time_ns defended; /* not announced for its defence again before */
 };
 

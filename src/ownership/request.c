@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "table/provider.h"
 
 /* The VIPs of the node that other hosts have; what the table knows already, or what was moved meanwhile, is left out. */
 static void report_conflicts(struct core *core, int slot, const struct report *report, struct actions *actions)
@@ -12,7 +13,7 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
     uint32_t n = 0;
     for (unsigned i = 0; i < report->n_conflicts && i < CONFLICTS_MAX; i++) {
         const struct conflict_item *item = &report->conflicts[i];
-        if (item->vip >= VIPS_MAX) {
+        if (item->vip >= VIPS_MAX || (provider_is_kind_of_held_vip(item->kind) && core->table->format < PROVIDER_FORMAT)) {
             continue;
         }
         const struct vip *v = &core->table->vips[item->vip];

@@ -7,6 +7,7 @@
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
 
+#include "table/provider.h"
 #include "table/track.h"
 #include "table/vmac.h"
 
@@ -100,7 +101,7 @@ enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_
     if (kind != CONFLICT_NONE) {
         mac_format(own ? own->mac : v->conflict.mac, ret_mac);
     }
-    return conflict_is_refusal(kind) || kind == CONFLICT_ATTACHING ? CONFLICT_NONE : kind;
+    return conflict_is_refusal(kind) || kind == CONFLICT_ATTACHING || provider_is_kind_of_held_vip(kind) ? CONFLICT_NONE : kind;
 }
 
 static bool is_attaching(const struct core *core, int vip)
@@ -357,6 +358,9 @@ static bool coming_from(const struct core *core, int node, time_ns now)
     FOR_USED_VIPS(i, v, core->table) {
         if (v->prev == node && v->owner != SLOT_NONE && vip_state_moves(core_vip_state(core, i, now, why))) {
             return true;
+        }
+        if (provider_get_node(v) == node && v->conflict.kind != CONFLICT_NONE && core->table->nodes[node].status == NODE_ADMITTED) {
+            return true; /* The provider still sends the VIP to the node, so the VIP may return there. */
         }
     }
     return false;

@@ -5,6 +5,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/provider.h"
 
 static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind)
 {
@@ -20,6 +21,9 @@ static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind
         return HISTORY_REFUSED;
     case CONFLICT_NONE:
     case CONFLICT_ATTACHING:
+    case CONFLICT_RETURNED:
+    case CONFLICT_UNCONFIRMED:
+    case CONFLICT_REPAIRED:
         break;
     }
     return conflict_is_refusal(was) ? HISTORY_ACCEPTED : HISTORY_CONFLICT_END;
@@ -32,6 +36,9 @@ static bool is_void(const struct apply *apply, const struct conflict_item *item)
         return true;
     }
     const struct vip *vip = &apply->table->vips[item->vip];
+    if (provider_is_kind_of_held_vip(item->kind) && (apply->table->format < PROVIDER_FORMAT || !vip_is_attached(vip))) {
+        return true;
+    }
     return !vip->used || vip->owner != apply->command->conflict.node ||
            vip->moved != item->moved || vip->conflict.kind == item->kind;
 }
@@ -86,7 +93,8 @@ void apply_conflict(const struct apply *apply)
             note_refusal(apply, vip, item);
         }
         bool taking = item->kind == CONFLICT_ATTACHING || (vip->conflict.kind == CONFLICT_ATTACHING && item->kind == CONFLICT_NONE);
-        if (item->kind != CONFLICT_REFUSED_LONG && !taking) { /* the beginning of it was told; a provider that does its part is no event */
+        bool is_recorded = provider_apply_report(apply, vip, item->kind);
+        if (item->kind != CONFLICT_REFUSED_LONG && !taking && !is_recorded) { /* the beginning of it was told; a provider that does its part is no event */
             apply_add_history_event(apply, kind_of(vip->conflict.kind, item->kind), vip->reason, SLOT_NONE, node, vip->name);
             memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, item->mac, MAC_SIZE);
         }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "table/apply.h"
+#include "table/provider.h"
 
 #include "table/history.h"
 
@@ -149,7 +150,9 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     vip->moved_ms = apply->command->at_ms;
     vip->reason = reason;
     vip->fresh = from == SLOT_NONE && to != SLOT_NONE;
+    enum conflict_kind from_kind = vip->conflict.kind;
     memset(&vip->conflict, 0, sizeof vip->conflict);
+    provider_apply_move(apply->table, vip, from, from_kind);
     vip->silence = 0;
     apply_mark_table_changed(apply);
 }

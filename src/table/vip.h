@@ -132,8 +132,11 @@ enum conflict_kind
     CONFLICT_REFUSED,  /* the owner's kernel does not take the address: the VIP goes to one that did not refuse it */
     CONFLICT_REFUSED_LONG, /* ... and there is none: the others are asked again */
     CONFLICT_ATTACHING,    /* its provider does not send it to its owner yet (docs/design/provider-addresses.md) */
+    CONFLICT_RETURNED,     /* Since format 6, as the next two. It is held where its provider sent it last, and the program has yet to end there. */
+    CONFLICT_UNCONFIRMED,  /* It is held where its provider sent it last, although the program fails there. */
+    CONFLICT_REPAIRED,     /* The program has found that the provider sent it elsewhere, and has corrected that. */
 };
-#define CONFLICT_KINDS_N 7
+#define CONFLICT_KINDS_N 10
 ASSERT_ENUM_COUNT(conflict_kind, CONFLICT_KINDS_N);
 
 static inline bool conflict_is_refusal(enum conflict_kind kind)
@@ -146,6 +149,7 @@ static inline bool conflict_is_refusal(enum conflict_kind kind)
 #define ATTACH_ENDED 0x2000 /* by a signal, or for writing too much */
 #define ATTACH_LATE 0x3000
 #define ATTACH_UNFIT 0x4000 /* it could not be run */
+#define ATTACH_REPAIRED 0x5000 /* This is no failure: a verification has succeeded, and had to change something. */
 
 struct conflict
 {
@@ -219,6 +223,7 @@ struct vip
     bool fresh;      /* the last move gave it to its owner from nobody: it is probed before it is taken */
     uint8_t silence; /* why it is not reached where it is, as history was told (enum reach in ownership/message.h); 0 = it is, or nobody knows */
     uint8_t home; /* one more than the slot of the node that a maintenance took it from, as long as it is to go back there; 0 = none */
+    uint8_t provider_node; /* one more than the slot of the node on which the program of `attach` succeeded last; 0 = none */
 };
 
 /* A user can see it: of one that was deleted only the address is still there. */

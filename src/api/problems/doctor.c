@@ -23,6 +23,7 @@
 #include "api/request/rows.h"
 #include "api/service/service_status.h"
 #include "api/vip/bgp.h"
+#include "api/vip/provider.h"
 #include "api/vip/check.h"
 #include "api/vip/group.h"
 #include "base/buffer.h"
@@ -240,6 +241,9 @@ static const char *describe_conflict(const struct api_call *call, int slot, enum
     case CONFLICT_REFUSED:
     case CONFLICT_REFUSED_LONG:
     case CONFLICT_ATTACHING:
+    case CONFLICT_RETURNED:
+    case CONFLICT_UNCONFIRMED:
+    case CONFLICT_REPAIRED:
         break;
     }
     return "announces it: it was given up";
@@ -581,6 +585,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_foreign(call);
         find_checks(call);
         find_unheld(call);
+        api_add_provider_findings(call);
         find_restless(call);
         find_others(call);
         api_add_reachability_findings(call);

@@ -144,6 +144,9 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     case CONFLICT_REFUSED:
     case CONFLICT_REFUSED_LONG:
     case CONFLICT_ATTACHING:
+    case CONFLICT_RETURNED:
+    case CONFLICT_UNCONFIRMED:
+    case CONFLICT_REPAIRED:
         break;
     }
     if (vip_is_attached(vip)) {

@@ -18,6 +18,7 @@
 
 #include "api/vip/hook_event.h"
 #include "daemon/timer.h"
+#include "daemon/vip/secret_scan.h"
 #include "io/process/program.h"
 #include "table/target.h"
 
@@ -72,6 +73,7 @@ struct hooks
     char failures[HOOKS_FAILURES_MAX][CHILD_WHY_SIZE];
     uint64_t n_run, n_failed, n_dropped, dropped_ms;
     struct look looks[LOOKS_MAX];
+    struct secret_scan *secret_scan;
 };
 
 bool hooks_make_path(const struct config *config, const char *program, char ret[PATH_MAX])
@@ -101,7 +103,9 @@ static void conclude(const struct hook_job *job, uint16_t error, const char *why
     const char *point = hook_point_text(job->event.point);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
-    if (error) {
+    if (error == ATTACH_REPAIRED) {
+        log_write(LOG_ATTACH_REPAIRED, "vip=%s program=%s output=\"%s\"", job->event.name, job->program, LOG_QUOTED(why));
+    } else if (error) {
         enum log_id id = is_attach(job) ? LOG_ATTACH_FAILED : LOG_HOOK_FAILED;
         if (job->begun_ms) {
             h->n_failed++;
@@ -138,8 +142,14 @@ static uint16_t encode_result(const struct child_result *result)
     abort();
 }
 
-static void on_ended(void *job, const struct child_result *result)
+static void on_ended(void *ud, const struct child_result *result)
 {
+    const struct hook_job *job = ud;
+
+    if (result->passed && job->event.point == HOOK_VERIFY && strncmp(result->output, "repaired", strlen("repaired")) == 0) {
+        conclude(job, ATTACH_REPAIRED, result->output);
+        return;
+    }
     conclude(job, encode_result(result), result->why);
 }
 
@@ -355,6 +365,7 @@ void hooks_check_programs(struct hooks *h)
     const char *last = "";
     char why[CHILD_WHY_SIZE];
 
+    (void)secret_scan_poll(h->secret_scan, h->n < HOOKS_RUNNING_MAX); /* hooks_get_api_callbacks() reports the result. */
     FOR_USED_VIPS(slot, vip, h->context->table) {
         for (int i = 0; i < HOOK_POINTS_N; i++) {
             const struct hook *hook = table_hook(h->context->table, vip, (enum hook_point)i);
@@ -375,6 +386,7 @@ void hooks_check_programs(struct hooks *h)
 struct api_hooks hooks_get_api_callbacks(struct hooks *h)
 {
     return (struct api_hooks){.ud = h, .last = last, .fit = fit, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
+                              .exposed_secret = secret_scan_poll(h->secret_scan, h->n < HOOKS_RUNNING_MAX),
                               .dropped_lately = h->dropped_ms && daemon_now_ms() - h->dropped_ms < LATELY_MS};
 }
 
@@ -385,6 +397,7 @@ struct hooks *hooks_new(const struct context *context)
     struct hooks *h = daemon_alloc(sizeof *h);
 
     h->context = context;
+    h->secret_scan = secret_scan_new(context);
     TAILQ_INIT(&h->queue);
     timer_init(&h->next, context, h);
     timer_init(&h->end, context, h);
@@ -395,6 +408,9 @@ struct hooks *hooks_new(const struct context *context)
 
 void hooks_free(struct hooks *h)
 {
+    if (h != NULL) {
+        secret_scan_free(h->secret_scan);
+    }
     free(h);
 }
 
@@ -413,6 +429,7 @@ void hooks_close(struct hooks *h, bool has_addresses_left)
     FOR_ALL(look, h->looks) {
         child_abandon(look->child);
     }
+    secret_scan_close(h->secret_scan);
     if (h->context->is_restart) {
         give_up(h); /* what is held stays held; the next run asks for after-take again */
         return;
