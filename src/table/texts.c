@@ -105,6 +105,12 @@ const char *conflict_kind_text(enum conflict_kind kind)
         return "refused-long";
     case CONFLICT_ATTACHING:
         return "attaching";
+    case CONFLICT_RETURNED:
+        return "returned";
+    case CONFLICT_UNCONFIRMED:
+        return "unconfirmed";
+    case CONFLICT_REPAIRED:
+        return "repaired";
     }
     return "unknown";
 }
@@ -285,6 +291,8 @@ const char *history_kind_text(enum history_kind kind)
         return "unit-fails";
     case HISTORY_UNIT_RUNS:
         return "unit-runs";
+    case HISTORY_REPAIRED:
+        return "repaired";
     case HISTORY_OUTAGE:
         return "outage";
     case HISTORY_NOTIFY_LOST:
