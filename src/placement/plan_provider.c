@@ -6,7 +6,8 @@
 
 bool plan_has_attach_failed(const struct vip *vip)
 {
-    return conflict_is_refusal(vip->conflict.kind) && vip->conflict.error >= ATTACH_EXITED;
+    return conflict_is_refusal(vip->conflict.kind) && vip->conflict.error >= ATTACH_EXITED &&
+           !conflict_is_unit_failure(vip->conflict.kind, vip->conflict.error);
 }
 
 /* Returns whether a VIP that has returned to its owner after a failed move may try another node. */

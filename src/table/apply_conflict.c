@@ -60,6 +60,10 @@ static void note_refusal(const struct apply *apply, struct vip *vip, const struc
 {
     uint64_t owner = 1ull << vip->owner;
 
+    vip->refused_by_unit &= ~owner;
+    if (conflict_is_unit_failure(item->kind, item->error)) {
+        vip->refused_by_unit |= owner;
+    }
     if (item->kind == CONFLICT_REFUSED_LONG && vip->group == SLOT_NONE) {
         vip->refused = owner;
     } else if (conflict_is_refusal(item->kind)) {

@@ -41,7 +41,9 @@ bool provider_can_fall_back_to(const struct table *table, int node, const struct
 
 bool provider_has_move_failed(const struct vip *vip)
 {
-    return vip->owner != SLOT_NONE && vip->owner == provider_get_node(vip) && vip->refused != 0 &&
+    uint64_t failed_nodes = vip->refused & ~vip_get_unit_failures(vip);
+
+    return vip->owner != SLOT_NONE && vip->owner == provider_get_node(vip) && failed_nodes != 0 &&
            !has_bit(vip->refused, vip->owner);
 }
 

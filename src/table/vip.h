@@ -221,6 +221,7 @@ struct vip
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
     uint64_t refused;   /* set of nodes whose kernel refused the address, and may do so still */
+    uint64_t refused_by_unit; /* the nodes whose last refusal was the failure of a unit; see vip_get_unit_failures() */
     uint64_t unreached; /* set of nodes where it was held and no client could have reached it, lately */
     /* These are the sets of fenced nodes whose BIRD may still announce the VIP, by the length of their AS path (table/bgp.h). */
     uint64_t stale_long_paths;
@@ -243,6 +244,12 @@ struct vip
 static inline bool vip_is_there(const struct vip *vip)
 {
     return vip->used && !vip->deleted;
+}
+
+/* Returns the nodes that the VIP avoids because one of its units has failed there. */
+static inline uint64_t vip_get_unit_failures(const struct vip *vip)
+{
+    return vip->refused & vip->refused_by_unit;
 }
 
 static inline bool vip_is_attached(const struct vip *vip)

@@ -128,6 +128,7 @@ FIELDS(SNAPSHOT_VIP_STATE,
     INT64(vip, held_ms, .since = 3),
     UINT(vip, stale_long_paths, .since = 6),
     UINT(vip, stale_shorter_paths, .since = 6),
+    UINT(vip, refused_by_unit, .since = 6),
     UINT_UPTO(vip, provider_node, NODES_MAX, .since = 6));
 
 FIELDS(SNAPSHOT_HISTORY,

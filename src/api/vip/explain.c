@@ -26,7 +26,6 @@
 #include "placement/plan.h"
 #include "table/bgp.h"
 #include "table/track.h"
-#include "table/units.h"
 #include "wire/value.h"
 
 struct plan_input api_make_plan_input(const struct api_view *view)
@@ -70,8 +69,8 @@ static struct value *because(const struct api_call *call, int slot, const struct
             }
         }
     }
-    if (candidate->step == PLAN_REFUSED && units_follow_vip(call->table, vip)) {
-        return value_string(call->arena, "a unit of the VIP has failed there, or its kernel refused the address");
+    if ((candidate->step == PLAN_REFUSED || candidate->step == PLAN_UNATTACHED) && has_bit(vip_get_unit_failures(vip), candidate->node)) {
+        return value_string(call->arena, "a unit of the VIP has failed there");
     }
     return value_string(call->arena, candidate->step == PLAN_UNREACHED && vip->settings.bgp ? "its router refused the route lately, or a firewall dropped its packets"
                                                                                             : plan_step_text(candidate->step));

@@ -23,7 +23,7 @@ const char *api_describe_failed_provider_move(const struct table *table, const s
 
     buffer_print(&out, "VIP %s stays on %s, because program %s failed on ", vip->name, owner,
                  vip->settings.attach);
-    FOR_BITS(node, vip->refused) {
+    FOR_BITS(node, vip->refused & ~vip_get_unit_failures(vip)) {
         buffer_print(&out, "%s%s", separator, table->nodes[node].name);
         separator = ", ";
     }
@@ -57,7 +57,7 @@ void api_add_provider_findings(const struct api_call *call)
         .advice = api_format(call,
                              "vipctl doctor on %s shows the program's error; vipctl vip move %s --to NODE "
                              "tries a node again",
-                             call->table->nodes[__builtin_ctzll(first->refused)].name, first->name),
+                             call->table->nodes[__builtin_ctzll(first->refused & ~vip_get_unit_failures(first))].name, first->name),
     };
     if (n_vips > 1) {
         finding.effect = api_format(call, "this concerns %u VIPs", n_vips);

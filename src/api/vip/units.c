@@ -126,7 +126,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
 {
     const char *list = units_get_list(call->table, vip);
     const char *owner = call->table->nodes[vip->owner].name;
-    uint64_t failed_elsewhere = vip->refused & ~(UINT64_C(1) << vip->owner);
+    uint64_t failed_elsewhere = vip_get_unit_failures(vip) & ~(UINT64_C(1) << vip->owner);
 
     if (core_units_fail(call->core, slot)) {
         api_add_finding(
@@ -145,11 +145,11 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
         const char *command =
             api_format(call, "vipctl vip set %s --unit %s", vip->name, quote_unit_name(call, list));
         api_add_finding(
-            call, api_format(call, "VIP %s has failed on %s", vip->name, nodes),
+            call, api_format(call, "a unit of VIP %s has failed on %s", vip->name, nodes),
             &(struct finding){
                 .check = CATEGORY,
                 .vip = vip->name,
-                .effect = "it goes there only if no other node can hold it",
+                .effect = "the VIP goes there only if no other node can hold it",
                 .advice = api_format(call, "journalctl -u vipd there has the reason; after the repair: %s",
                                      command),
                 .command = command});

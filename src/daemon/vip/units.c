@@ -373,6 +373,7 @@ static void detect_failure(struct units *units, struct unit_list *list)
     list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
     list->failed_ms = now_ms;
     list->is_recovering = true;
+    list->is_reported = false; /* The core may have had another conflict to report last time. */
     /* When the host shuts down, systemd stops the unit while the VIP is still being moved away. */
     list->has_failed = units->context->phase == PHASE_RUNNING;
 }
