@@ -312,6 +312,82 @@ const char *api_get_node_name_at_index(const struct table *table, int node, uint
     return node >= 0 ? "a node that is gone" : "nobody";
 }
 
+/* Which VIPs a fault moves away from its node. */
+enum fault_scope
+{
+    FAULT_MOVES_NO_VIP = 0,
+    FAULT_MOVES_ANY_VIP,
+    FAULT_MOVES_VIPS_OF_CHECK, /* The event's subject is the check. */
+    FAULT_MOVES_VIPS_WITH_SERVICE,
+    FAULT_MOVES_SUBJECT_VIP,
+};
+
+/* This table has the kinds of event that can be the reason for a move, with a template for that reason. */
+static const struct
+{
+    enum fault_scope scope;
+    const char *reason;
+} FAULTS[HISTORY_KINDS_N] = {
+    [HISTORY_LINKS] = {FAULT_MOVES_ANY_VIP, "an interface of @ failed"},
+    [HISTORY_FENCE_REFUSED] = {FAULT_MOVES_ANY_VIP, "@ cannot load the kernel fence"},
+    [HISTORY_CHECK_FAILS] = {FAULT_MOVES_VIPS_OF_CHECK, "check $ failed on @"},
+    [HISTORY_ROLE_LOST] = {FAULT_MOVES_VIPS_OF_CHECK, "@ lost the role of check $"},
+    [HISTORY_SERVICES_REFUSED] = {FAULT_MOVES_VIPS_WITH_SERVICE, "@ cannot forward its services"},
+    [HISTORY_REFUSED] = {FAULT_MOVES_SUBJECT_VIP, "@ could not take it"},
+    [HISTORY_UNIT_FAILS] = {FAULT_MOVES_SUBJECT_VIP, "a unit of it failed on @"},
+    [HISTORY_UNREACHED] = {FAULT_MOVES_SUBJECT_VIP, "it was not reached on @"},
+};
+
+/* Appends `template` to `out`, and replaces the placeholders that struct event_kind describes. */
+static void expand_message_template(const char *template, const struct history *entry, const char *node,
+                                    const char *detail, struct buffer *out)
+{
+    char mac[MAC_TEXT_SIZE];
+
+    for (const char *c = template; *c != '\0'; c++) {
+        switch (*c) {
+        case '$':
+            buffer_append(out, entry->subject);
+            break;
+        case '@':
+            buffer_append(out, node);
+            break;
+        case '^':
+            buffer_append(out, detail);
+            break;
+        case '#':
+            buffer_append(out, mac_format(entry->mac, mac));
+            break;
+        default:
+            buffer_append_bytes(out, c, 1);
+            break;
+        }
+    }
+}
+
+/* Returns whether the entry is a fault that moves the VIP named `vip`, which is in `slot` if it still exists.
+ */
+static bool does_fault_move_vip(const struct table *table, const struct history *entry, const char *vip,
+                                int slot)
+{
+    switch (FAULTS[entry->kind].scope) {
+    case FAULT_MOVES_NO_VIP:
+        return false;
+    case FAULT_MOVES_ANY_VIP:
+        return true;
+    case FAULT_MOVES_VIPS_OF_CHECK: {
+        uint64_t checks = slot == SLOT_NONE ? UINT64_MAX : table_checks_of(table, &table->vips[slot]);
+        int check = table_check_by_name(table, entry->subject);
+        return check != SLOT_NONE && has_bit(checks, check);
+    }
+    case FAULT_MOVES_VIPS_WITH_SERVICE:
+        return slot != SLOT_NONE && table_service_of_vip(table, slot) != NULL;
+    case FAULT_MOVES_SUBJECT_VIP:
+        return streq(entry->subject, vip);
+    }
+    return false;
+}
+
 /*
  * Finds the failed health check or network fault that made the VIP named `vip` leave `node` at Raft log
  * index `index`. Returns the fault's history entry, or NULL if the history has none.
@@ -320,28 +396,9 @@ static const struct history *find_fault_before_move(const struct table *table, i
                                                     uint64_t index)
 {
     int slot = table_vip_by_name(table, vip);
-    uint64_t checks = slot == SLOT_NONE ? UINT64_MAX : table_checks_of(table, &table->vips[slot]);
 
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
-        if (entry->index > index || entry->to != node) {
-            continue;
-        }
-        if (entry->kind == HISTORY_LINKS || entry->kind == HISTORY_FENCE_REFUSED) {
-            return entry;
-        }
-        if (entry->kind == HISTORY_CHECK_FAILS || entry->kind == HISTORY_ROLE_LOST) {
-            int check = table_check_by_name(table, entry->subject);
-            if (check != SLOT_NONE && has_bit(checks, check)) {
-                return entry;
-            }
-        }
-        if (entry->kind == HISTORY_SERVICES_REFUSED && slot != SLOT_NONE &&
-            table_service_of_vip(table, slot) != NULL) {
-            return entry;
-        }
-        if ((entry->kind == HISTORY_UNREACHED || entry->kind == HISTORY_REFUSED ||
-             entry->kind == HISTORY_UNIT_FAILS) &&
-            streq(entry->subject, vip)) {
+        if (entry->index <= index && entry->to == node && does_fault_move_vip(table, entry, vip, slot)) {
             return entry;
         }
     }
@@ -355,31 +412,13 @@ static const char *describe_fault(const struct history *fault, const char *node,
     if (fault == NULL) {
         return text_format(buf, API_MOVE_REASON_SIZE, "an interface or a health check failed on %.63s", node);
     }
-    if (fault->kind == HISTORY_CHECK_FAILS) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "check %.63s failed on %.63s", fault->subject, node);
+    /* In a HISTORY_LINKS entry, REASON_HEALTH marks the loss of a BGP session. */
+    if (fault->kind == HISTORY_LINKS && fault->reason == REASON_HEALTH) {
+        return text_format(buf, API_MOVE_REASON_SIZE, "the BGP session of %.63s failed", node);
     }
-    if (fault->kind == HISTORY_ROLE_LOST) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s lost the role of check %.63s", node,
-                           fault->subject);
-    }
-    if (fault->kind == HISTORY_FENCE_REFUSED) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s cannot load the kernel fence", node);
-    }
-    if (fault->kind == HISTORY_SERVICES_REFUSED) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s cannot forward its services", node);
-    }
-    if (fault->kind == HISTORY_REFUSED) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s could not take it", node);
-    }
-    if (fault->kind == HISTORY_UNIT_FAILS) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "a unit of it failed on %.63s", node);
-    }
-    if (fault->kind == HISTORY_UNREACHED) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "it was not reached on %.63s", node);
-    }
-    /* The fault is a HISTORY_LINKS entry, in which REASON_HEALTH marks the loss of a BGP session. */
-    return text_format(buf, API_MOVE_REASON_SIZE, "%s of %.63s failed",
-                       fault->reason == REASON_HEALTH ? "the BGP session" : "an interface", node);
+    struct buffer out = buffer_from_array(buf, API_MOVE_REASON_SIZE);
+    expand_message_template(FAULTS[fault->kind].reason, fault, node, "", &out);
+    return buf;
 }
 
 const char *api_describe_move_reason(const struct table *table, enum reason reason, int from, const char *vip,
@@ -467,7 +506,8 @@ static void describe_vip_change(const struct table *table, const struct history 
     }
 }
 
-static void describe_vip_move(const struct table *table, const struct history *entry, struct buffer *out)
+static void describe_vip_move(const struct table *table, const struct history *entry, const char *detail,
+                              struct buffer *out)
 {
     const char *from = api_get_node_name_at_index(table, entry->from, entry->index);
     const char *to = api_get_node_name_at_index(table, entry->to, entry->index);
@@ -488,7 +528,8 @@ static void describe_vip_move(const struct table *table, const struct history *e
         api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why));
 }
 
-static void describe_outage(const struct history *entry, struct buffer *out)
+static void describe_outage(const struct table *table, const struct history *entry, const char *detail,
+                            struct buffer *out)
 {
     const char *from =
         CLOCK_TEXT(entry->at_ms - entry->took_ms, entry->took_ms < LONG_OUTAGE_MS ? "%T" : "%F %T");
@@ -532,53 +573,41 @@ static const char *choose_message_template(const struct history *entry, const ch
     return EVENT_KINDS[entry->kind].message;
 }
 
-/* Appends `template` to `out`, and replaces the placeholders that struct event_kind describes. */
-static void expand_message_template(const char *template, const struct history *entry, const char *node,
-                                    const char *detail, struct buffer *out)
+/* Describes a HISTORY_REFUSED or HISTORY_ACCEPTED event, which is about the kernel or about the provider. */
+static void describe_refusal(const struct table *table, const struct history *entry, const char *detail,
+                             struct buffer *out)
 {
-    char mac[MAC_TEXT_SIZE];
+    const char *node = api_get_node_name_at_index(table, entry->to, entry->index);
+    int vip = table_vip_by_name(table, entry->subject);
 
-    for (const char *c = template; *c != '\0'; c++) {
-        switch (*c) {
-        case '$':
-            buffer_append(out, entry->subject);
-            break;
-        case '@':
-            buffer_append(out, node);
-            break;
-        case '^':
-            buffer_append(out, detail);
-            break;
-        case '#':
-            buffer_append(out, mac_format(entry->mac, mac));
-            break;
-        default:
-            buffer_append_bytes(out, c, 1);
-            break;
-        }
+    if (vip == SLOT_NONE || !vip_is_attached(&table->vips[vip])) {
+        expand_message_template(EVENT_KINDS[entry->kind].message, entry, node, detail, out);
+        return;
     }
+    buffer_print(out, "program %s, which has the provider send VIP %s to %s, %s",
+                 table->vips[vip].settings.attach, entry->subject, node,
+                 entry->kind == HISTORY_REFUSED ? "fails" : "works again");
 }
+
+typedef void describe_event_fn(const struct table *table, const struct history *entry, const char *detail,
+                               struct buffer *out);
+
+/* This table has the kinds of event whose message needs more than a template. */
+static describe_event_fn *const DESCRIBERS[HISTORY_KINDS_N] = {
+    [HISTORY_MOVE] = describe_vip_move,      [HISTORY_OUTAGE] = describe_outage,
+    [HISTORY_VIP_SET] = describe_vip_change, [HISTORY_REFUSED] = describe_refusal,
+    [HISTORY_ACCEPTED] = describe_refusal,
+};
 
 void api_describe_event(const struct table *table, const struct history *entry, const char *detail,
                         bool planned, char ret[API_EVENT_MESSAGE_SIZE])
 {
-    const char *node = api_get_node_name_at_index(table, entry->to, entry->index);
-    int vip = entry->kind == HISTORY_REFUSED || entry->kind == HISTORY_ACCEPTED
-                  ? table_vip_by_name(table, entry->subject)
-                  : SLOT_NONE;
     struct buffer out = buffer_from_array(ret, API_EVENT_MESSAGE_SIZE);
 
-    if (entry->kind == HISTORY_MOVE) {
-        describe_vip_move(table, entry, &out);
-    } else if (entry->kind == HISTORY_OUTAGE) {
-        describe_outage(entry, &out);
-    } else if (entry->kind == HISTORY_VIP_SET) {
-        describe_vip_change(table, entry, detail, &out);
-    } else if (vip != SLOT_NONE && vip_is_attached(&table->vips[vip])) {
-        buffer_print(&out, "program %s, which has the provider send VIP %s to %s, %s",
-                     table->vips[vip].settings.attach, entry->subject, node,
-                     entry->kind == HISTORY_REFUSED ? "fails" : "works again");
-    } else {
-        expand_message_template(choose_message_template(entry, detail, planned), entry, node, detail, &out);
+    if (DESCRIBERS[entry->kind] != NULL) {
+        DESCRIBERS[entry->kind](table, entry, detail, &out);
+        return;
     }
+    const char *node = api_get_node_name_at_index(table, entry->to, entry->index);
+    expand_message_template(choose_message_template(entry, detail, planned), entry, node, detail, &out);
 }

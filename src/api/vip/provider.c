@@ -54,10 +54,12 @@ void api_add_provider_findings(const struct api_call *call)
     struct finding finding = {
         .check = "provider",
         .vip = first->name,
-        .advice = api_format(call,
-                             "vipctl doctor on %s shows the program's error; vipctl vip move %s --to NODE "
-                             "tries a node again",
-                             call->table->nodes[__builtin_ctzll(first->refused & ~vip_get_unit_failures(first))].name, first->name),
+        .advice = api_format(
+            call,
+            "vipctl doctor on %s shows the program's error; vipctl vip move %s --to NODE "
+            "tries a node again",
+            call->table->nodes[__builtin_ctzll(first->refused & ~vip_get_unit_failures(first))].name,
+            first->name),
     };
     if (n_vips > 1) {
         finding.effect = api_format(call, "this concerns %u VIPs", n_vips);
