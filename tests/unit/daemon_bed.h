@@ -16,6 +16,7 @@ struct daemon_bed
     uv_loop_t loop;
     struct config config;
     struct context context;
+    struct core *core; /* It gets no events, so the node never has a lease. */
     struct modules modules;
     struct api_metrics metrics;
     struct drop_counters counters;
@@ -46,9 +47,13 @@ static inline struct daemon_bed *daemon_bed_new(void)
     TEXT_COPY(bed->config.cluster, "prod");
     TEXT_COPY(bed->config.node, "a");
     bed->exit_status = -1;
+    bed->core = calloc(1, core_size());
+    assert_non_null(bed->core);
+    core_init(bed->core, 1, 1, &bed->table, daemon_now());
     bed->context = (struct context){.loop = &bed->loop,
                                     .config = &bed->config,
                                     .table = &bed->table,
+                                    .core = bed->core,
                                     .name = "a",
                                     .self = 1,
                                     .metrics = &bed->metrics,
@@ -74,6 +79,7 @@ static inline void daemon_bed_free(struct daemon_bed *bed)
     assert_int_equal(uv_run(&bed->loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&bed->loop), 0);
     modules_free(&bed->modules);
+    free(bed->core);
     free(bed);
 }
 
