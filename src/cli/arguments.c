@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/ambiguity.h"
 #include "cli/cli.h"
 
 /* ---------------------------------------------------------------------------------------------- commands and options */
@@ -147,10 +148,24 @@ static int set_timeout(struct cli *cli, const char *value)
     return 0;
 }
 
+/* The socket selects the cluster, so a change needs one that is beyond doubt. For other commands the last one counts, as
+ * the last --output and --timeout do: wrappers give defaults in this way. */
+static int set_socket(struct cli *cli, const char *value)
+{
+    bool changes = cli->command != NULL && cli->command->changes;
+
+    if (changes && cli->has_socket_option && !streq(cli->socket, value)) {
+        return complain(cli, VIPD_USAGE, "leave one of them out", "--socket takes one value, and is given twice");
+    }
+    cli->socket = value;
+    cli->has_socket_option = true;
+    return 0;
+}
+
 static int take_option(struct cli *cli, const struct option_spec *option, const char *value)
 {
     if (streq(option->name, "socket")) {
-        cli->socket = value;
+        return set_socket(cli, value);
     } else if (streq(option->name, "output")) {
         return set_format(cli, value);
     } else if (streq(option->name, "timeout")) {
@@ -193,6 +208,15 @@ static const char *find_attached_value(const char *after_name, bool is_long)
     return NULL;
 }
 
+/* Returns whether a word is one of the command's options, and so is not meant as the value of the option before it. */
+static bool is_option_of_command(const struct command *command, const char *word)
+{
+    if (strncmp(word, "--", 2) == 0) {
+        return arguments_spec(command, word + 2, strcspn(word + 2, "="), 0) != NULL || words_find_output_format(word) != NULL;
+    }
+    return word[0] == '-' && strlen(word) == 2 && arguments_spec(command, word + 1, 1, word[1]) != NULL;
+}
+
 /* Reads the option at argv[*at] and, when it is a word of its own, its value. */
 static int read_option(struct cli *cli, int argc, char **argv, int *at)
 {
@@ -217,7 +241,7 @@ static int read_option(struct cli *cli, int argc, char **argv, int *at)
         value = "yes";
     }
     if (option->value != NULL && value == NULL) {
-        if (*at == argc) {
+        if (*at == argc || is_option_of_command(cli->command, argv[*at])) {
             return complain(cli, VIPD_USAGE, NULL, "--%s needs a value: --%s %s", option->name, option->name,
                             option->value);
         }
@@ -261,7 +285,7 @@ static int check_words(struct cli *cli, int argc, char **argv)
     if (strstr(command->args, " | ") != NULL && !is_choice(command->args, cli->args[0])) {
         return refuse(cli, argc, argv, "vipctl %s needs %s, not \"%s\"", command->words, command->args, cli->args[0]);
     }
-    return 0;
+    return ambiguity_check_options(cli);
 }
 
 /* Returns the name of the output format that the argument at index i selects, or "" if it selects none. */

@@ -225,10 +225,27 @@ void show_effects(struct cli *cli, const struct vipd_value *result)
     tell_warnings(cli, result);
 }
 
+void print_dry_run_keys(struct cli *cli, bool would_change)
+{
+    if (cli->options.dry_run) {
+        print_bool(cli, "dry_run", true);
+        print_bool(cli, "would_change", would_change);
+    }
+}
+
+bool result_would_change(const struct vipd_value *result)
+{
+    return vipd_bool(vipd_get(result, "would_change"), true);
+}
+
 void show_dry_run(struct cli *cli, const struct vipd_value *result)
 {
     const struct vipd_value *moves = vipd_get(result, "moves");
 
+    if (!result_would_change(result)) {
+        say(cli, "it is so already; nothing was changed (--dry-run)\n");
+        return;
+    }
     say(cli, CLI_DRY_RUN);
     if (moves != NULL) {
         say(cli, "%s\n", vipd_count(moves) > 0 ? "these VIPs would be moved:" : "no VIP would be moved");
@@ -298,11 +315,13 @@ static void print_all(struct cli *cli, struct vipd_reply *const *replies, int n,
 void print_changes(struct cli *cli, struct vipd_reply *const *replies, int n)
 {
     bool changed = false, settled = true, some = false;
+    bool would_change = false;
     uint64_t index = 0;
 
     FOR_FIRST(reply, replies, n) {
         const struct vipd_value *result = vipd_reply_result(*reply);
         changed |= get_bool(result, "changed");
+        would_change |= result_would_change(result);
         settled &= get_bool(result, "settled");
         some |= vipd_get(result, "unchanged") != NULL;
         index = vipd_reply_index(*reply) > index ? vipd_reply_index(*reply) : index;
@@ -312,9 +331,7 @@ void print_changes(struct cli *cli, struct vipd_reply *const *replies, int n)
     if (settled) {
         print_bool(cli, "settled", true);
     }
-    if (cli->options.dry_run) {
-        print_bool(cli, "dry_run", true);
-    }
+    print_dry_run_keys(cli, would_change);
     print_all(cli, replies, n, "vips");
     if (some) {
         print_all(cli, replies, n, "unchanged");

@@ -125,6 +125,7 @@ struct cli
     struct given given[CLI_OPTIONS_MAX];
     int n_given;
     const char *socket;
+    bool has_socket_option;     /* --socket was given; otherwise `socket` is from the environment */
     FILE *out;                  /* all that is printed, complaints aside, goes there */
     struct level levels[CLI_DEPTH_MAX];
     unsigned depth;
@@ -264,6 +265,10 @@ void cli_done(struct cli *cli, const struct vipd_reply *reply, int n_args);
 /* What several requests of one command did, as one object. */
 void print_changes(struct cli *cli, struct vipd_reply *const *replies, int n);
 #define CLI_DRY_RUN "nothing stands against it; nothing was changed (--dry-run)\n"
+/* Prints the keys `dry_run` and `would_change` of a JSON answer, if --dry-run was given. */
+void print_dry_run_keys(struct cli *cli, bool would_change);
+/* Returns whether the result of a dry run says that something would change. A daemon before 0.6 does not say, which counts as yes. */
+bool result_would_change(const struct vipd_value *result);
 
 /* Rows of VIPs that would be moved; the answer to a change that is only judged. */
 void show_planned_moves(struct cli *cli, const struct vipd_value *rows);

@@ -168,6 +168,12 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
         if (strlen(setting->name) != n || strncmp(setting->name, word, n) != 0) {
             continue;
         }
+        if (equals == NULL) {
+            return complain(cli, VIPD_USAGE, FORMAT_TEMP("write it as one word: %s=VALUE", word), "\"=\" is missing after the setting %s", word);
+        }
+        if (value[0] == '\0' && streq(setting->name, "arbiter")) {
+            return complain(cli, VIPD_USAGE, "arbiter=none removes the arbiter", "the setting arbiter has an empty value");
+        }
         struct vipd_value *into = vipd_args_root(args);
         for (size_t m = 0; m < LENGTH(MAPS); m++) {
             into = setting->map != NULL && streq(setting->map, MAPS[m]) ? maps[m] : into;
@@ -183,11 +189,26 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
                     name, near);
 }
 
+/* Rejects a setting that is given twice with different values. Returns 0 or an exit code. */
+static int check_settings_are_unique(struct cli *cli)
+{
+    FOR_FIRST(word, cli->args, cli->n_args) {
+        size_t len = strcspn(*word, "=");
+
+        for (const char **earlier = cli->args; earlier < word; earlier++) {
+            if (strncmp(*earlier, *word, len + 1) == 0 && !streq(*earlier, *word)) {
+                return complain(cli, VIPD_USAGE, "leave one of them out", "the setting %.*s is given twice", (int)len, *word);
+            }
+        }
+    }
+    return 0;
+}
+
 int run_settings_set(struct cli *cli)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *maps[LENGTH(MAPS)];
-    int r = 0;
+    int r = check_settings_are_unique(cli);
 
     FOR_FIRST(map, maps, LENGTH(MAPS)) {
         *map = vipd_new_map(args);
@@ -238,9 +259,7 @@ int run_keygen(struct cli *cli)
         }
         if (r == 0 && is_json(cli)) {
             print_open(cli, NULL, '{');
-            if (cli->options.dry_run) {
-                print_bool(cli, "dry_run", true);
-            }
+            print_dry_run_keys(cli, true);
             print_text(cli, "file", cli->args[0]);
             print_close(cli);
         } else if (r == 0 && cli->options.dry_run) {

@@ -76,6 +76,7 @@ static const struct synonym
     {"delete vip", "vip del"},
     {"delete node", "node remove"},
     {"delete service", "service del"},
+    {"delete check", "check del"},
     {"node drain", "drain"},
     {"node undrain", "undrain"},
     {"node standby", "drain"},
@@ -168,6 +169,14 @@ static const char *const EXTRA_TEMPLATES[] = {
     "explain node NODE",      "explain service SERVICE", "plan --fail NODE",        "events --follow",
 };
 
+/* These commands delete something or end a service. They are suggested in full only if that loses no typed
+ * word. */
+static const char *const DESTRUCTIVE_COMMANDS[] = {
+    "vip del",    "vip disable", "service del", "service drain",   "check del",
+    "notify del", "node remove", "node demote", "drain",           "takeover",
+    "reset",      "apply",       "rollback",    "maintenance run", "maintenance abort",
+};
+
 /* The name of one of these programs is ignored as the first word of a command line. */
 static const char PROGRAM_NAMES[] =
     "vipctl sudo kubectl oc pcs crm crm_resource ctdb ip systemctl docker podman etcdctl consul nomad virsh "
@@ -196,8 +205,11 @@ struct template_match
     int n_typed;
     bool *is_used; /* for each typed word, whether the match has consumed it */
     int score;
-    FILE *suggestion; /* the suggested command line, up to its options */
-    FILE *options;    /* the options of the suggested command line */
+    bool lost_option;  /* a typed option has no counterpart in the suggestion */
+    bool lost_word;    /* another typed word has no counterpart in the suggestion */
+    bool guessed_verb; /* the user has typed nothing that resembles the last word of the command's name */
+    FILE *suggestion;  /* the suggested command line, up to its options */
+    FILE *options;     /* the options of the suggested command line */
 };
 
 struct suggestion
@@ -433,6 +445,8 @@ static void suggest_negated_option(struct template_match *match, const struct op
         fprintf(match->options, " --%s no", option->name);
     } else if (has_prefix(option->value, "never|")) {
         fprintf(match->options, " --%s never", option->name);
+    } else {
+        match->lost_option = true;
     }
 }
 
@@ -447,6 +461,17 @@ static bool is_short_option(const char *word)
     return word[0] == '-' && word[1] != '-';
 }
 
+/* Adds an option that takes no value to the suggestion, unless it was typed with a value like "--force=no".
+ * --dry-run stays with any value, because a line without it would change more. */
+static void suggest_flag(struct template_match *match, const struct option_spec *option, const char *value)
+{
+    if (streq(option->name, "dry-run") || list_contains_word("yes true on 1", value)) {
+        fprintf(match->options, " --%s", option->name);
+    } else if (!list_contains_word("no false off 0", value)) {
+        match->lost_option = true;
+    }
+}
+
 /* Adds the option that was typed at `index`, and its value, to the suggestion. With is_exact, the word is
  * copied as it was typed; otherwise the correct name of the option replaces it. */
 static void suggest_option_with_value(struct template_match *match, int index,
@@ -457,6 +482,14 @@ static void suggest_option_with_value(struct template_match *match, int index,
     const char *next = get_next_typed_word(match, index);
 
     match->is_used[index] = true;
+    if (option->value == NULL && equals != NULL) {
+        suggest_flag(match, option, equals + 1);
+        return;
+    }
+    if (option->value == NULL && is_short_option(word) && is_exact && word[2] != '\0') {
+        match->lost_option = true; /* vipctl does not read several letters as several options. */
+        return;
+    }
     if (is_exact) {
         write_shell_word(match->options, word);
     } else {
@@ -476,6 +509,7 @@ static void suggest_option_with_value(struct template_match *match, int index,
         match->is_used[index + 1] = true;
     } else if (!has_prefix(option->value, "yes|")) { /* An option that accepts "yes" needs no value. */
         suggest_placeholder_value(match, option);
+        match->lost_option |= !is_exact && is_short_option(word); /* The letter was meant as a flag. */
     }
 }
 
@@ -519,12 +553,22 @@ static void match_option_typed_with_dashes(struct template_match *match, int ind
         suggest_option_with_value(match, index, option, word[0] == '-');
         return;
     }
+    if (words_find_output_format(word) != NULL) {
+        write_shell_word(match->options, word);
+        match->is_used[index] = true;
+        return;
+    }
     if (match_negated_option(match, index)) {
         return;
     }
     option = find_most_similar_option(match->command, name, SIMILARITY_DISTANT);
+    if (option != NULL && streq(option->name, "force")) {
+        /* A distant resemblance is no reason to suggest that a safety check is overridden. */
+        option = find_most_similar_option(match->command, name, SIMILARITY_TYPO);
+    }
     if (option == NULL) {
         match->is_used[index] = true;
+        match->lost_option = true;
         match->score--;
         return;
     }
@@ -694,6 +738,7 @@ static void score_template_keywords(struct template_match *match, char **words, 
                 match->score += WHOLE_COMMAND_BONUS;
             } else if (score == 0 && !matched_whole_command) {
                 match->score -= get_missing_word_penalty(words[i]);
+                match->guessed_verb |= i == (is_one_word_command ? 0 : 1);
             }
         } else if (words[i][0] == '-' && strlen(words[i]) > 2) {
             int score = consume_most_similar_word(match, words[i]);
@@ -739,6 +784,26 @@ static int split_template(char *template, char *ret[TEMPLATE_WORDS_MAX])
     return n_words;
 }
 
+static bool is_destructive_command(const struct command *command)
+{
+    FOR_ALL(words, DESTRUCTIVE_COMMANDS) {
+        if (streq(*words, command->words)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether the suggested line could change more than the typed one was meant to. What the suggestion
+ * leaves out may have been a restriction, like "-n" for a dry run, or one backend of a service. */
+static bool could_change_more_than_typed(const struct template_match *match)
+{
+    if (is_destructive_command(match->command)) {
+        return match->lost_option || match->lost_word || match->guessed_verb;
+    }
+    return match->command->changes && match->lost_option;
+}
+
 /* Matches a template such as "vip move VIP --to NODE" against the typed line. Returns the score, and the
  * command line that results when the typed words are put into the template. The caller frees its text. */
 static struct suggestion match_template(const char *template, const struct typed_line *line)
@@ -772,19 +837,23 @@ static struct suggestion match_template(const char *template, const struct typed
         bool is_program_name =
             i == line->first_plain_index && list_contains_word(PROGRAM_NAMES, line->words[i]);
         if (is_program_name || list_contains_word(FILLER_WORDS, line->words[i])) {
+            match.lost_word |= !is_program_name && !match.is_used[i];
             match.is_used[i] = true;
         }
     }
     bool requires_tail = write_template_words(&match, words, n_words);
     for (int i = 0; i < line->n_words; i++) {
         if (!match.is_used[i]) {
+            match.lost_word = true;
             match.score--;
         }
     }
 
     fclose(match.options);
     fputs(options_text, match.suggestion);
-    if (requires_tail && line->tail[0] == NULL) {
+    bool lacks_tail =
+        requires_tail && line->tail[0] == NULL; /* Such a line shows the form, and is not copied. */
+    if (lacks_tail) {
         fputs(" -- COMMAND", match.suggestion);
     }
     for (char **word = line->tail; *word != NULL; word++) {
@@ -793,6 +862,12 @@ static struct suggestion match_template(const char *template, const struct typed
     fclose(match.suggestion);
     free(options_text);
     free(match.is_used);
+    if (!lacks_tail && could_change_more_than_typed(&match)) {
+        free(result.text);
+        if (asprintf(&result.text, "vipctl %s --help", match.command->words) < 0) {
+            abort();
+        }
+    }
     result.command = match.command;
     result.score = match.score;
     return result;

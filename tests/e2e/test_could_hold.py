@@ -64,7 +64,7 @@ def test_failback_delay_starts_when_the_interface_is_up_again(cluster, dev):
     node.link("up", dev)
     wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
     assert time.monotonic() - start >= FAILBACK_S
-    cluster.any().vipctl("vip", "set", WEB, "--track", "", "--wait")
+    cluster.any().vipctl("vip", "set", WEB, "--track", "none", "--wait")
 
 
 def test_vip_returns_only_after_the_switch_port_forwards(cluster):
@@ -187,7 +187,7 @@ def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
     node.carry(True)
     wait_until(lambda: cluster["b"].vipctl("status")["survives"] is True, WAIT_S, "either may fail again")
     cluster.any().vipctl("vip", "del", "new", "--wait")
-    cluster.any().vipctl("vip", "set", WEB, "--nodes", "", "--wait")
+    cluster.any().vipctl("vip", "set", WEB, "--nodes", "all", "--wait")
 
 
 # These rules imitate a switch port or a cloud that passes traffic for the node's own address, but not for the VIP.

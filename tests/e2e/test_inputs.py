@@ -32,7 +32,7 @@ def test_synonyms_of_none_clear_attributes_in_documents_and_options(cluster, tmp
             document.write_text(f"vips:\n  web: {{address: 10.77.1.1/16, {key}: {word}}}\n")
             done = a.vipctl_raw("diff", "-f", document, "-o", "json")
             assert done.returncode == DONE and json.loads(done.stdout)["differs"] is False, (key, word, done)
-            if word not in ("[]", "{}", '""'):
+            if word not in ("[]", "{}", '""') and (key, word.lower()) != ("nodes", "none"):  # --nodes none is ambiguous.
                 done = a.vipctl_raw("vip", "set", "web", "--hook" if key == "hooks" else f"--{key}", word)
                 assert done.returncode == DONE and not done.stderr, (key, word, done)
     row = a.vipctl("vip", "show", "web")

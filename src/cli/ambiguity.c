@@ -1,0 +1,280 @@
+/* Rejects command lines that are well-formed, but have more than one plausible meaning.
+ *
+ * The daemon validates each value. It cannot see what only the typed line shows: an option that is repeated,
+ * or a list that is empty because a shell variable was not set. */
+
+#include "cli/ambiguity.h"
+
+#include <string.h>
+#include <strings.h>
+
+#define ITEM_SIZE 128
+
+/* An option whose empty list lifts a restriction. Only `keyword` may ask for that, because an empty value is
+ * usually an unset shell variable. If the keyword is "all", "none" reads as its opposite, and is rejected. */
+static const struct restriction
+{
+    const char *command;
+    const char *option;
+    const char *keyword;
+    const char *effect; /* what the keyword does */
+} RESTRICTIONS[] = {
+    {"vip add", "nodes", "all", "lets every node hold the VIP; --disabled lets no node hold it"},
+    {"vip set", "nodes", "all", "lets every node hold the VIP; vipctl vip disable lets no node hold it"},
+    {"vip set", "require", "none", "lets nodes hold the VIP without passing its checks"},
+    {"vip set", "track", "none", "lets nodes hold the VIP without its tracked interfaces"},
+    {"vip set", "apart-from", "none", "lets the VIP share a node with any other VIP"},
+    {"vip set", "group", "none", "takes the VIP out of its group"},
+    {"service add", "allow", "all", "admits every client"},
+    {"service set", "allow", "all", "admits every client; vipctl service del ends the service"},
+    {"service set", "ca", "none", "trusts the system's certificate authorities"},
+    {"check set", "ca", "none", "trusts the system's certificate authorities"},
+    {"notify add", "vip", "all", "reports on every VIP"},
+    {"notify set", "vip", "all", "reports on every VIP"},
+    {"notify add", "group", "all", "reports on every group"},
+    {"notify set", "group", "all", "reports on every group"},
+    {"notify add", "node", "all", "reports on every node"},
+    {"notify set", "node", "all", "reports on every node"},
+};
+
+/* Returns whether the option has a list as its value, which may be given in parts. */
+static bool is_list_option(const struct option_spec *option)
+{
+    struct vipd_attribute attribute;
+
+    /* The help shows a comma in the value of every list, except in those of routes and rules. */
+    if (strchr(option->value, ',') != NULL) {
+        return true;
+    }
+    for (unsigned i = 0; vipd_attribute(i, &attribute); i++) {
+        if (attribute.value == option->value) {
+            return attribute.kind == VIPD_ATTRIBUTE_NAMES;
+        }
+    }
+    return false;
+}
+
+static bool is_keyword(const char *value, const char *keyword)
+{
+    return strcasecmp(value, keyword) == 0;
+}
+
+/* Returns whether a list has no item, like "" and ",". */
+static bool is_empty_list(const char *value)
+{
+    char item[ITEM_SIZE];
+
+    return !arguments_item(&value, item, sizeof item);
+}
+
+/* Returns whether every occurrence of the option has an empty list. */
+static bool is_always_empty(const struct cli *cli, const struct option_spec *option)
+{
+    FOR_FIRST(given, cli->given, cli->n_given) {
+        if (given->option == option && !is_empty_list(given->value)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const struct restriction *find_restriction(const struct cli *cli, const struct option_spec *option)
+{
+    FOR_ALL(restriction, RESTRICTIONS) {
+        if (streq(restriction->command, cli->command->words) && streq(restriction->option, option->name)) {
+            return restriction;
+        }
+    }
+    return NULL;
+}
+
+static int check_restriction_is_not_lifted_by_mistake(struct cli *cli, const struct given *given)
+{
+    const struct restriction *restriction = find_restriction(cli, given->option);
+
+    if (restriction == NULL) {
+        return 0;
+    }
+    const char *name = restriction->option;
+    const char *hint = FORMAT_TEMP("--%s %s %s", name, restriction->keyword, restriction->effect);
+    if (is_always_empty(cli, given->option)) {
+        return complain(cli, VIPD_USAGE, hint, "--%s has an empty value", name);
+    }
+    if (streq(restriction->keyword, "all") && is_keyword(given->value, "none")) {
+        return complain(cli, VIPD_USAGE, hint,
+                        "--%s none is ambiguous: it could mean nothing or no restriction", name);
+    }
+    return 0;
+}
+
+/* Returns whether two parts of a list contradict each other. "none" before further items does not: the
+ * result is these items, whether the parts add up or the last one counts. */
+static bool are_contradicting_parts(const char *earlier, const char *later)
+{
+    if (is_keyword(earlier, later)) {
+        return false;
+    }
+    return is_keyword(earlier, "all") || is_keyword(later, "all") || is_keyword(later, "none");
+}
+
+static int check_repeated_option(struct cli *cli, const struct given *earlier, const struct given *later)
+{
+    const char *name = later->option->name;
+
+    if (!is_list_option(later->option)) {
+        if (streq(earlier->value, later->value)) {
+            return 0;
+        }
+        /* The values are not printed, because the URL of a webhook is a password. */
+        const char *hint = streq(name, "file") ? "a document describes the whole cluster: merge the files"
+                                               : "leave one of them out";
+        return complain(cli, VIPD_USAGE, hint, "--%s takes one value, and is given twice", name);
+    }
+    if (are_contradicting_parts(earlier->value, later->value)) {
+        return complain(cli, VIPD_USAGE, "leave one of them out", "--%s %s contradicts --%s %s", name,
+                        later->value, name, earlier->value);
+    }
+    return 0;
+}
+
+/* Rejects a network like 10.0.0.1/0, which looks like a restriction and is none. */
+static int check_allowed_networks(struct cli *cli, const char *list)
+{
+    char item[ITEM_SIZE];
+
+    while (arguments_item(&list, item, sizeof item)) {
+        const char *slash = strchr(item, '/');
+        bool has_zero_address = item + strspn(item, "0.:") == slash;
+
+        if (slash != NULL && streq(slash, "/0") && !has_zero_address) {
+            return complain(cli, VIPD_USAGE, "--allow all admits every client",
+                            "--allow %s has the prefix length 0, which matches every address", item);
+        }
+    }
+    return 0;
+}
+
+/* Returns whether a list has an item with this key. The key of an item is its text before any "=". */
+static bool list_has_key(const char *list, const char *key)
+{
+    char item[ITEM_SIZE];
+
+    while (arguments_item(&list, item, sizeof item)) {
+        item[strcspn(item, "=")] = '\0';
+        if (streq(item, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Rejects "--add X --remove X". The daemon removes first, so X would stay. */
+static int check_removed_backends(struct cli *cli, const struct given *removal)
+{
+    const char *list = removal->value;
+    char backend[ITEM_SIZE];
+
+    while (arguments_item(&list, backend, sizeof backend)) {
+        for (const struct given *earlier = cli->given; earlier < removal; earlier++) {
+            if (streq(earlier->option->name, "add") && list_has_key(earlier->value, backend)) {
+                return complain(cli, VIPD_USAGE, "leave one of them out",
+                                "backend %s is both added and removed", backend);
+            }
+        }
+    }
+    return 0;
+}
+
+/* Rejects a second program for one hook, and a second timeout, of which only the last one would count. */
+static int check_hooks(struct cli *cli, const struct given *given)
+{
+    const char *list = given->value;
+    char item[ITEM_SIZE];
+    bool follows_timeout = false;
+
+    while (arguments_item(&list, item, sizeof item)) {
+        if (strchr(item, '=') == NULL) {
+            continue;
+        }
+        item[strcspn(item, "=")] = '\0';
+        bool is_timeout = streq(item, "timeout");
+        bool is_repeated = is_timeout ? follows_timeout : list_has_key(list, item);
+
+        for (const struct given *earlier = cli->given; earlier < given && !is_timeout; earlier++) {
+            if (earlier->option == given->option && !streq(earlier->value, given->value)) {
+                is_repeated |= list_has_key(earlier->value, item);
+            }
+        }
+        if (is_repeated) {
+            return complain(cli, VIPD_USAGE, "a hook has one program and one timeout", "--hook has %s twice",
+                            item);
+        }
+        follows_timeout = is_timeout;
+    }
+    return 0;
+}
+
+static int check_list_items(struct cli *cli, const struct given *given)
+{
+    if (streq(given->option->name, "allow")) {
+        return check_allowed_networks(cli, given->value);
+    }
+    if (streq(given->option->name, "remove")) {
+        return check_removed_backends(cli, given);
+    }
+    if (streq(given->option->name, "hook")) {
+        return check_hooks(cli, given);
+    }
+    return 0;
+}
+
+static int check_option(struct cli *cli, const struct given *given)
+{
+    int err = check_restriction_is_not_lifted_by_mistake(cli, given);
+
+    if (err != 0) {
+        return err;
+    }
+    for (const struct given *earlier = cli->given; earlier < given; earlier++) {
+        if (earlier->option != given->option) {
+            continue;
+        }
+        err = check_repeated_option(cli, earlier, given);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return check_list_items(cli, given);
+}
+
+static int check_probe_options_agree(struct cli *cli)
+{
+    const char *probe = arguments_option(cli, "probe");
+    bool denies_probe = false;
+
+    if (probe != NULL) {
+        denies_probe = is_keyword(probe, "no") || is_keyword(probe, "false") || is_keyword(probe, "off");
+    }
+    if (probe != NULL && !denies_probe && has_option(cli, "no-probe")) {
+        return complain(cli, VIPD_USAGE, "leave one of them out", "--no-probe contradicts --probe %s", probe);
+    }
+    if (has_option(cli, "when-free") && (denies_probe || has_option(cli, "no-probe"))) {
+        return complain(cli, VIPD_USAGE, "leave one of them out",
+                        "--when-free needs the probe, which shows that the address is free");
+    }
+    return 0;
+}
+
+int ambiguity_check_options(struct cli *cli)
+{
+    FOR_FIRST(given, cli->given, cli->n_given) {
+        if (given->value == NULL) {
+            continue;
+        }
+        int err = check_option(cli, given);
+        if (err != 0) {
+            return err;
+        }
+    }
+    return check_probe_options_agree(cli);
+}
