@@ -157,6 +157,7 @@ struct api_effects
     struct value *moves;    /* rows, also of VIPs that it does not name; NULL: it would be refused */
     struct value *services; /* what becomes of their connections */
     struct value *warnings; /* sentences */
+    bool would_change;      /* false if everything is so already */
 };
 
 /* What a request with a document has besides its bytes, from one attempt to the next. */

@@ -434,7 +434,7 @@ void host_print_dry_run(struct cli *cli, const struct host *host, const char *en
 {
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
-        print_bool(cli, "dry_run", true);
+        print_dry_run_keys(cli, true);
         print_text(cli, "node", host->node);
         if (endpoint != NULL) {
             print_text(cli, "address", endpoint);

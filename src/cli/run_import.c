@@ -317,7 +317,9 @@ static int import_and_print_document(struct cli *cli, struct import *import,
         return VIPD_USAGE;
     }
 
-    if (directory != NULL) {
+    if (directory != NULL && cli->options.dry_run) {
+        fprintf(stderr, "%s: nothing was written (--dry-run)\n", directory);
+    } else if (directory != NULL) {
         int err = write_node_files(cli, import, directory);
         if (err != 0) {
             return err;

@@ -159,7 +159,8 @@ static struct vipd_value *ids_of(struct vipd_args *args, const struct vipd_value
     return list;
 }
 
-static void show_holders(struct cli *cli, const struct holders *holders)
+/* `would_change` is NULL, except in a dry run of `key rotate`. */
+static void show_holders(struct cli *cli, const struct holders *holders, const bool *would_change)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *rows = vipd_new_array(args);
@@ -173,6 +174,9 @@ static void show_holders(struct cli *cli, const struct holders *holders)
         vipd_put(args, row, "connections", vipd_new_int(args, get_int(answer_of(holder), "connections")));
         vipd_put(args, row, "connections_other_key", vipd_new_int(args, (int64_t)other_of(holder)));
         vipd_put(args, row, "trouble", vipd_new_text(args, holder->trouble[0] != '\0' ? holder->trouble : NULL));
+        if (would_change != NULL) {
+            vipd_put(args, row, "would_change", vipd_new_bool(args, *would_change));
+        }
         if (cli->local) {
             vipd_put(args, row, "local", vipd_new_bool(args, true));
         }
@@ -191,7 +195,7 @@ int run_key_list(struct cli *cli)
     }
     int err = look(cli, holders);
     if (err == 0) {
-        show_holders(cli, holders);
+        show_holders(cli, holders, NULL);
     }
     forget(holders);
     return err;
@@ -339,7 +343,7 @@ static int rotate_cluster_key(struct cli *cli, struct holders *holders)
             return err;
         }
     }
-    show_holders(cli, holders);
+    show_holders(cli, holders, cli->options.dry_run ? &changes : NULL);
     if (is_json(cli)) {
         return 0;
     }

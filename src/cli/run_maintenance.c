@@ -156,7 +156,10 @@ static int maintenance_plan(struct cli *cli)
     const struct vipd_value *result = vipd_reply_result(reply);
     const char *unsafe = get_text_or(result, "unsafe", NULL);
     if (is_json(cli) && cli->options.dry_run) {
-        print_map(cli, result, NULL);
+        print_open(cli, NULL, '{');
+        print_items(cli, result, NULL);
+        print_dry_run_keys(cli, true);
+        print_close(cli);
     } else if (!is_json(cli)) {
         show_plan(cli, result);
         warn_of_own_node(cli, result);
@@ -200,12 +203,12 @@ static bool random_id(uint64_t *ret)
 
 /* ----------------------------------------------------------------------------------------------------------------- run */
 
-static void say_dry_run(struct cli *cli)
+static void say_dry_run(struct cli *cli, const struct vipd_reply *reply)
 {
     if (is_json(cli)) {
         print_open(cli, NULL, '{');
         print_bool(cli, "changed", false);
-        print_bool(cli, "dry_run", true);
+        print_dry_run_keys(cli, result_would_change(result_of(reply)));
         print_close(cli);
     } else {
         say(cli, CLI_DRY_RUN);
@@ -228,7 +231,7 @@ static int go_on(struct cli *cli, const char *op, struct vipd_args *args, struct
         return r;
     }
     if (cli->options.dry_run) {
-        say_dry_run(cli);
+        say_dry_run(cli, reply);
         return 0;
     }
     return maintenance_go_on(cli, vipd_get(vipd_reply_result(reply), "maintenance"), runner);
@@ -403,7 +406,7 @@ static int change(struct cli *cli, const char *op)
     }
     const struct vipd_value *row = vipd_get(vipd_reply_result(reply), "maintenance");
     if (cli->options.dry_run) {
-        say_dry_run(cli);
+        say_dry_run(cli, reply);
     } else if (is_json(cli)) {
         print_answer(cli, reply);
     } else if (row != NULL) {

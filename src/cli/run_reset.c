@@ -10,9 +10,7 @@ static void print_files_as_json(struct cli *cli, const struct earlier_node *node
 
     print_open(cli, NULL, '{');
     print_bool(cli, "changed", node->n_files > 0 && !cli->options.dry_run);
-    if (cli->options.dry_run) {
-        print_bool(cli, "dry_run", true);
-    }
+    print_dry_run_keys(cli, node->n_files > 0);
     print_open(cli, "files", '[');
     FOR_FIRST(file, node->files, node->n_files) {
         print_text(cli, NULL, earlier_node_format_path(node, file, path));

@@ -386,6 +386,23 @@ static int validate_apart_list(struct config_reader *reader, const struct docume
 /* ------------------------------------------------------------------ addresses, interfaces, routes and rules
  */
 
+/* Returns whether an address is an IPv4 netmask of at least 8 bits, such as 255.255.255.0. */
+static bool is_netmask(const struct addr *addr)
+{
+    const uint8_t *bytes = addr->bytes;
+    uint32_t host_bits =
+        ~((uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 | bytes[3]);
+
+    return addr->family == 4 && bytes[0] == UINT8_MAX && (host_bits & (host_bits + 1)) == 0;
+}
+
+/* Returns whether a preview accepts an address that `node` has now. A node never gives up the address at
+ * which the other nodes reach it. */
+static bool may_become_free(const struct cluster_reader *cluster, int node, const struct addr *addr)
+{
+    return cluster->previews_when_free && !addr_equal(&cluster->table->nodes[node].at.addr, addr);
+}
+
 static int parse_vip_address(struct config_reader *reader, const struct document_node *value, void *object)
 {
     struct cluster_reader *cluster = cluster_of(reader);
@@ -406,6 +423,12 @@ static int parse_vip_address(struct config_reader *reader, const struct document
                              "address, and a link-local one only in fe80::/64",
                              value->text);
     }
+    /* An earlier version may have accepted such a VIP, and the cluster's export must remain valid. */
+    if (is_netmask(&prefix.addr) && table_vip_by_addr(table, &prefix.addr) == SLOT_NONE) {
+        return config_refuse(
+            reader, value,
+            "%.60s is a netmask: expected an address with its prefix length, like 10.0.0.50/24", value->text);
+    }
     int node = table_node_by_network(table, &prefix.addr);
     if (node != SLOT_NONE) {
         return config_refuse(reader, value,
@@ -415,7 +438,7 @@ static int parse_vip_address(struct config_reader *reader, const struct document
                              value->text, table->nodes[node].name);
     }
     node = table_node_by_addr(table, &prefix.addr);
-    if (node != SLOT_NONE) {
+    if (node != SLOT_NONE && !may_become_free(cluster, node, &prefix.addr)) {
         const char *name = table->nodes[node].name;
         int err = config_refuse(reader, value,
                                 "%.60s is the own address of node '%s': expected one that no host has",

@@ -80,6 +80,7 @@ struct cluster_reader
     struct cluster_document *into;
     bool force;
     bool when_free; /* an address that a host still has as its own may soon be free */
+    bool previews_when_free; /* nothing is changed, and such an address counts as free already */
     enum control_code code; /* of the refusal; CONTROL_USAGE for what is wrong in itself */
     char hint[CLUSTER_HINT_SIZE]; /* what to do about it, with the names that it is about; or "" */
     bool retry;             /* it may soon be right */

@@ -117,6 +117,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
     }
     if (request->dry_run) {
         value_put_bool(arena, result, "dry_run", true);
+        value_put_bool(arena, result, "would_change", view->note != NULL && view->note->effects.would_change);
         api_put_predicted_effects(arena, result, view->note != NULL ? &view->note->effects : &(struct api_effects){ .moves = NULL });
     }
     struct value *wait = request->dry_run ? NULL : wait_for(view, request, arena);

@@ -25,6 +25,8 @@
  */
 #define DRY_RUN_VIPS_MAX 1000
 
+#define OWN_ADDRESS_WARNINGS_MAX 20
+
 /* The first data format in which COMMAND_VIP_ADD can carry the owners of the new VIPs. */
 #define FORMAT_WITH_INITIAL_OWNERS 5
 
@@ -114,6 +116,48 @@ static void guess_tracked_link_states(struct table *after)
     }
 }
 
+static void remove_own_address(struct node *node, const struct addr *addr)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        uint8_t n_kept = 0;
+
+        FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+            if (!addr_equal(&prefix->addr, addr)) {
+                link->prefixes[n_kept++] = *prefix;
+            }
+        }
+        link->n_prefixes = n_kept;
+    }
+}
+
+/*
+ * Removes the addresses of a document's VIPs from the nodes in `copy` that still have them as their own, as
+ * while keepalived runs. Adds a sentence to `warnings` for each, up to OWN_ADDRESS_WARNINGS_MAX.
+ */
+static void assume_addresses_are_free(struct table *copy, const struct apply_command *apply,
+                                      struct value_arena *arena, struct value *warnings)
+{
+    unsigned n_warnings = 0;
+
+    FOR_FIRST(item, apply->vips, apply->n_vips) {
+        const struct addr *addr = &item->spec.address.addr;
+        int node = table_node_by_addr(copy, addr);
+
+        if (node == SLOT_NONE || copy->vips[item->slot].used) {
+            continue;
+        }
+        if (n_warnings < OWN_ADDRESS_WARNINGS_MAX) {
+            value_say(arena, warnings,
+                      "node %s has %s now; vipctl apply --when-free waits until it is removed there",
+                      copy->nodes[node].name, ADDR_TEXT(addr));
+            n_warnings++;
+        }
+        FOR_ALL(holder, copy->nodes) {
+            remove_own_address(holder, addr);
+        }
+    }
+}
+
 struct api_effects api_trial(const struct api_view *view, const struct command *command,
                              struct value_arena *arena, struct outcome *ret)
 {
@@ -126,7 +170,12 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         return effects;
     }
     table_copy(copy, view->table);
+    struct value *own_addresses = value_array(arena);
+    if (command->type == COMMAND_APPLY) {
+        assume_addresses_are_free(copy, &command->apply, arena, own_addresses);
+    }
     table_apply(copy, view->table->applied + 1, command, ret);
+    effects.would_change = ret->index > 0;
     ret->index = 0;
     guess_tracked_link_states(copy);
     if (ret->code == OUTCOME_DONE) {
@@ -134,6 +183,9 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         effects.services = predict_service_effects(&call, copy, effects.moves);
         effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
         api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
+        FOR_ITEMS(warning, own_addresses) {
+            value_say(arena, effects.warnings, "%s", value_as_string(warning, ""));
+        }
     }
     free(copy);
     return effects;

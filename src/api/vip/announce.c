@@ -80,7 +80,8 @@ void api_announced(const struct api_view *view, const struct control_request *re
     struct value *rows = value_array(arena);
 
     value_push(arena, rows, api_make_vip_row(&call, vip));
-    struct value *result = value_row(arena, "changed %d, vips %p, dry_run %d?", done && !request->dry_run, rows, request->dry_run);
+    struct value *result = value_row(arena, "changed %d, vips %p, dry_run %d?, would_change %d?", done && !request->dry_run, rows,
+                                     request->dry_run, request->dry_run);
     reply.result = result;
     *ret = reply;
 }

@@ -307,6 +307,7 @@ static void handle_leadership_transfer(struct call_leader *leader, struct call *
         return;
     }
     if (call->request.dry_run) {
+        call->note.effects.would_change = true;
         call_outcome(call, &(struct outcome){.code = OUTCOME_DONE});
         return;
     }

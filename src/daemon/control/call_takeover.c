@@ -53,6 +53,7 @@ static void finish(const struct call_takeover *handler, struct call *call, const
     }
     if (call->request.dry_run) {
         value_put_bool(&arena, result, "dry_run", true);
+        value_put_bool(&arena, result, "would_change", has_changed);
     }
     call_finish(call, &(struct control_reply){.result = result});
 }

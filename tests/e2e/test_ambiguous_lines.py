@@ -1,0 +1,202 @@
+"""A typed line with more than one plausible meaning is rejected, and changes nothing. A line with one meaning is executed.
+A suggestion never changes more than the typed line, and a dry run says whether something would change."""
+
+import json
+import shlex
+
+import pytest
+
+from cluster import CALM, DONE, USAGE, VIPCTL, Cluster, ip, run, wait_until
+
+DOCUMENT = """\
+checks:
+  alive: {file: /}
+vips:
+  web: {address: 10.77.1.1/16, nodes: [a, b], require: [alive], track: [eth0], apart-from: [db], group: front}
+  db: {address: 10.77.1.2/16}
+services:
+  who: {vips: [db], ports: [80], to: [10.77.5.1, 10.77.5.2], allow: [192.0.2.0/24]}
+notifications:
+  ops: {exec: page, vips: [web], severity: critical}
+"""
+
+# Each row has a line, and words of its error message.
+AMBIGUOUS_LINES = [
+    ("apply -f WEB -f DB --force", "--file takes one value"),
+    ("diff -f WEB --file=DB", "--file takes one value"),
+    ("vip move web --to a --to b", "--to takes one value"),
+    ("vip set web --name x -n y", "--name takes one value"),
+    ("check set alive --fall 2 --fall 9", "--fall takes one value"),
+    ("node set c --role spare --role voter", "--role takes one value"),
+    ("vip del web -s /nonexistent/other.sock", "--socket takes one value"),
+    ("vip set web --prefer a=1 --prefer a=2", "twice"),
+    ("vip set web --hook after-take=x --hook after-take=y", "twice"),
+    ("vip set web --hook after-take=x,timeout=1s,timeout=2s", "twice"),
+    ("settings set announce.count=3 announce.count=4", "twice"),
+    ("notify add more a@example.com --mail b@example.com", "one of them"),
+    ("service set who --allow none", "--allow all admits every client"),
+    ("service add more --vip db --port 81 --to 10.77.5.1 --allow NONE", "--allow all admits every client"),
+    ("service set who --allow all --allow 10.0.0.0/8", "contradicts"),
+    ("service set who --allow 10.0.0.1/0", "prefix length 0"),
+    ("service set who --add 10.77.5.1=5 --remove 10.77.5.1", "both"),
+    ("vip set web --nodes ''", "--nodes all lets every node"),
+    ("vip set web --nodes ,", "--nodes all lets every node"),
+    ("vip set web --nodes none", "--nodes all lets every node"),
+    ("vip add 10.77.1.9/16 --nodes ''", "--nodes all lets every node"),
+    ("vip set web --nodes a --nodes all", "contradicts"),
+    ("vip set web --require ''", "--require none"),
+    ("vip set web --require alive --require none", "contradicts"),
+    ("vip set web --track ''", "--track none"),
+    ("vip set web --apart-from ' '", "--apart-from none"),
+    ("vip set web --group ''", "--group none"),
+    ("notify set ops --vip none", "--vip all"),
+    ("vip set web --probe yes --no-probe", "contradicts"),
+    ("vip add 10.77.1.9/16 --when-free --no-probe", "needs the probe"),
+    ("vip set web --track --dry-run", "--track needs a value"),
+    ("check set alive --process --json", "--process needs a value"),
+    ("vip add 10.77.1.9 255.255.255.0 --dev eth0", "is a netmask"),
+    ("settings set failback auto", "failback=VALUE"),
+    ("settings set arbiter", "arbiter=VALUE"),
+    ("settings set arbiter=", "arbiter=none"),
+]
+
+CLEAR_LINES = [
+    "vip move web --to b --to b",
+    "vip set web --nodes a --nodes b",
+    "vip set web --nodes a --nodes ''",
+    "vip set web --nodes all",
+    "vip set web --require none --track none --apart-from none --group none",
+    "vip set web --require none --require alive",
+    "vip set web --prefer '' --dev '' --hook '' --route ''",
+    "vip set web --route '192.0.2.0/25 via 10.77.0.250' --route '192.0.2.128/25 via 10.77.0.250'",
+    "vip set web --hook after-take=x,timeout=1s,after-release=x,timeout=2s --hook before-take=y",
+    "service set who --remove 10.77.5.1 --add 10.77.5.1",
+    "vip set web --probe no --no-probe",
+    "vip add 10.77.1.9/16 --group '' --require ''",
+    "vip add 240.0.0.9 --dev eth0",
+    "service set who --allow all",
+    "service set who --allow 0.0.0.0/0 --allow 2001:db8::/32",
+    "service set who --to 10.77.5.1 --to 10.77.5.3",
+    "check set alive --process=--wait",
+    "vip list -o wide -o json --timeout 50s --timeout 60s",
+]
+
+# Each row has a line that is not valid, and the first line that is suggested for it.
+SUGGESTIONS = [
+    ("vip del web -n", "vip del --help"),
+    ("vip del web --except db", "vip del --help"),
+    ("vip move web --to b -n", "vip move --help"),
+    ("service rm who --to 10.77.5.1", "service del --help"),
+    ("service del", "service del SERVICE"),
+    ("remove service who 10.77.5.1", "service del --help"),
+    ("drain b dry-run", "drain --help"),
+    ("do not delete web", "vip del --help"),
+    ("node remove c --source", "node remove --help"),
+    ("vip del web --dry-run=client", "vip del web --dry-run"),
+    ("node remove c --force=false", "node remove c"),
+    ("node remove c --force=true", "node remove c --force"),
+    ("vip dell web --dryrun --json", "vip del web --dry-run --json"),
+    ("vip list --frobnicate", "vip list"),
+]
+
+# Each row has a line that would change something, and one that would not.
+DRY_RUNS = [
+    ("vip del web", None),
+    ("vip add 10.77.1.9/16", None),
+    ("vip set web --nodes a", "vip set web --nodes a,b"),
+    ("vip disable web db", "vip enable web db"),
+    ("drain c", "undrain c"),
+    ("check set alive --fall 9", "check set alive --file /"),
+    ("service set who --allow all", "service set who --allow 192.0.2.0/24"),
+    ("notify set ops --severity info", "notify set ops --severity critical"),
+    ("settings set announce.count=9", "settings set announce.count=5"),
+    ("node set c --name d", "node set c --role auto"),
+    ("apply -f DB --force", "apply -f ALL"),
+    ("vip announce db", None),
+    ("maintenance run --nodes c -- true", None),
+]
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3, profile=CALM) as running:
+        running.start().wait_formed()
+        (running.folder / "ALL").write_text(DOCUMENT)
+        (running.folder / "WEB").write_text("vips: {web: {address: 10.77.1.1/16}}\nservices: {}\n")
+        (running.folder / "DB").write_text("vips: {db: {address: 10.77.1.2/16}}\nnotifications: {}\n")
+        running["a"].vipctl("apply", "-f", running.folder / "ALL", "--wait")
+        yield running
+
+
+def type_line(cluster, line, *options):
+    return run(VIPCTL, "-s", cluster["a"].control, *options, *shlex.split(line), check=False, cwd=cluster.folder)
+
+
+@pytest.mark.parametrize("line, message", AMBIGUOUS_LINES)
+def test_ambiguous_line_is_rejected(cluster, line, message):
+    before = cluster["a"].vipctl("export", "--state")
+    done = type_line(cluster, line)
+    assert done.returncode == USAGE and message in done.stderr, done
+    assert cluster["a"].vipctl("export", "--state") == before
+
+
+@pytest.mark.parametrize("line", CLEAR_LINES)
+def test_line_with_one_meaning_is_accepted(cluster, line):
+    done = type_line(cluster, line, "--dry-run")
+    assert done.returncode == DONE, done
+
+
+@pytest.mark.parametrize("line, suggestion", SUGGESTIONS)
+def test_suggestion_changes_no_more_than_the_typed_line(line, suggestion):
+    done = run(VIPCTL, *line.split(), check=False)
+    assert done.returncode == USAGE and done.stderr.splitlines()[1].strip() == f"vipctl {suggestion}", done
+
+
+@pytest.mark.parametrize("changing, idle", DRY_RUNS)
+def test_dry_run_says_whether_something_would_change(cluster, changing, idle):
+    for line, expected in ((changing, True), (idle, False)):
+        if line is not None:
+            done = type_line(cluster, line, "--dry-run", "-o", "json")
+            assert done.returncode == DONE, done
+            answer = json.loads(done.stdout)
+            assert answer["would_change"] is expected and not answer.get("changed"), (line, answer)
+
+
+def test_dry_run_of_a_leader_transfer_says_whether_the_leader_would_change(cluster):
+    leader = cluster.leader()
+    for node in cluster:
+        assert cluster["a"].vipctl("leader", "transfer", node.name, "--dry-run")["would_change"] is (node is not leader)
+
+
+def test_dry_run_of_an_import_writes_no_files(tmp_path):
+    (tmp_path / "a.conf").write_text("vrrp_instance one {\n interface eth0\n virtual_ipaddress {\n  192.0.2.40/24\n }\n}\n")
+    done = run(VIPCTL, "import", f"a={tmp_path}/a.conf", "--nodes", tmp_path / "new", "--dry-run")
+    assert "192.0.2.40" in done.stdout and not (tmp_path / "new").exists()
+
+
+def test_delete_check_is_a_synonym(cluster):
+    cluster["a"].vipctl("check", "add", "spare", "--file", "/")
+    assert cluster["a"].vipctl("delete", "check", "spare")["changed"]
+
+
+def test_previews_accept_an_address_that_a_node_still_has(cluster):
+    a, document = cluster["a"], cluster.folder / "switch.yaml"
+    ip("-n", a.netns, "addr", "add", "10.77.1.30/16", "dev", "eth0")
+    wait_until(lambda: "10.77.1.30" in str(a.vipctl("node", "show", "a")["links"]), 20, "the cluster knows the address")
+    document.write_text(DOCUMENT.replace("services:", "  new: {address: 10.77.1.30/16}\nservices:"))
+    for words in (["diff"], ["apply", "--when-free", "--dry-run"]):
+        answer = a.vipctl(*words, "-f", document)
+        assert answer["add"] == 1 and "node a has 10.77.1.30 now" in answer["warnings"][0], answer
+    for words in (["apply"], ["apply", "--dry-run"]):
+        assert "own address" in a.vipctl(*words, "-f", document, code=USAGE)["error"]
+    document.write_text(f"vips: {{new: {{address: {a.ip4}/16}}}}\n")
+    assert "own address" in a.vipctl("diff", "-f", document, code=USAGE)["error"]
+
+
+def test_checks_are_not_blamed_for_a_vip_without_an_interface(cluster):
+    a = cluster["a"]
+    a.vipctl("vip", "add", "198.51.100.1/24", "--name", "far", "--require", "alive", "--force")
+    wait_until(lambda: set(a.vipctl("check", "show", "alive")["nodes"].values()) == {"passes"}, 20, "all nodes pass")
+    why = a.vipctl("vip", "show", "far")["why"]
+    a.vipctl("vip", "del", "far", "--wait")
+    assert why.startswith("no node can hold it"), why
