@@ -230,8 +230,8 @@ const char *vipd_version(void);
  *   metrics (own) -> {families: [{name, type, help, samples: [{value, labels}]}]}; a histogram's samples have le_us, the last one
  *       sum_us
  *   wait: index, and result.wait of a change -> {settled, why?, vips?, node?}
- *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...): all or none -> {changed, vips, wait}
- *   vip.set: vips: [one], set: {attributes}; an empty list, map or text takes one away -> the same
+ *   vip.add: vips: [{address, attributes}], as vip show has them (name, dev, nodes ...), when_free?: all or none -> {changed, vips, wait}
+ *   vip.set: vips: [one], set: {attributes}, when_free?; an empty list, map or text takes one away -> the same
  *   vip.del: vips: [..] -> the same
  *   vip.move: vips: [one], to?, from?: refused with 7 when the VIP is on another node -> the same
  *   vip.announce: vips: [one] -> {changed, vips}; passed on to the VIP's owner

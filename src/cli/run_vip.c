@@ -125,6 +125,13 @@ static int change_many(struct cli *cli, const char *op, const char *done,
     return r;
 }
 
+static void put_when_free(struct cli *cli, struct vipd_args *args)
+{
+    if (has_option(cli, "when-free")) {
+        args_bool(args, "when_free", true);
+    }
+}
+
 static struct vipd_args *args_to_add(struct cli *cli, const char *const *addresses, int n)
 {
     struct vipd_args *args = vipd_args_new();
@@ -140,6 +147,7 @@ static struct vipd_args *args_to_add(struct cli *cli, const char *const *address
         vipd_push(args, vips, vip);
     }
     args_put(args, "vips", vips);
+    put_when_free(cli, args);
     return args;
 }
 
@@ -172,6 +180,7 @@ int run_vip_set(struct cli *cli)
 
     vip_options_put(cli, args, set);
     args_put(args, "set", set);
+    put_when_free(cli, args);
     return change(cli, "vip.set", args, "changed", cli->args, 1);
 }
 

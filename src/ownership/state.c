@@ -214,6 +214,19 @@ static bool cannot_know(const struct core *core, int owner, time_ns now)
     return !core_has_quorum(core, now) || (owner != core->slot && owner != SLOT_NONE && !core->voted && core_silent(core, owner, now));
 }
 
+/* Returns whether a node does not pass a check that the VIP requires. Only then can checks be why the VIP has no owner. */
+static bool fails_check_on_some_node(const struct table *table, const struct vip *v)
+{
+    uint64_t nodes = 0;
+
+    for (int slot = 0; slot < NODES_MAX; slot++) {
+        if (table->nodes[slot].used && !table->nodes[slot].witness) {
+            nodes |= 1ull << slot;
+        }
+    }
+    return table_passing(table, v, nodes) != nodes;
+}
+
 enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, char ret_why[192])
 {
     const struct vip *v = &core->table->vips[vip];
@@ -236,7 +249,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
             snprintf(ret_why, 192, "no node can hold it now: %.15s, which it tracks, is down or missing on each (vipctl explain vip %.63s)", dev, v->name);
             return VIP_UNHELD;
         }
-        bool checked = (table_checks_of(core->table, v) & core->table->required) != 0;
+        bool checked = fails_check_on_some_node(core->table, v);
         snprintf(ret_why, 192, checked ? "no node that passes its checks can hold it now (vipctl explain vip %.63s)"
                                        : "no node can hold it now (vipctl explain vip %.63s)", v->name);
         return VIP_UNHELD;
@@ -246,6 +259,11 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
     enum conflict_kind foreign = core_vip_conflict(core, vip, mac);
     if ((foreign == CONFLICT_TAKEN || foreign == CONFLICT_YIELDED) && core_vip_shares_mac(core, vip)) {
         snprintf(ret_why, 192, "a router of VRRP or CARP uses its virtual MAC address, %s: %.63s does not hold it (--vmac gives it another number)", mac, owner->name);
+        return VIP_UNHELD;
+    }
+    if (foreign == CONFLICT_TAKEN && v->first_probe != FIRST_PROBE_UNGUARDED && !core_vip_by_all(core, vip)) {
+        snprintf(ret_why, 192, "another host, %s, had it first: %.30s takes it only after vipctl vip set %.63s --when-free", mac,
+                 owner->name, v->name);
         return VIP_UNHELD;
     }
     if (foreign == CONFLICT_TAKEN || foreign == CONFLICT_YIELDED) {

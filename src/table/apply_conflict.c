@@ -5,6 +5,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/first_probe.h"
 
 static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind)
 {
@@ -90,6 +91,7 @@ void apply_conflict(const struct apply *apply)
             apply_add_history_event(apply, kind_of(vip->conflict.kind, item->kind), vip->reason, SLOT_NONE, node, vip->name);
             memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, item->mac, MAC_SIZE);
         }
+        first_probe_record_conflict(vip, item->kind);
         memset(&vip->conflict, 0, sizeof vip->conflict);
         vip->conflict.kind = item->kind;
         if (item->kind != CONFLICT_NONE) {

@@ -7,6 +7,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/first_probe.h"
 
 #define WORDS (VIPS_MAX / 64)
 
@@ -320,6 +321,9 @@ static void apply_with_checks(const struct apply *apply)
         table->nodes[node->node].capacity = node->capacity;
     }
     change_vips(apply, added);
+    FOR_FIRST(vip, table->vips, table->vips_end) {
+        (void)first_probe_release(vip, apply->command); /* The table is marked as changed below. */
+    }
     apply_store_document_services(apply);
     apply_store_document_receivers(apply);
     for (uint32_t i = 0; i < wanted->n_deletes; i++) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "table/apply.h"
+#include "table/first_probe.h"
 
 #include "table/history.h"
 
@@ -148,8 +149,12 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     vip->moved = apply->index;
     vip->moved_ms = apply->command->at_ms;
     vip->reason = reason;
-    vip->fresh = from == SLOT_NONE && to != SLOT_NONE;
-    memset(&vip->conflict, 0, sizeof vip->conflict);
+    /* An owner that has found another host has never held the VIP, so the next owner must probe too. */
+    bool met_host = vip->conflict.kind == CONFLICT_TAKEN && apply->table->format >= FIRST_PROBE_FORMAT;
+    vip->fresh = (from == SLOT_NONE || met_host) && to != SLOT_NONE;
+    if (!first_probe_record_move(vip, from)) {
+        memset(&vip->conflict, 0, sizeof vip->conflict);
+    }
     vip->silence = 0;
     apply_mark_table_changed(apply);
 }

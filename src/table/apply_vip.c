@@ -5,6 +5,7 @@
 
 #include "table/apply.h"
 #include "table/detail.h"
+#include "table/first_probe.h"
 #include "table/lookup.h"
 #include "table/vip_texts.h"
 
@@ -33,6 +34,7 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
     if ((set & VIP_SET_PINNED) != 0) {
         apply_forget_refusal(vip, settings->pinned == SLOT_NONE ? 0 : 1ull << settings->pinned); /* it shall try again */
     }
+    first_probe_record_change(vip, settings, set);
     vip_settings_assign(&vip->settings, settings, set);
     if ((set & VIP_SET_GROUP) != 0) {
         vip->group = (int16_t)apply_group_named(apply, spec->group);
@@ -138,6 +140,7 @@ static struct vip new_vip(const struct apply *apply, const struct vip_spec *spec
     vip.moved = apply->index;
     vip.moved_ms = apply->command->at_ms;
     vip.reason = REASON_NEW;
+    vip.first_probe = apply->command->probe_rule == PROBE_RULE_GUARD ? FIRST_PROBE_PENDING : FIRST_PROBE_UNGUARDED;
     return vip;
 }
 
@@ -261,6 +264,10 @@ void apply_vip_set(const struct apply *apply)
     }
     if ((command->vip_set.set & VIP_SET_PINNED) != 0) {
         pin_group(apply, slot, command->vip_set.spec.settings.pinned);
+    }
+    if (first_probe_release(&table->vips[slot], command)) {
+        vip.first_probe = table->vips[slot].first_probe;
+        apply_mark_table_changed(apply);
     }
     uint32_t told = table->format >= 4 ? differing(table, slot, &vip, &command->vip_set.spec, command->vip_set.set) : command->vip_set.set;
     bool changed = set_apart(table, slot, &command->vip_set.spec, command->vip_set.set);

@@ -112,7 +112,7 @@ def checks(node):
 def test_a_taken_address_is_not_taken(fresh, which):
     address = getattr(fresh, which)(40)
     with fresh.rogue.has(address):
-        fresh.any().vipctl("vip", "add", address, "--name", "web", "--wait", "--timeout", "2s", code=TIMED_OUT)
+        fresh.any().vipctl("vip", "add", address, "--name", "web", "--when-free", "--wait", "--timeout", "2s", code=TIMED_OUT)
         row = unheld(fresh, "web")
         assert MAC in row["why"] and row["owner"] in row["why"]
         assert (row["foreign"]["mac"], row["foreign"]["outcome"]) == (MAC, "taken")
@@ -134,7 +134,7 @@ def test_two_hosts_ask_at_the_same_time(fresh, which):
     """Nobody has the address, and both are about to take it: the cluster gives way (RFC 5227 2.1.1), and asks again later."""
     address = getattr(fresh, which)(45)
     with fresh.rogue.announces(address, 5, "probes"):
-        fresh.any().vipctl("vip", "add", address, "--name", "web", "--wait", "--timeout", "2s", code=TIMED_OUT)
+        fresh.any().vipctl("vip", "add", address, "--name", "web", "--when-free", "--wait", "--timeout", "2s", code=TIMED_OUT)
         row = unheld(fresh, "web")
         assert (row["foreign"]["mac"], row["foreign"]["outcome"]) == (MAC, "taken")
         assert not any(node.has(address) for node in fresh)

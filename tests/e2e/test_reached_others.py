@@ -112,7 +112,7 @@ def test_probe_replies_from_another_cluster_are_ignored():
             wait_until(lambda at=node: [row["status"] for row in at.rows("node", "list")] == ["up"] * 3, WAIT_S, "a cluster of three")
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
         wait_until(lambda: both.vip("one", at=b)["reached"], WAIT_S, "it is reached")
-        d.vipctl("vip", "add", "10.77.1.1/16", "--name", "same")
+        d.vipctl("vip", "add", "10.77.1.1/16", "--name", "same", "--when-free")
         wait_until(lambda: "another host" in (both.vip("same", at=d).get("why") or ""), WAIT_S, "they leave it to its holder")
         a.carry(False)
         wait_until(lambda: both.vip("same", at=d)["state"] == "held", WAIT_S, "they take it: nobody answers")

@@ -199,7 +199,7 @@ def test_every_option_has_invalid_values_to_test():
     for kind in ("vip", "check", "service", "notify"):
         shown = run(VIPCTL, kind, "set", "--help", check=False).stdout
         known = {option for of, _, option, _, _ in INVALID_VALUES if of == kind}
-        known |= {"unpin", "no-probe", "http", "tcp", "exec", "process", "ping", "add", "remove", "name"}
+        known |= {"unpin", "no-probe", "when-free", "http", "tcp", "exec", "process", "ping", "add", "remove", "name"}
         own = shown.split("\n\n")[0] if "--fall" not in shown and "--group" not in shown else shown
         options = set(re.findall(r"^ +(?:-\w, )?--([a-z-]+)", own, re.MULTILINE))
         of_all = set(re.findall(r"--([a-z-]+)", run(VIPCTL, "version", "--help", check=False).stdout))

@@ -13,6 +13,7 @@
 #include "api/api.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
+#include "api/request/command.h"
 #include "api/request/outcome.h"
 #include "api/request/refusal.h"
 #include "document/cluster_document.h"
@@ -36,6 +37,7 @@ static bool judge(const struct api_call *call, bool force, struct cluster_docume
                                      .force = force,
                                      .when_free = value_as_bool(api_get_arg(call, "when_free"), false) };
 
+    reader.previews_when_free = streq(call->request->op, "diff") || (reader.when_free && call->request->dry_run);
     if (note == NULL || note->document == NULL) {
         api_reject(call, CONTROL_USAGE, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request has no document");
         return false;
@@ -186,6 +188,9 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     api_get_document_name(call->request, source);
     command->type = COMMAND_APPLY;
     command->apply = document->changes;
+    if (document->has_vips) {
+        command->probe_rule = api_get_probe_rule(call);
+    }
     TEXT_PRINT(command->apply.source, "%.63s",
              strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
     if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {

@@ -14,6 +14,7 @@
 #include "api/vip/vip_fit.h"
 #include "document/cluster_document.h"
 #include "ownership/core.h"
+#include "table/first_probe.h"
 #include "table/timing.h"
 #include "wire/value.h"
 
@@ -32,6 +33,14 @@ const struct value *api_get_vips_arg(const struct api_call *call, uint32_t max)
     return value_first(vips);
 }
 
+enum probe_rule api_get_probe_rule(const struct api_call *call)
+{
+    if (call->table->format < FIRST_PROBE_FORMAT) {
+        return PROBE_RULE_NONE;
+    }
+    return value_as_bool(api_get_arg(call, "when_free"), false) ? PROBE_RULE_WHEN_FREE : PROBE_RULE_GUARD;
+}
+
 bool api_add_vips(const struct api_call *call, struct command *command)
 {
     struct vip_spec *specs = call->scratch->specs;
@@ -48,6 +57,7 @@ bool api_add_vips(const struct api_call *call, struct command *command)
         return false;
     }
     command->type = COMMAND_VIP_ADD;
+    command->probe_rule = api_get_probe_rule(call);
     command->vip_add.vips = specs;
     command->vip_add.n_vips = n;
     api_choose_owners_of_new_vips(call, command);
@@ -123,7 +133,8 @@ bool api_change_vip(const struct api_call *call, struct command *command)
                    "the address of a VIP cannot be changed");
         return false;
     }
-    if (value_first(set) == NULL) {
+    command->probe_rule = api_get_probe_rule(call);
+    if (value_first(set) == NULL && api_get_arg(call, "when_free") == NULL) {
         api_reject(call, CONTROL_USAGE, "vipctl vip set --help lists them", "nothing is to be changed");
         return false;
     }

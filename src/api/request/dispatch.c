@@ -13,6 +13,7 @@
 #include "api/request/refusal.h"
 #include "api/service/service_change.h"
 #include "document/cluster_document.h"
+#include "table/first_probe.h"
 #include "wire/value.h"
 
 /* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
@@ -101,11 +102,14 @@ static bool is_noop_command(const struct table *table, const struct command *com
 {
     switch (command->type) {
     case COMMAND_APPLY:
+        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_blocks_any(table)) {
+            return false;
+        }
         return !cluster_changes(&command->apply);
     case COMMAND_DRAIN:
         return table->nodes[command->drain.node].draining == command->drain.on;
     case COMMAND_VIP_SET:
-        return command->vip_set.set == VIP_SET_ENABLED &&
+        return command->vip_set.set == VIP_SET_ENABLED && command->probe_rule != PROBE_RULE_WHEN_FREE &&
                table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
     case COMMAND_SERVICE_SET:
     case COMMAND_SERVICE_DRAIN:

@@ -131,6 +131,12 @@ static struct value *about_hosts(const struct api_call *call, int slot)
     }
     switch (kind) {
     case CONFLICT_TAKEN:
+        if (vip->first_probe != FIRST_PROBE_UNGUARDED && !core_vip_by_all(call->core, slot)) {
+            return value_format(call->arena,
+                                "host %s had it when the VIP was added: %s does not take it, even while that host does not reply (if that "
+                                "host has given it up: vipctl vip set %s --when-free)",
+                                mac, owner, vip->name);
+        }
         return value_format(call->arena, "host %s has it, or is about to: %s does not take it, and asks again every 5 s%s", mac, owner,
                             core_vip_by_all(call->core, slot)
                                 ? api_format(call, " (that host answers for every address: vipctl vip set %s --probe no takes it)", vip->name)
@@ -195,7 +201,11 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
     FOR_FIRST(at, call->table->checks, CHECKS_MAX) {
         if (at->spec.name[0] != '\0' && ((at->passing | at->failing) >> node & 1) != 0) {
             bool fails = at->failing >> node & 1;
-            if (fails) {
+            enum node_state state = api_get_node_state(call->view, node);
+            if (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED) {
+                add_requirement(call, rows, false, "check %s is unknown while the node is %s", at->spec.name,
+                                api_node_state_to_string(state));
+            } else if (fails) {
                 add_requirement(call, rows, false, "check %s fails: %s", at->spec.name,
                                 at->spec.weight > 0 ? "it is less preferred" : "nothing that requires it comes here");
             } else {
