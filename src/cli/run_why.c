@@ -207,10 +207,61 @@ int run_plan(struct cli *cli)
 
 /* ---------------------------------------------------------------------------------------------------------- doctor */
 
-static void show_findings(struct cli *cli, const struct vipd_value *result)
+#define KEY_FILE_TIMEOUT_MS 1000
+
+/* Returns a finding, in `memory`, if this node would use another key after a restart, and otherwise NULL. The daemon's own
+ * findings cannot have it, because its event loop reads no files. */
+static const struct vipd_value *find_stale_key_file(struct cli *cli, struct vipd_args *memory)
+{
+    const struct vipd_options options = cli->options;
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+
+    cli->options = (struct vipd_options){ .timeout_ms = KEY_FILE_TIMEOUT_MS };
+    int err = cli_ask(cli, "key.show", NULL, &reply);
+    cli->options = options;
+    if (err != 0 || vipd_reply_code(reply) != VIPD_DONE) {
+        return NULL;
+    }
+    const char *used = vipd_text(vipd_first(vipd_get(result_of(reply), "keys")), "");
+    const char *first = vipd_text(vipd_first(vipd_get(result_of(reply), "file")), used);
+    if (streq(first, used)) {
+        return NULL;
+    }
+    struct vipd_value *row = vipd_new_map(memory);
+    args_put_text(memory, row, "check", "key");
+    vipd_put(memory, row, "ok", vipd_new_bool(memory, false));
+    args_put_text(memory, row, "text", FORMAT_TEMP("this node uses key %s, but its key file begins with key %s", used, first));
+    args_put_text(memory, row, "effect", "After a restart, it would use that key. Take the old key out of key-file on every node.");
+    args_put_text(memory, row, "command", "vipctl key list");
+    return row;
+}
+
+/* Prints the daemon's answer as JSON, with `problem` before its rows. */
+static void print_findings_with_problem(struct cli *cli, const struct vipd_value *result, const struct vipd_value *problem)
+{
+    print_open(cli, NULL, '{');
+    FOR_EACH (item, result) {
+        if (streq(vipd_key(item), "rows")) {
+            print_open(cli, "rows", '[');
+            print_value(cli, NULL, problem);
+            print_items(cli, item, NULL);
+            print_close(cli);
+        } else if (streq(vipd_key(item), "healthy")) {
+            print_bool(cli, "healthy", false);
+        } else {
+            print_value(cli, vipd_key(item), item);
+        }
+    }
+    print_close(cli);
+}
+
+static void show_findings(struct cli *cli, const struct vipd_value *result, const struct vipd_value *problem)
 {
     const struct vipd_value *rows = vipd_get(result, "rows"), *row = vipd_first(rows);
 
+    if (problem != NULL) {
+        (void)status_print_problem(cli, problem, "!! ", COLOUR_BAD);
+    }
     (void)status_print_problems(cli, rows, cli->format == FORMAT_WIDE, "!! ", "vipctl doctor -o wide");
     for (; row != NULL; row = vipd_next(row)) {
         if (get_bool(row, "ok")) {
@@ -227,11 +278,16 @@ int run_doctor(struct cli *cli)
     if (r != 0) {
         return r;
     }
-    bool healthy = get_bool(vipd_reply_result(reply), "healthy");
-    if (is_json(cli)) {
-        print_map(cli, vipd_reply_result(reply), NULL);
+    struct vipd_args *memory = vipd_args_new();
+    const struct vipd_value *problem = find_stale_key_file(cli, memory);
+    bool healthy = get_bool(vipd_reply_result(reply), "healthy") && problem == NULL;
+    if (!is_json(cli)) {
+        show_findings(cli, vipd_reply_result(reply), problem);
+    } else if (problem != NULL) {
+        print_findings_with_problem(cli, vipd_reply_result(reply), problem);
     } else {
-        show_findings(cli, vipd_reply_result(reply));
+        print_map(cli, vipd_reply_result(reply), NULL);
     }
+    vipd_args_free(memory);
     return healthy ? 0 : VIPD_FAILED;
 }
