@@ -1,0 +1,37 @@
+- name: Compare and apply the document
+  vars:
+    vipd_text: "{{ lookup('ansible.builtin.template', vipd_document, convert_data=false) }}"
+    # The document may name nodes that a check run has not added.
+    vipd_lacks_nodes: "{{ ansible_check_mode and vipd_new_hosts | length > 0 }}"
+  delegate_to: "{{ vipd_contact }}"
+  run_once: true
+  block:
+    - name: Compare the cluster with the document
+      ansible.builtin.command:
+        argv: [vipctl, diff, -f, "-", --timeout, "{{ vipd_timeout }}"]
+        stdin: "{{ vipd_text }}"
+      register: vipd_difference
+      changed_when: false
+      failed_when: vipd_difference.rc != 0 and not vipd_lacks_nodes
+      check_mode: false
+
+    - name: Ask whether the document would change anything
+      ansible.builtin.command:
+        argv: [vipctl, diff, -f, "-", -o, json, --timeout, "{{ vipd_timeout }}"]
+        stdin: "{{ vipd_text }}"
+      register: vipd_comparison
+      changed_when: false
+      check_mode: false
+      when: vipd_difference.rc == 0
+
+    - name: Show the difference
+      ansible.builtin.debug:
+        msg: "{{ vipd_difference.stdout_lines + vipd_difference.stderr_lines }}"
+      changed_when: ansible_check_mode
+      when: vipd_difference.rc == 0 and (vipd_comparison.stdout | from_json).differs
+
+    - name: Apply the document
+      ansible.builtin.command:
+        argv: [vipctl, apply, -f, "-", --wait, --timeout, "{{ vipd_timeout }}"]
+        stdin: "{{ vipd_text }}"
+      when: not ansible_check_mode and (vipd_comparison.stdout | from_json).differs

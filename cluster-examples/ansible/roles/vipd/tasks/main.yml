@@ -1,0 +1,20 @@
+- name: Install vipd
+  ansible.builtin.import_tasks: install.yml
+
+- name: Find the cluster
+  ansible.builtin.import_tasks: find.yml
+
+- name: Bootstrap a cluster if no host has one
+  ansible.builtin.include_tasks: bootstrap.yml
+  when: vipd_contact == ""
+
+- name: Add the hosts that are not members
+  ansible.builtin.include_tasks: join.yml
+  loop: "{{ vipd_new_hosts | reject('eq', vipd_contact) }}"
+  loop_control:
+    loop_var: vipd_host
+  run_once: true
+
+- name: Apply the cluster's document
+  ansible.builtin.import_tasks: document.yml
+  when: vipd_document != ""
