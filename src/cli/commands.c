@@ -5,17 +5,19 @@
 
 #include "cli/cli.h"
 
-#define ATTRIBUTES_MAX 32
+#define ATTRIBUTES_MAX 40
 
 /* ------------------------------------------------------------------------------------------------------------ options */
 
 /* The attributes of a VIP, which commands_prepare() puts before what only one of the two commands has. */
 static struct option_spec add_options[ATTRIBUTES_MAX] = {
     { "disabled", 0, NULL, "add it disabled" },
+    { "when-free", 0, NULL, "if another host has the address, take it once that host stops replying" },
     { "no-probe", 0, NULL, "take it without asking whether another host has it" },
 };
 static struct option_spec set_options[ATTRIBUTES_MAX] = {
     { "no-probe", 0, NULL, "take it without asking whether another host has it" },
+    { "when-free", 0, NULL, "if another host had the address when it was added, take it once that host stops replying" },
     { "unpin", 0, NULL, "it need not stay any more where vip move took it" },
 };
 
@@ -151,7 +153,7 @@ static const struct option_spec diff_options[] = {
 static const struct option_spec apply_options[] = {
     { "file", 'f', "FILE", "the document; - reads standard input" },
     IF_REV,
-    { "when-free", 0, NULL, "wait as long as a node has one of the VIPs as its own address" },
+    { "when-free", 0, NULL, "wait while a node has a VIP as its own address; take VIPs once another host that has them stops replying" },
     { "state", 0, NULL, "then do the pins, drains and roles that export --state wrote" },
     { 0 },
 };
@@ -604,8 +606,8 @@ static const struct command table[] = {
         "node or the voters without a majority, unless --force. The cluster keeps its\n"
         "state: it goes on when the leader, the node or this terminal dies. Ctrl-C\n"
         "pauses it.",
-        "  vipctl maintenance run -- ssh {address} apt-get -y upgrade\n"
-        "  vipctl maintenance run --restart --settle 30s -- ssh {address} reboot\n"
+        "  vipctl maintenance run -- ssh {address} sudo apt-get -y upgrade\n"
+        "  vipctl maintenance run --restart --settle 30s -- ssh {address} sudo reboot\n"
         "  vipctl maintenance run --nodes b,c --dry-run -- ./patch.sh\n",
         maintenance_options, 1, CLI_WORDS_MAX, true, run_maintenance_run,
     },

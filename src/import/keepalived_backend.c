@@ -222,6 +222,16 @@ static bool checks_have_same_intervals(const struct ka_backend_check *a, const s
     return a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && a->fall == b->fall;
 }
 
+static bool shares_address_with_another_backend(const struct draft_service *service, size_t index)
+{
+    for (size_t i = 0; i < service->n_backends; i++) {
+        if (i != index && addr_equal(&service->backends[i].addr, &service->backends[index].addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns shell code that branches on the address in $VIPD_BACKEND, and runs that backend's own script. */
 static const char *format_per_backend_script(struct import *import, const struct ka_backend_check *checks,
                                              const struct draft_service *service)
@@ -235,9 +245,13 @@ static const char *format_per_backend_script(struct import *import, const struct
         char text[ENDPOINT_TEXT_MAX];
 
         endpoint_format(&endpoint, text);
-        int len_without_port = (int)(strrchr(text, ':') - text) + 1;
-        text_append_format(&code, "'%.*s'*) %s;;\n", len_without_port, text,
-                           checks[i].script != NULL ? checks[i].script : "true\n");
+        if (endpoint.port != 0 && shares_address_with_another_backend(service, i)) {
+            text_append_format(&code, "'%s') ", text);
+        } else {
+            int len_without_port = (int)(strrchr(text, ':') - text) + 1;
+            text_append_format(&code, "'%.*s'*) ", len_without_port, text);
+        }
+        text_append_format(&code, "%s;;\n", checks[i].script != NULL ? checks[i].script : "true\n");
     }
     text_append_format(&code, "esac\n");
     return text_get_string(&code);
@@ -303,6 +317,11 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
         }
     }
     backend_check_report_status_codes(import, first);
+    if (name_index_add(&import->arena, &import->seen, "note", "all-failed of a service", 0)) {
+        import_add_note(import, IMPORT_NOTE, service->at, "virtual_server",
+                        "if all servers fail their check, keepalived refuses clients, but a service uses all "
+                        "backends; `all-failed: refuse` of the service refuses them");
+    }
     service->check = targets_differ && all_have_scripts ? "exec" : first->kind;
     service->check_target = first->target;
     service->check_port = first->port;

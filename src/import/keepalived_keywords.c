@@ -29,7 +29,7 @@
 #define ADVICE_CHECK_PROGRAM "no check of vipd tests the same: write a program that does, with the server in `$VIPD_BACKEND`, and name it with `exec` in the service's `check`"
 #define ADVICE_NO_QUORUM "services have no such limits and run no scripts. `vipctl service show` shows the state of each backend, and `vipd_backend_up` in the metrics can raise an alert"
 #define ADVICE_NO_IPVS "not needed: services do not use IPVS"
-#define ADVICE_SORRY_SERVER "if all backends fail, vipd sends the connections to all of them. For an error page, put HAProxy in front, with a `backup` server"
+#define ADVICE_SORRY_SERVER "write it as `backup` of the service, which is used while all other backends fail; unlike a sorry server, it has to pass the service's check"
 #define ADVICE_BACKEND_READY "not needed: a backend gets connections as soon as its check has passed. `vipctl service show` shows its state"
 
 static const struct keyword_row KEYWORD_ROWS[] = {

@@ -302,6 +302,10 @@ void contest_probe(struct core *core, const struct event *event, struct actions 
         c->at = event->now + PROBE_FAILED;
         return;
     }
+    if (c->kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED) {
+        c->at = event->now + PROBE_AGAIN; /* The other host may only be pausing (table/first_probe.h). */
+        return;
+    }
     c->clear = true;
     c->at = 0;
     if (c->kind != CONFLICT_NONE) {

@@ -216,6 +216,14 @@ enum node_set
     NODE_SET_NAME = 1 << 2, /* since format 2 */
 };
 
+/* What a command asks for if another host has the address of one of its VIPs (table/first_probe.h). */
+enum probe_rule
+{
+    PROBE_RULE_NONE = 0,  /* nothing; before format 6, no command has another rule */
+    PROBE_RULE_GUARD,     /* new VIPs stay unheld */
+    PROBE_RULE_WHEN_FREE, /* new VIPs, and those that stay unheld so far, are taken once that host stops replying */
+};
+
 struct command
 {
     enum command_type type;
@@ -226,6 +234,7 @@ struct command
     char who[WHO_SIZE];
     uint32_t answer_size; /* bytes that the table keeps for who asks for the request again; since format 2 */
     const void *answer;
+    enum probe_rule probe_rule; /* of COMMAND_VIP_ADD, COMMAND_VIP_SET and COMMAND_APPLY */
     union {
         struct
         {

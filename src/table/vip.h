@@ -155,6 +155,14 @@ struct conflict
     uint8_t mac[MAC_SIZE]; /* of the host that was seen first */
 };
 
+/* Whether a VIP may be taken once a host that has replied to a probe stops replying (table/first_probe.h). */
+enum first_probe
+{
+    FIRST_PROBE_UNGUARDED = 0, /* it may: the VIP has been held before, or --when-free was given */
+    FIRST_PROBE_PENDING,       /* the VIP is new, and its first owner has reported no other host */
+    FIRST_PROBE_MET_HOST,      /* it may not: another host has replied to the first probe */
+};
+
 /* What a user says of a VIP, its name, address, group, hooks and texts aside. Each has a row in table/attribute.c, from which
  * follows what is done with it. */
 struct vip_settings
@@ -210,6 +218,7 @@ struct vip
     uint64_t unreached; /* set of nodes where it was held and no client could have reached it, lately */
     struct conflict conflict; /* of the owner; ended by a move */
     enum reason reason; /* of the last move */
+    enum first_probe first_probe;
     int16_t group;         /* index into groups, or SLOT_NONE */
     struct prefix address; /* unique over all used VIPs, after normalisation */
     int8_t owner;    /* slot, or SLOT_NONE */

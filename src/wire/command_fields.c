@@ -101,13 +101,15 @@ static FIELDS(SPEC_ITEM, ITEM_OTHER(vip_spec));
 static FIELDS(VIP_ADD,
     POINTER(command, vip_add.vips, vip_add.n_vips, VIPS_MAX, SPEC_ITEM),
     UINT(command, vip_add.planned, .since = 5),
-    BYTES(command, vip_add.owners, vip_add.n_owners, .since = 5));
+    BYTES(command, vip_add.owners, vip_add.n_owners, .since = 5),
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
 
 static FIELDS(VIP_SET,
     VIP(command, vip_set.vip),
     TEXT(command, vip_set.name),
     OTHER(command, vip_set.set, attribute_set),
-    OTHER(command, vip_set.spec, vip_spec));
+    OTHER(command, vip_set.spec, vip_spec),
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
 
 static FIELDS(VIP_DELETE, POINTER(command, vip_del.vips, vip_del.n_vips, VIPS_MAX, MOVE));
 
@@ -333,7 +335,9 @@ static FIELDS(APPLY_FIELDS,
     POINTER(apply_command, services, n_services, 2 * SERVICES_MAX, APPLY_SERVICE, .since = 2),
     POINTER(apply_command, receivers, n_receivers, 2 * RECEIVERS_MAX, APPLY_RECEIVER, .since = 2));
 
-static FIELDS(APPLY, PART(command, apply, APPLY_FIELDS));
+static FIELDS(APPLY,
+    PART(command, apply, APPLY_FIELDS),
+    UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6));
 /* clang-format on */
 
 #if VIPD_PRETEND_FORMAT

@@ -125,7 +125,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, home, NODES_MAX, .since = 2),
     UINT(vip, unreached, .since = 2),
     UINT_UPTO(vip, silence, SILENCE_LAST, .since = 2),
-    INT64(vip, held_ms, .since = 3));
+    INT64(vip, held_ms, .since = 3),
+    UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

@@ -264,7 +264,7 @@ def test_route_that_the_router_rejects_is_reported(fabric):
             assert "the router of a refuses its route" in run_vipctl_unwrapped(fabric, *command)
         assert fabric.vip("six")["reached"]
     wait_until(lambda: fabric.vip("web")["reached"], 30, "the VIP is reached again")
-    fabric["a"].vipctl("vip", "set", "web", "--nodes", "")
+    fabric["a"].vipctl("vip", "set", "web", "--nodes", "all")
 
 
 def test_router_that_ignores_pings_leaves_reachability_unknown(fabric):

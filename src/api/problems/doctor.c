@@ -232,6 +232,9 @@ static const char *describe_conflict(const struct api_call *call, int slot, enum
     }
     switch (kind) {
     case CONFLICT_TAKEN:
+        if (call->table->vips[slot].first_probe != FIRST_PROBE_UNGUARDED) {
+            return "had it first: it is not taken without vip set --when-free";
+        }
         return "has it: it is not taken";
     case CONFLICT_DEFENDED:
         return "announces it: it is defended";

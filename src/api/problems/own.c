@@ -107,8 +107,9 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     finding.command =
         api_format(call, "vipctl status, on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
     finding.advice =
-        "Start the voters that are down, or repair the network. If they are lost for good, vipd --recover "
-        "makes a new cluster of one node: docs/recovery.md";
+        "Start the voters that are down, or repair the network: firewalls must pass TCP and UDP to "
+        "the port of `listen:`. If they are lost for good, vipd --recover makes a new cluster of "
+        "one node: docs/recovery.md";
     api_add_finding(call,
                     api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
                                daemon->node, since, n_reached, n_voters, n_needed),
