@@ -204,6 +204,8 @@ static const char *help_of(const char *counter, char ret[TEXT_SIZE])
         { "connections_malformed", "Connections that were closed for what could not be read." },
         { "connections_lost", "Connections to other nodes that ended." },
         { "connections_reset", "Clients' connections that were reset as their VIP moved away." },
+        { "connections_learned", "Clients' connections that the owners of VIPs have reported to this node." },
+        { "connections_tickled", "Clients' connections to a VIP's previous owner that were sent a tickle ACK." },
         { "hooks_run", "Hooks that this node ran." },
         { "hooks_failed", "Hooks that failed on this node." },
         { "hooks_dropped", "Hooks that this node did not run, as too many waited." },

@@ -29,6 +29,7 @@ enum flows_datagram_type
     TYPE_MARK_REQUEST = 1,
     TYPE_MARK_REPLY = 2,
 };
+#define TYPES_PER_SUBJECT 3 /* The types of FLOWS_OF_SOCKETS follow those of FLOWS_OF_SERVICES. */
 
 enum flow_flag
 {
@@ -89,11 +90,12 @@ static size_t get_encoded_flow_size(bool is_ipv6)
     return is_ipv6 ? IPV6_FLOW_BYTES : IPV4_FLOW_BYTES;
 }
 
-static void encode_header(uint8_t *datagram, enum flows_datagram_type type, size_t n_flows, uint64_t cluster)
+static void encode_header(uint8_t *datagram, enum flows_subject subject, enum flows_datagram_type type,
+                          size_t n_flows, uint64_t cluster)
 {
     memcpy(datagram, MAGIC, sizeof MAGIC);
     datagram[FORMAT_OFFSET] = FLOWS_FORMAT;
-    datagram[TYPE_OFFSET] = (uint8_t)type;
+    datagram[TYPE_OFFSET] = (uint8_t)(subject * TYPES_PER_SUBJECT + type);
     big_endian_put(datagram + COUNT_OFFSET, n_flows, 2);
     big_endian_put(datagram + CLUSTER_OFFSET, cluster, 8);
 }
@@ -117,8 +119,8 @@ static uint8_t *encode_flow(uint8_t *at, const struct flow_copy *flow)
     return big_endian_put(at, flow->backend, 8);
 }
 
-size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
-                    size_t *ret_taken)
+static size_t encode_flows(enum flows_subject subject, const struct flow_copy *flows, size_t n,
+                           uint64_t cluster, uint8_t ret[DATAGRAM_MAX], size_t *ret_taken)
 {
     uint8_t *at = ret + HEADER_BYTES;
     size_t n_encoded = 0;
@@ -131,16 +133,28 @@ size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, u
         at = encode_flow(at, flow);
         n_encoded++;
     }
-    encode_header(ret, TYPE_FLOWS, n_encoded, cluster);
+    encode_header(ret, subject, TYPE_FLOWS, n_encoded, cluster);
     *ret_taken = n_encoded;
     return (size_t)(at - ret);
+}
+
+size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
+                    size_t *ret_taken)
+{
+    return encode_flows(FLOWS_OF_SERVICES, flows, n, cluster, ret, ret_taken);
+}
+
+size_t flows_encode_sockets(const struct flow_copy *flows, size_t n, uint64_t cluster,
+                            uint8_t ret[DATAGRAM_MAX], size_t *ret_taken)
+{
+    return encode_flows(FLOWS_OF_SOCKETS, flows, n, cluster, ret, ret_taken);
 }
 
 size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_t ret[FLOWS_MARK_SIZE])
 {
     uint8_t *at = ret + HEADER_BYTES;
 
-    encode_header(ret, mark->answer ? TYPE_MARK_REPLY : TYPE_MARK_REQUEST, 0, cluster);
+    encode_header(ret, mark->subject, mark->answer ? TYPE_MARK_REPLY : TYPE_MARK_REQUEST, 0, cluster);
     at = big_endian_put(at, mark->copy, 4);
     at = big_endian_put(at, mark->sent, 4);
     big_endian_put(at, mark->got, 4);
@@ -153,6 +167,19 @@ bool flows_is_flow_datagram(const void *bytes, size_t len)
         return false;
     }
     return memcmp(bytes, MAGIC, sizeof MAGIC) == 0;
+}
+
+enum flows_subject flows_get_subject(const void *bytes)
+{
+    const uint8_t *datagram = bytes;
+
+    return datagram[TYPE_OFFSET] < TYPES_PER_SUBJECT ? FLOWS_OF_SERVICES : FLOWS_OF_SOCKETS;
+}
+
+/* Returns the datagram's type within its subject. An unknown type gives no value of flows_datagram_type. */
+static unsigned get_type(const uint8_t *datagram)
+{
+    return datagram[TYPE_OFFSET] - flows_get_subject(datagram) * TYPES_PER_SUBJECT;
 }
 
 /* Returns whether the datagram has a complete header with this version's format and the given cluster id. */
@@ -177,7 +204,7 @@ int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct fl
     if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    uint8_t type = datagram[TYPE_OFFSET];
+    unsigned type = get_type(datagram);
     if (type != TYPE_MARK_REQUEST && type != TYPE_MARK_REPLY) {
         return -EBADMSG;
     }
@@ -185,6 +212,7 @@ int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct fl
         return -EBADMSG;
     }
     const uint8_t *at = datagram + HEADER_BYTES;
+    ret->subject = flows_get_subject(datagram);
     ret->answer = type == TYPE_MARK_REPLY;
     ret->copy = (uint32_t)big_endian_consume(&at, 4);
     ret->sent = (uint32_t)big_endian_consume(&at, 4);
@@ -234,7 +262,7 @@ int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_co
     if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    if (datagram[TYPE_OFFSET] != TYPE_FLOWS) {
+    if (get_type(datagram) != TYPE_FLOWS) {
         return -EBADMSG;
     }
     size_t n = (size_t)big_endian_get(datagram + COUNT_OFFSET, 2);

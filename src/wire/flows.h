@@ -12,9 +12,20 @@
  *     u32 "VIPF" | u8 format | u8 1 = request, 2 = reply | u16 0 | u64 cluster | u32 copy | u32 sent | u32
  * got
  *
+ * The types 3, 4 and 5 are the same three datagrams for FLOWS_OF_SOCKETS.
+ *
  * All numbers are big endian. Addresses have 4 or 16 bytes. */
 
 #include "wire/heartbeat.h" /* for DATAGRAM_MAX */
+
+/* What a datagram synchronises. Each subject has its own sessions. */
+enum flows_subject
+{
+    FLOWS_OF_SERVICES,
+    /* The TCP sockets of the sender's own processes (docs/design/tickles.md). A flow's `port` is then its
+     * index in the sender's table, and `ended` says that this entry is empty. */
+    FLOWS_OF_SOCKETS,
+};
 
 /* One connection of a client to a service, as it is sent to other nodes. */
 struct flow_copy
@@ -41,12 +52,17 @@ size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_c
 size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
                     size_t *ret_taken);
 
+/* Does the same as flows_encode() for FLOWS_OF_SOCKETS. */
+size_t flows_encode_sockets(const struct flow_copy *flows, size_t n, uint64_t cluster,
+                            uint8_t ret[DATAGRAM_MAX], size_t *ret_taken);
+
 /*
  * A mark is a request or reply that detects lost datagrams, by comparing how many were sent and received in
  * one flow synchronisation. The first request with a new id in `copy` starts a new synchronisation.
  */
 struct flows_mark
 {
+    enum flows_subject subject;
     bool answer;   /* true in a reply, false in a request */
     uint32_t copy; /* the id of the synchronisation */
     uint32_t sent; /* the number of datagrams sent */
@@ -65,8 +81,11 @@ NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster,
  * a heartbeat. */
 bool flows_is_flow_datagram(const void *bytes, size_t len);
 
-/* Decodes a datagram with flows, and stores their number in *ret_n. Returns 0, or -EBADMSG if the datagram
- * is from another cluster, has another format, is truncated, or has trailing bytes. */
+/* Returns the subject of a datagram for which flows_is_flow_datagram() is true. */
+enum flows_subject flows_get_subject(const void *bytes);
+
+/* Decodes a datagram with flows of either subject, and stores their number in *ret_n. Returns 0, or -EBADMSG
+ * if the datagram is from another cluster, has another format, is truncated, or has trailing bytes. */
 NODISCARD int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX],
                            size_t *ret_n);
 

@@ -69,6 +69,7 @@ static void flows(void)
     }
     seed("flows", "none", bytes, flows_encode(all, 0, CLUSTER, bytes, &taken));
     seed("flows", "one", bytes, flows_encode(all, 1, CLUSTER, bytes, &taken));
+    seed("flows", "sockets", bytes, flows_encode_sockets(all, 8, CLUSTER, bytes, &taken));
     seed("flows", "full", bytes, flows_encode(all, FLOWS_MAX, CLUSTER, bytes, &taken));
 }
 

@@ -23,7 +23,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     FUZZ_CHECK(n <= FLOWS_MAX);
-    size_t len = flows_encode(flows, n, CLUSTER, encoded, &n_encoded);
+    size_t len;
+    if (flows_get_subject(data) == FLOWS_OF_SOCKETS) {
+        len = flows_encode_sockets(flows, n, CLUSTER, encoded, &n_encoded);
+    } else {
+        len = flows_encode(flows, n, CLUSTER, encoded, &n_encoded);
+    }
     /*
      * The input may be longer than any datagram that the encoder writes. Then not all of its flows are
      * encoded again, and the bytes cannot be compared.

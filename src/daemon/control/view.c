@@ -109,6 +109,8 @@ static unsigned count(struct view_source *r)
         {"hooks_failed", r->hooks.failed},
         {"hooks_dropped", r->hooks.dropped},
         {"connections_reset", resets_count(r->deps.resets)},
+        {"connections_learned", tickles_count_learned(r->deps.tickles)},
+        {"connections_tickled", tickles_count_tickled(r->deps.tickles)},
     };
 
     memcpy(r->counters, counters, sizeof counters);

@@ -20,6 +20,7 @@
 #include "daemon/pair/arbiter.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
+#include "daemon/services/tickles.h"
 #include "daemon/vip/health.h"
 #include "daemon/vip/hooks.h"
 #include "daemon/vip/kernel.h"
@@ -42,6 +43,7 @@ struct view_deps
     const struct kernel *kernel;
     struct hooks *hooks;
     const struct resets *resets;
+    const struct tickles *tickles;
     const struct health_checks *health;
     const struct arbiter *arbiter;
     const struct datapath *datapath;

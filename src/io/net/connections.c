@@ -5,6 +5,8 @@
 #include "io/net/connections.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,12 +19,16 @@
 #include "io/net/rtsock.h"
 #include "io/process/priority.h"
 
+#define SNMP_LINE_SIZE 1024
 #define FILTERED_MAX 16    /* up to so many addresses the kernel looks for; else all sockets are looked at here */
 
 /* Everything that has another end which could wait for it. */
 #define STATES                                                                                                          \
     (1u << TCP_ESTABLISHED | 1u << TCP_SYN_SENT | 1u << TCP_SYN_RECV | 1u << TCP_FIN_WAIT1 | 1u << TCP_FIN_WAIT2 |     \
      1u << TCP_CLOSE_WAIT | 1u << TCP_LAST_ACK | 1u << TCP_CLOSING | 1u << 12 /* TCP_NEW_SYN_RECV, not in the headers */)
+
+/* The states that the kernel's counter CurrEstab includes. */
+#define ESTABLISHED_STATES (1u << TCP_ESTABLISHED | 1u << TCP_CLOSE_WAIT)
 
 /* ------------------------------------------------------------------ the filter
  *
@@ -72,9 +78,9 @@ static void build_filter(const struct addr *addrs, uint32_t n, struct filter *re
 /* ------------------------------------------------------------------ requests */
 
 /* Builds a request about the TCP socket `id`, or about all of a family if `id` is NULL. Returns NULL without memory. */
-static struct nl_msg *build_request(int type, int flags, uint8_t family, const struct inet_diag_sockid *id)
+static struct nl_msg *build_request(int type, int flags, uint8_t family, uint32_t states, const struct inet_diag_sockid *id)
 {
-    struct inet_diag_req_v2 header = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = STATES};
+    struct inet_diag_req_v2 header = {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = states};
 
     if (id != NULL) {
         header.id = *id;
@@ -87,12 +93,14 @@ struct found
 {
     uint8_t family;
     struct inet_diag_sockid id;
+    struct addr own; /* its local address, with the zone of a link-local VIP */
 };
 
 struct sweep
 {
     uint32_t n_addrs;
     const struct addr *addrs; /* sorted */
+    uint32_t states;          /* the TCP states of the sockets to list, as a bit mask */
     uint32_t n_found;
     struct found *found;
     struct connections_result *result;
@@ -111,16 +119,23 @@ static uint32_t look_up_zone(const struct addr *addr, int ifindex)
     return entry.zone;
 }
 
-static struct addr own_address(const struct inet_diag_msg *socket)
+/* Converts an address of a socket of that family. An IPv4-mapped address becomes an IPv4 address. */
+static struct addr convert_address(uint8_t family, const uint32_t words[4])
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
-    const uint8_t *bytes = (const uint8_t *)socket->id.idiag_src;
-    struct addr addr = {.family = socket->idiag_family == AF_INET ? 4 : 6};
+    const uint8_t *bytes = (const uint8_t *)words;
+    struct addr addr = {.family = family == AF_INET ? 4 : 6};
     if (addr.family == 6 && memcmp(bytes, mapped, sizeof(mapped)) == 0) {
         addr.family = 4;
         bytes += sizeof(mapped);
     }
     memcpy(addr.bytes, bytes, addr_size(&addr));
+    return addr;
+}
+
+static struct addr own_address(const struct inet_diag_msg *socket)
+{
+    struct addr addr = convert_address(socket->idiag_family, socket->id.idiag_src);
     if (addr_needs_zone(&addr)) {
         return addr_with_zone(&addr, look_up_zone(&addr, (int)socket->id.idiag_if));
     }
@@ -144,7 +159,7 @@ static bool note(void *ud, const struct nlmsghdr *message)
         return true;
     }
     if (sweep->n_found < CONNECTIONS_MAX && HEAP_GROW(sweep->found, sweep->n_found)) {
-        sweep->found[sweep->n_found++] = (struct found){.family = socket.idiag_family, .id = socket.id};
+        sweep->found[sweep->n_found++] = (struct found){.family = socket.idiag_family, .id = socket.id, .own = own};
     } else {
         sweep->result->left++;
     }
@@ -153,7 +168,7 @@ static bool note(void *ud, const struct nlmsghdr *message)
 
 static int list(struct nl_sock *sock, uint8_t family, struct sweep *sweep)
 {
-    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, NULL);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, family, sweep->states, NULL);
     if (request == NULL) {
         return -ENOMEM;
     }
@@ -170,26 +185,33 @@ static int list(struct nl_sock *sock, uint8_t family, struct sweep *sweep)
 
 static int destroy(struct nl_sock *sock, const struct found *found)
 {
-    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DESTROY, NLM_F_ACK, found->family, &found->id);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DESTROY, NLM_F_ACK, found->family, STATES, &found->id);
     int err = nlsock_send_request(sock, request, NULL, NULL);
     return err == -ENOENT ? 0 : err; /* gone meanwhile */
 }
 
+/* Lists the sockets of both families. Returns 0 or a negative errno. */
+static int list_both_families(struct nl_sock *sock, struct sweep *sweep)
+{
+    if (sweep->addrs[0].family == 4) { /* IPv4 addresses are sorted first. */
+        int err = list(sock, AF_INET, sweep);
+        if (err < 0) {
+            return err;
+        }
+    }
+    return list(sock, AF_INET6, sweep);
+}
+
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
 {
-    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .result = ret};
+    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = STATES, .result = ret};
     AUTO_NLSOCK struct nl_sock *sock = NULL;
     *ret = (struct connections_result){.err = nlsock_open(NETLINK_SOCK_DIAG, &sock)};
     if (ret->err < 0) {
         return;
     }
     qsort(addrs, n, sizeof(*addrs), compare);
-    if (addrs[0].family == 4) { /* the families of addresses are in order: IPv4 first */
-        ret->err = list(sock, AF_INET, &sweep);
-    }
-    if (ret->err == 0) {
-        ret->err = list(sock, AF_INET6, &sweep);
-    }
+    ret->err = list_both_families(sock, &sweep);
     for (uint32_t i = 0; i < sweep.n_found; i++) {
         if (destroy(sock, &sweep.found[i]) == 0) {
             ret->reset++;
@@ -201,6 +223,64 @@ void connections_reset(struct addr *addrs, uint32_t n, struct connections_result
     free(sweep.found);
 }
 
+/* Converts the sockets that a sweep has found. Returns 0 or -ENOMEM. */
+static int convert_found_sockets(const struct sweep *sweep, struct connection_list *ret)
+{
+    struct connection *items = calloc(MAX(sweep->n_found, 1), sizeof *items);
+    if (items == NULL) {
+        return -ENOMEM;
+    }
+    for (uint32_t i = 0; i < sweep->n_found; i++) {
+        const struct found *found = &sweep->found[i];
+        items[i].local = (struct endpoint){found->own, ntohs(found->id.idiag_sport)};
+        items[i].remote = (struct endpoint){convert_address(found->family, found->id.idiag_dst), ntohs(found->id.idiag_dport)};
+    }
+    *ret = (struct connection_list){.items = items, .n_items = sweep->n_found, .n_omitted = sweep->result->left};
+    return 0;
+}
+
+int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret)
+{
+    struct connections_result result = {0};
+    struct sweep sweep = {.n_addrs = n, .addrs = addrs, .states = ESTABLISHED_STATES, .result = &result};
+    AUTO_NLSOCK struct nl_sock *sock = NULL;
+
+    int err = nlsock_open(NETLINK_SOCK_DIAG, &sock);
+    if (err < 0) {
+        return err;
+    }
+    qsort(addrs, n, sizeof(*addrs), compare);
+    err = list_both_families(sock, &sweep);
+    if (err == 0) {
+        err = convert_found_sockets(&sweep, ret);
+    }
+    free(sweep.found);
+    return err;
+}
+
+int connections_read_counters(struct connection_counters *ret)
+{
+    char line[SNMP_LINE_SIZE];
+    int err = -EPROTO;
+
+    FILE *file = fopen("/proc/thread-self/net/snmp", "re");
+    if (file == NULL) {
+        return -errno;
+    }
+    while (fgets(line, sizeof line, file) != NULL) {
+        struct connection_counters counters;
+        /* The columns are those of RFC 1213's group "tcp", in its order. The line with their names does not match. */
+        if (sscanf(line, "Tcp: %*d %*d %*d %*d %" SCNu64 " %" SCNu64 " %*u %*u %" SCNu64, &counters.active_opens, &counters.passive_opens,
+                   &counters.established) == 3) {
+            *ret = counters;
+            err = 0;
+            break;
+        }
+    }
+    fclose(file);
+    return err;
+}
+
 static bool skip(void *ud, const struct nlmsghdr *message)
 {
     return true;
@@ -210,7 +290,7 @@ static bool skip(void *ud, const struct nlmsghdr *message)
 int connections_can_reset(void)
 {
     const struct found nobody = {.family = AF_INET, .id.idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE}};
-    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, AF_INET, NULL);
+    AUTO_NLMSG struct nl_msg *request = build_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, AF_INET, STATES, NULL);
     AUTO_NLSOCK struct nl_sock *sock = NULL;
     int err = nlsock_open(NETLINK_SOCK_DIAG, &sock);
     if (err < 0) {

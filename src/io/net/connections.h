@@ -22,4 +22,33 @@ NODISCARD int connections_can_reset(void);
 /* Those of addrs[n], n at least 1, which are sorted by it. It takes 10 us for each connection: not for the event loop. */
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret);
 
+/* The two ends of a TCP connection of this host. */
+struct connection
+{
+    struct endpoint local;
+    struct endpoint remote;
+};
+
+struct connection_list
+{
+    struct connection *items;
+    uint32_t n_items;
+    uint32_t n_omitted; /* the connections beyond CONNECTIONS_MAX */
+};
+
+/* Lists the established connections whose local address is one of the `n` addresses, and sorts `addrs`. `n` must be at least 1. Returns 0 or a
+ * negative errno. The caller frees ret->items. The kernel walks its whole table of sockets, so the event loop must not call this function. */
+NODISCARD int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret);
+
+/* The kernel's counters of TCP connections. While they stay the same, no connection of this network namespace has begun or ended. */
+struct connection_counters
+{
+    uint64_t active_opens;
+    uint64_t passive_opens;
+    uint64_t established;
+};
+
+/* Reads the counters. Returns 0 or a negative errno. */
+NODISCARD int connections_read_counters(struct connection_counters *ret);
+
 #endif

@@ -1,0 +1,88 @@
+/* Sends tickle ACKs through raw sockets, so that they follow the host's routes and rules; see tickle.h. */
+
+#include "io/net/tickle.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+
+#include "io/net/sockaddr.h"
+#include "wire/checksum.h"
+
+/* Segments count against the send buffer while they wait for ARP, which a client that is gone never answers.
+ */
+#define SEND_BUFFER_BYTES (16 << 20)
+#define WINDOW_BYTES 1024
+
+/* The control message that sets a packet's source address and interface. */
+union source_message
+{
+    struct cmsghdr header;
+    uint8_t bytes[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+};
+
+int tickle_open_socket(uint8_t family)
+{
+    int fd = socket_open(socket_family(family), SOCK_RAW, IPPROTO_TCP);
+
+    if (fd < 0) {
+        return fd;
+    }
+    socket_room(fd, SO_SNDBUF, SEND_BUFFER_BYTES);
+    socket_room(fd, SO_RCVBUF, 0); /* Nothing is ever read. */
+    return fd;
+}
+
+static void fill_source_message(const struct addr *source, unsigned ifindex, union source_message *ret)
+{
+    memset(ret, 0, sizeof *ret);
+    if (source->family == 4) {
+        struct in_pktinfo info = {.ipi_ifindex = (int)ifindex};
+        memcpy(&info.ipi_spec_dst, source->bytes, sizeof info.ipi_spec_dst);
+        ret->header.cmsg_level = IPPROTO_IP;
+        ret->header.cmsg_type = IP_PKTINFO;
+        ret->header.cmsg_len = CMSG_LEN(sizeof info);
+        memcpy(ret->bytes + CMSG_LEN(0), &info, sizeof info);
+        return;
+    }
+    struct in6_pktinfo info = {.ipi6_ifindex = ifindex};
+    memcpy(&info.ipi6_addr, source->bytes, sizeof info.ipi6_addr);
+    ret->header.cmsg_level = IPPROTO_IPV6;
+    ret->header.cmsg_type = IPV6_PKTINFO;
+    ret->header.cmsg_len = CMSG_LEN(sizeof info);
+    memcpy(ret->bytes + CMSG_LEN(0), &info, sizeof info);
+}
+
+int tickle_send(int fd, const struct connection *connection, unsigned ifindex, uint32_t sequence)
+{
+    const struct addr source = addr_without_zone(&connection->local.addr);
+    const struct endpoint target = {.addr = connection->remote.addr}; /* A raw socket takes no port. */
+    struct tcphdr segment = {
+        .source = htons(connection->local.port),
+        .dest = htons(connection->remote.port),
+        .seq = htonl(sequence),
+        .doff = sizeof segment / 4,
+        .ack = 1,
+        .window = htons(WINDOW_BYTES),
+    };
+    struct sockaddr_storage to;
+    union source_message control;
+
+    segment.check = htons(checksum_with_addresses(source.bytes, target.addr.bytes, IPPROTO_TCP,
+                                                  (const uint8_t *)&segment, sizeof segment));
+    fill_source_message(&source, ifindex, &control);
+    struct iovec vector = {.iov_base = &segment, .iov_len = sizeof segment};
+    const struct msghdr message = {
+        .msg_name = &to,
+        .msg_namelen = sockaddr_from_endpoint(&target, &to),
+        .msg_iov = &vector,
+        .msg_iovlen = 1,
+        .msg_control = &control,
+        .msg_controllen = control.header.cmsg_len,
+    };
+    if (sendmsg(fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+        return -errno;
+    }
+    return 0;
+}
