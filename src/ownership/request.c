@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "table/role.h"
 
 /* The VIPs of the node that other hosts have; what the table knows already, or what was moved meanwhile, is left out. */
 static void report_conflicts(struct core *core, int slot, const struct report *report, struct actions *actions)
@@ -166,8 +167,14 @@ static bool refused(struct core *core, const struct event *event, time_ns now, s
     if (drained != SLOT_NONE && !event->request.force) {
         int vip = overview_left_nowhere(core, drained, now, &core->lead.scratch, core->lead.moves);
         if (vip != SLOT_NONE) {
-            TEXT_PRINT(detail, "draining %.63s would leave VIP %.63s without a node",
-                     core->table->nodes[drained].name, core->table->vips[vip].name);
+            const struct check *role = role_find_check_held_by(core->table, drained);
+            if (role != NULL && has_bit(table_checks_of(core->table, &core->table->vips[vip]), (int)(role - core->table->checks))) {
+                TEXT_PRINT(detail, "draining %.36s would leave VIP %.36s without a node: first move the role of check %.36s",
+                           core->table->nodes[drained].name, core->table->vips[vip].name, role->spec.name);
+            } else {
+                TEXT_PRINT(detail, "draining %.63s would leave VIP %.63s without a node",
+                           core->table->nodes[drained].name, core->table->vips[vip].name);
+            }
             reply(actions, event->request.token, OUTCOME_UNSAFE, detail);
             return true;
         }
