@@ -77,7 +77,9 @@ void health_result(struct core *core, const struct event *event, struct actions 
     }
     const struct check_spec *spec = &core->table->checks[i].spec;
     struct damping *damping = &core->health.checks[i];
-    if (!damping_result(damping, event->health.passed, spec->fall, spec->rise, (int64_t)(event->now / MS))) {
+    /* A server that denies having the role is believed at once. */
+    uint8_t fall = spec->role && event->health.is_denied ? 1 : spec->fall;
+    if (!damping_result(damping, event->health.passed, fall, spec->rise, (int64_t)(event->now / MS))) {
         return;
     }
     bool passes = damping->verdict == DAMPING_PASSES;

@@ -63,7 +63,25 @@ def test_one_passing_node_is_healthy(cluster):
         wait_until(lambda n=node: read_metric(n, 'vipd_check_role_holders{check="primary"}') == 1, WAIT_S, "one holder")
         assert read_metric(node, 'vipd_check_up{check="primary"}') == 1
     assert "check-fails" not in {row["kind"] for row in list_events(cluster["a"])}
-    assert cluster["a"].vipctl_raw("drain", "a").returncode == UNSAFE
+    refused = cluster["a"].vipctl_raw("drain", "a")
+    assert refused.returncode == UNSAFE and "first move the role of check primary" in refused.stderr
+
+
+def test_node_that_denies_the_role_loses_it_without_waiting_for_fall(cluster):
+    node = cluster["a"]
+    options = ["--http", "http://{address}:8008/primary", "--every", "3s", "--fall", "100", "--rise", "1"]
+    node.vipctl("check", "add", "patient", *options, "--role")
+    node.vipctl("check", "add", "plain", *options)
+    node.vipctl("vip", "add", "10.77.1.2/16", "--name", "other", "--require", "patient,plain", "--force")
+    try:
+        wait_until(lambda: cluster.owner("other") is node, WAIT_S, "a passes both checks")
+        give_role(cluster, "b")
+        wait_until(lambda: node.vipctl("check", "show", "patient")["nodes"]["a"] == "fails", WAIT_S, "a has lost the role", every=0.1)
+        assert node.vipctl("check", "show", "plain")["nodes"]["a"] == "passes"
+    finally:
+        node.vipctl("vip", "del", "other", "--wait")
+        for name in ("patient", "plain"):
+            node.vipctl("check", "del", name)
 
 
 def test_loss_is_not_survived_if_no_other_node_could_hold_the_vip(cluster):

@@ -212,3 +212,12 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     assert read_metric(node, 'vipd_service_role_holders{service="writers"}') == 2
     set_ready(cluster, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split", "service-split-end")
+
+
+def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
+    node = cluster["a"]
+    set_ready(cluster, 201)
+    node.vipctl("service", "add", "denied", *TWO, "--role", "--all-failed", "refuse", "--http", "/ready", "--every", "3s", "--fall", "100")
+    wait_for_answer(cluster.watcher, "201")
+    set_ready(cluster)
+    wait_for_answer(cluster.watcher, CURL_REFUSED)

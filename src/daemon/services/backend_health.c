@@ -52,7 +52,9 @@ bool backend_health_add_result(struct backend_health *health, const struct servi
         rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
     health->has_last_run_failed = !result->has_passed;
-    bool has_changed = damping_result(damping, result->has_passed, check->fall, rise, result->now_ms);
+    /* A server that denies having the role is believed at once. */
+    uint8_t fall = check->role && result->is_denied ? 1 : check->fall;
+    bool has_changed = damping_result(damping, result->has_passed, fall, rise, result->now_ms);
     update_verdict_reason(health, result);
     if (has_changed) {
         health->counters.changes++;

@@ -26,6 +26,7 @@ struct backend_health
 struct backend_result
 {
     bool has_passed;
+    bool is_denied; /* The server of an HTTP or HTTPS check has answered with an error status. */
     const char *detail;
     int64_t now_ms;
 

@@ -135,7 +135,10 @@ static void wake_dispatcher(void *ud)
 static void record_check_result(struct checked_backend *backend, bool has_passed, const char *detail)
 {
     struct backend_health *health = &backend->status.health;
+    enum service_check_kind kind = get_service(backend)->check.kind;
+    bool is_http = kind == SERVICE_CHECK_HTTP || kind == SERVICE_CHECK_HTTPS;
     struct backend_result result = {.has_passed = has_passed,
+                                    .is_denied = is_http && check_is_http_denial(has_passed, detail),
                                     .detail = detail,
                                     .now_ms = (int64_t)daemon_now_ms(),
                                     .passes_by_silence = is_udp_port_check(backend)};

@@ -40,7 +40,9 @@ static void on_result(void *ud, bool passed, const char *detail)
     count->failures += !passed;
     TEXT_COPY(watch->detail, detail);
     health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
-    POST_EVENT(health->context, EV_HEALTH, .health = {.check = watch->check, .changed = watch->changed, .passed = passed});
+    bool is_http = health->context->table->checks[watch->check].spec.kind == CHECK_HTTP;
+    bool is_denied = is_http && check_is_http_denial(passed, detail);
+    POST_EVENT(health->context, EV_HEALTH, .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied});
 }
 
 static void on_due(uv_timer_t *timer)

@@ -22,6 +22,7 @@
 #include "table/target.h"
 
 #define HTTPS_PROGRAM "vipd-https"
+#define HTTP_STATUS_DETAIL "status " /* The detail of an HTTP answer begins with this, also in the output of vipd-https. */
 #define ANSWER_MAX 512 /* bytes of a line of an HTTP answer that are read */
 
 struct check_run
@@ -91,8 +92,13 @@ static void judge(struct check_run *run, const char *line)
     } else if (status < 200 && status != 101) {
         run->interim = true;
     } else {
-        tell(run, status >= 200 && status < 400, "status %u", status);
+        tell(run, status >= 200 && status < 400, HTTP_STATUS_DETAIL "%u", status);
     }
+}
+
+bool check_is_http_denial(bool passed, const char *detail)
+{
+    return !passed && strncmp(detail, HTTP_STATUS_DETAIL, strlen(HTTP_STATUS_DETAIL)) == 0;
 }
 
 static void on_answer(uv_poll_t *poll, int status, int events)

@@ -30,6 +30,9 @@ struct check_run;
 typedef void check_result(void *ud, bool passed, const char *detail);
 #define CHECK_SILENT "no answer in time" /* such a detail */
 
+/* Returns whether a run of an HTTP or HTTPS check has failed with the server's own answer, and not with a timeout or another error. */
+bool check_is_http_denial(bool passed, const char *detail);
+
 /* Starts a run, which is in *place for as long as anything of it is left: that may be long, where what it looked at does not answer even to being given up
  * (a file on a dead server, a process that cannot be killed). If one is there already, or this one cannot start, result() says so before this returns. */
 void check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, check_result *result, void *ud);
