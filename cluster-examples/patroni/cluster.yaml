@@ -1,0 +1,18 @@
+# Two ways to Patroni's primary. One of them is enough.
+checks:
+  primary: {http: "http://{address}:8008/primary", role: true, every: 500ms, timeout: 500ms}
+vips:
+  primary: {address: 10.0.0.50/24, require: [primary]}   # is on the primary's node
+  pool: {address: 10.0.0.51/24}                          # is on any node, and forwards
+services:
+  writers:
+    vips: [pool]
+    ports: [5432]
+    to: [10.0.0.1, 10.0.0.2, 10.0.0.3]
+    check: {http: /primary, port: 8008, role: true, every: 500ms, timeout: 500ms}
+    all-failed: refuse
+  readers:
+    vips: [pool]
+    ports: [5433]
+    to: ["10.0.0.1:5432", "10.0.0.2:5432", "10.0.0.3:5432"]
+    check: {http: /read-only, port: 8008}

@@ -1,0 +1,10 @@
+cluster: patroni
+node: b
+listen: 10.0.0.2:7400
+data: /var/lib/vipd
+key-file: /etc/vipd/cluster.key
+peers:
+  a: 10.0.0.1:7400
+  b: 10.0.0.2:7400
+  c: 10.0.0.3:7400
+interfaces: [eth0]

@@ -1,0 +1,25 @@
+"""Runs the example with the real Patroni, etcd and PostgreSQL."""
+
+import re
+
+import pytest
+
+from cluster import CALM
+from tour import Tour
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.limit(600)
+def test_doctor_is_content_and_no_writer_reaches_a_replica(say):
+    with Tour("patroni", TOUR_TIMING=CALM) as tour:
+        assert tour.end() == 0, tour.text
+        tour.assert_gone()
+    text = " ".join(tour.text.split())
+    assert text.count("doctor has ended with 0") == 3, tour.text
+    for event in ("Switchover", "Power loss"):
+        gap_ms, n_replicas = re.search(rf"{event}, through the VIP pool: nobody could write for (\d+) ms. (\d+) conn", text).groups()
+        assert n_replicas == "0", tour.text
+        say(f"{event}: {gap_ms} ms")
+    for words in ("server closed the connection unexpectedly", "first move the role of check primary", "done: 3 nodes"):
+        assert words in text, tour.text
