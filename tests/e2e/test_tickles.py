@@ -123,6 +123,20 @@ def test_waiting_clients_are_reset_after_a_power_loss(cluster, sockets, say):
     assert read_metric(c, "vipd_connections_learned_total") == 0, "c may not hold the VIPs"
 
 
+def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluster, sockets, say):
+    a, b, _ = cluster
+    run("ip", "netns", "exec", cluster.client, "nft", "-f", "-", input=STATEFUL_FIREWALL)
+    add_vip(cluster, f"{VIP4}/16")
+    clients = connect(cluster, sockets, VIP4, 200)
+    wait_until_learned(b, len(clients))
+
+    cut_power(a)
+    wait_until(lambda: b.has(VIP4), WAIT_S, "b has the VIP")
+    taken = time.monotonic()
+    wait_until_reset(clients)
+    say(f"all were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
+
+
 def test_waiting_clients_are_reset_when_the_owners_own_resets_are_lost(cluster, sockets):
     a, b, _ = cluster
     add_vip(cluster, f"{VIP4}/16")
@@ -168,8 +182,9 @@ def test_lost_datagrams_are_repeated(cluster, sockets):
     b.exec("nft", "-f", "-", input=DROP_LONG_DATAGRAMS)
     clients = connect(cluster, sockets, VIP4, 200)
     wait_until(lambda: "packets 0 " not in b.exec("nft", "list", "table", "inet", "lossy").stdout, WAIT_S, "a datagram is lost")
+    learned = read_metric(b, "vipd_connections_learned_total")
     b.exec("nft", "delete", "table", "inet", "lossy")
-    wait_until_learned(b, read_metric(b, "vipd_connections_learned_total") + len(clients))
+    wait_until_learned(b, learned + len(clients))
 
     cut_power(a)
     wait_until_reset(clients)

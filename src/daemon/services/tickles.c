@@ -13,8 +13,6 @@
 #define TICK_MS 10
 #define TICKLES_PER_TICK 128
 #define ENTRIES_PER_TICK 8192
-/* Each attempt has another sequence number, because one that is in the client's window may get no reply. */
-#define SEQUENCE_STEP (UINT32_C(1) << 30)
 #define NEVER UINT64_MAX
 
 /* The pauses between the tickle ACKs of one connection. Linux replies to at most two a second. */
@@ -95,10 +93,19 @@ static unsigned find_scope_ifindex(const struct context *context, int slot,
     return netlink_index(context->netlink, link->name);
 }
 
+/* Returns how many variants the entry's next attempt sends. For most clients, the first one is enough. */
+static unsigned count_segments(const struct remote_socket *entry)
+{
+    return entry->n_attempts == 0 ? 1 : TICKLE_VARIANTS;
+}
+
+/* Makes one attempt. Returns 0, or a negative errno if no segment could be sent. */
 static int send_tickle(struct tickles *tickles, int slot, const struct remote_socket *entry)
 {
     const struct connection *connection = &entry->connection;
     int *fd = &tickles->fds[connection->local.addr.family == 6];
+    bool has_sent = false;
+    int result = 0;
 
     if (*fd < 0) {
         *fd = tickle_open_socket(connection->local.addr.family);
@@ -106,8 +113,16 @@ static int send_tickle(struct tickles *tickles, int slot, const struct remote_so
     if (*fd < 0) {
         return *fd;
     }
-    return tickle_send(*fd, connection, find_scope_ifindex(tickles->context, slot, connection),
-                       entry->n_attempts * SEQUENCE_STEP);
+    unsigned ifindex = find_scope_ifindex(tickles->context, slot, connection);
+    for (unsigned variant = 0; variant < count_segments(entry); variant++) {
+        int err = tickle_send(*fd, connection, ifindex, variant);
+        if (err < 0) {
+            result = err; /* This host's own firewall may refuse some variants, and pass another. */
+            continue;
+        }
+        has_sent = true;
+    }
+    return has_sent ? 0 : result;
 }
 
 static void close_sockets(struct tickles *tickles)
@@ -128,24 +143,25 @@ static void clear_entry(struct remote_table *table, uint32_t index)
     }
 }
 
-/* Tickles the pass's current entry if that is due. Returns whether it has tried to send a segment. */
-static bool tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
+/* Tickles the pass's current entry if that is due. Returns how many segments it has tried to send. */
+static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
 {
     struct tickle_pass *pass = &tickles->pass;
     struct remote_table *table = &tickles->tables[pass->node];
     struct remote_socket *entry = &table->entries[pass->index];
 
     if (!entry->is_used) {
-        return false;
+        return 0;
     }
     int slot = find_held_vip(tickles->context, &entry->connection.local.addr);
     if (slot == SLOT_NONE) {
-        return false;
+        return 0;
     }
     if (now_ms < entry->due_ms) {
         pass->next_pass_ms = MIN(entry->due_ms, pass->next_pass_ms);
-        return false;
+        return 0;
     }
+    unsigned n_segments = count_segments(entry);
     int err = send_tickle(tickles, slot, entry);
     if (entry->n_attempts == 0) {
         pass->n_first_tickles++;
@@ -155,14 +171,14 @@ static bool tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
         entry->due_ms = now_ms + RETRY_DELAYS_MS[entry->n_attempts];
         entry->n_attempts++;
         pass->next_pass_ms = MIN(entry->due_ms, pass->next_pass_ms);
-        return true;
+        return n_segments;
     }
     if (err < 0) { /* Only the failure of the last attempt is worth a warning. */
         pass->n_failed++;
         pass->last_error = err;
     }
     clear_entry(table, pass->index);
-    return true;
+    return n_segments;
 }
 
 static void finish_pass(struct tickles *tickles, uint64_t now_ms)
@@ -193,7 +209,7 @@ static void run_tickle_tick(void *ud)
     struct tickles *tickles = ud;
     struct tickle_pass *pass = &tickles->pass;
     uint64_t now_ms = daemon_now_ms();
-    int n_sent = 0;
+    unsigned n_sent = 0;
     int n_visited = 0;
 
     if (!pass->is_running) {
@@ -205,13 +221,11 @@ static void run_tickle_tick(void *ud)
             pass->index = 0;
             continue;
         }
-        if (n_sent == TICKLES_PER_TICK || n_visited == ENTRIES_PER_TICK) {
+        if (n_sent >= TICKLES_PER_TICK || n_visited == ENTRIES_PER_TICK) {
             timer_start(&tickles->timer, run_tickle_tick, TICK_MS);
             return;
         }
-        if (tickle_current_entry(tickles, now_ms)) {
-            n_sent++;
-        }
+        n_sent += tickle_current_entry(tickles, now_ms);
         n_visited++;
         pass->index++;
     }

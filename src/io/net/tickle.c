@@ -14,6 +14,7 @@
  */
 #define SEND_BUFFER_BYTES (16 << 20)
 #define WINDOW_BYTES 1024
+#define HALF_NUMBER_SPACE (UINT32_C(1) << 31)
 
 /* The control message that sets a packet's source address and interface. */
 union source_message
@@ -54,14 +55,15 @@ static void fill_source_message(const struct addr *source, unsigned ifindex, uni
     memcpy(ret->bytes + CMSG_LEN(0), &info, sizeof info);
 }
 
-int tickle_send(int fd, const struct connection *connection, unsigned ifindex, uint32_t sequence)
+int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant)
 {
     const struct addr source = addr_without_zone(&connection->local.addr);
     const struct endpoint target = {.addr = connection->remote.addr}; /* A raw socket takes no port. */
     struct tcphdr segment = {
         .source = htons(connection->local.port),
         .dest = htons(connection->remote.port),
-        .seq = htonl(sequence),
+        .seq = htonl(variant % 2 * HALF_NUMBER_SPACE),
+        .ack_seq = htonl(variant / 2 * HALF_NUMBER_SPACE),
         .doff = sizeof segment / 4,
         .ack = 1,
         .window = htons(WINDOW_BYTES),

@@ -6,6 +6,13 @@
 #include "io/net/connections.h"
 
 /*
+ * Linux's connection tracking drops a segment whose sequence or acknowledgement number is ahead of the right
+ * one, and passes it if both are behind. The variants combine two numbers that are half the number space
+ * apart, so in one of them both are behind.
+ */
+#define TICKLE_VARIANTS 4
+
+/*
  * Opens a raw socket for the address family 4 or 6. Returns its descriptor or a negative errno. The kernel
  * copies every received TCP segment for such a socket, so the caller should close it soon.
  */
@@ -13,8 +20,9 @@ NODISCARD int tickle_open_socket(uint8_t family);
 
 /*
  * Sends one tickle ACK from the connection's local end, whose address this host must have, to its remote
- * end. `ifindex` is the interface of a link-local address, or 0. Returns 0 or a negative errno; never waits.
+ * end. `ifindex` is the interface of a link-local address, or 0, and `variant` is below TICKLE_VARIANTS.
+ * Returns 0 or a negative errno; never waits.
  */
-NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned ifindex, uint32_t sequence);
+NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant);
 
 #endif
