@@ -225,6 +225,7 @@ require_packages() {
             bgp) packages=(bird2 frr) ;;
             from-keepalived) packages=(keepalived haproxy curl) ;;
             monitoring) packages=(prometheus prometheus-alertmanager openssl) ;;
+            patroni) packages=(postgresql patroni python3-etcd etcd-server curl) ;;
             routers) packages=(nftables conntrackd conntrack dnsmasq-base radvd busybox procps python3) ;;
             *) packages=("$list") ;;
         esac

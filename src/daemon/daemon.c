@@ -81,6 +81,7 @@ static void close_all(void *ud)
     hooks_close(modules->hooks, kernel_has_remaining_vip_addresses(modules->kernel));
     notifications_close(modules->notifications);
     resets_close(modules->resets);
+    socket_sync_close(modules->socket_sync);
     requests_close(modules->requests);
     members_close(modules->members, NULL, NULL);
     datagrams_close(modules->datagrams);

@@ -385,6 +385,7 @@ static void poll_modules(struct dispatcher *dispatcher)
     }
     services_poll(modules->services);
     resets_poll(modules->resets);
+    socket_sync_poll(modules->socket_sync);
     alarms_poll(modules->alarms);
     notifications_poll(modules->notifications);
 }

@@ -134,7 +134,14 @@ static void on_flows_received(void *ud, int node, const void *bytes, size_t len)
 {
     struct modules *modules = ud;
 
-    flow_sync_receive(modules->flow_sync, node, bytes, len);
+    switch (flows_get_subject(bytes)) {
+    case FLOWS_OF_SERVICES:
+        flow_sync_receive(modules->flow_sync, node, bytes, len);
+        break;
+    case FLOWS_OF_SOCKETS:
+        socket_sync_receive(modules->socket_sync, node, bytes, len);
+        break;
+    }
 }
 
 static void on_peer_connected(void *ud, uint64_t id)
@@ -143,6 +150,7 @@ static void on_peer_connected(void *ud, uint64_t id)
 
     requests_leader_changed(modules->requests);
     flow_sync_peer_connected(modules->flow_sync, id);
+    socket_sync_peer_connected(modules->socket_sync, id);
     backends_report_peer_connected(modules->backends_report, id);
 }
 
@@ -256,6 +264,7 @@ static void after_address_added(void *ud, int slot)
     struct modules *modules = ud;
 
     vip_routes_install(modules->routes, slot);
+    tickles_address_added(modules->tickles);
 }
 
 static void before_address_removed(void *ud, const struct addr *addr)
@@ -405,6 +414,8 @@ static void create_service_modules(struct modules *modules)
                                                                          .datapath = modules->datapath,
                                                                          .flows = modules->flows,
                                                                          .counter = modules->flow_counter});
+    modules->tickles = tickles_new(context);
+    modules->socket_sync = socket_sync_new(context, modules->members, modules->datagrams, modules->tickles);
     modules->alarms = alarms_new(context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
@@ -449,6 +460,7 @@ static void create_control_modules(struct modules *modules)
                                                      .kernel = modules->kernel,
                                                      .hooks = modules->hooks,
                                                      .resets = modules->resets,
+                                                     .tickles = modules->tickles,
                                                      .health = modules->health,
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
@@ -490,6 +502,8 @@ void modules_free(struct modules *modules)
     view_source_free(modules->view);
     services_free(modules->services);
     service_maps_free(modules->service_maps);
+    socket_sync_free(modules->socket_sync);
+    tickles_free(modules->tickles);
     flow_sync_free(modules->flow_sync);
     flow_counter_free(modules->flow_counter);
     flows_free(modules->flows);

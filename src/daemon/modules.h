@@ -35,6 +35,8 @@
 #include "daemon/services/flows.h"
 #include "daemon/services/maps.h"
 #include "daemon/services/services.h"
+#include "daemon/services/socket_sync.h"
+#include "daemon/services/tickles.h"
 #include "daemon/vip/addresses.h"
 #include "daemon/vip/adopt.h"
 #include "daemon/vip/bgp.h"
@@ -102,6 +104,8 @@ struct modules
     struct flows *flows;
     struct flow_counter *flow_counter;
     struct flow_sync *flow_sync;
+    struct tickles *tickles;
+    struct socket_sync *socket_sync;
     struct service_maps *service_maps;
     struct services *services;
     struct view_source *view;

@@ -163,6 +163,7 @@ struct event
             uint8_t check;    /* slot */
             uint64_t changed; /* of the definition that was looked at */
             bool passed;
+            bool is_denied; /* The server of an HTTP check has answered with an error status. */
         } health;
         struct
         {

@@ -45,7 +45,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "WHEN is before-take, after-take, before-release or after-release, PROGRAM a file in the nodes' hooks-dir; \"none\" "
              "ends all four"},
     {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
-     .help = "reset its open connections on a planned move (default: yes)"},
+     .help = "reset its open connections when it moves (default: yes)"},
     {"failback", VIP_SET_FAILBACK, ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "never, auto, 10m: instead of the setting; \"default\" ends that"},
     {"track", VIP_SET_TRACK, ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",

@@ -38,7 +38,7 @@ SAYS = {
 }  # fmt: skip
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
-ELSEWHERE = ["container", "monitoring"]  # test_container.py and so on
+ELSEWHERE = ["container", "monitoring", "patroni"]  # test_container.py and so on
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
 # A node of a pair that loses its lease while the other node is off does not get it back.
 ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}}
