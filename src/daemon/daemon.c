@@ -86,6 +86,7 @@ static void close_all(void *ud)
     }
     notifications_close(modules->notifications);
     resets_close(modules->resets);
+    socket_sync_close(modules->socket_sync);
     requests_close(modules->requests);
     members_close(modules->members, NULL, NULL);
     datagrams_close(modules->datagrams);

@@ -20,6 +20,7 @@
 #include "daemon/pair/arbiter.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
+#include "daemon/services/tickles.h"
 #include "daemon/vip/health.h"
 #include "daemon/vip/hooks.h"
 #include "daemon/vip/kernel.h"
@@ -44,6 +45,7 @@ struct view_deps
     struct hooks *hooks;
     struct units *units;
     const struct resets *resets;
+    const struct tickles *tickles;
     const struct health_checks *health;
     const struct arbiter *arbiter;
     const struct datapath *datapath;
