@@ -1,0 +1,14 @@
+# shellcheck shell=sh
+# A node that runs is asked for its cluster's data format, which the new version must read. src/packages/build puts these lines into each
+# kind of package, where they run while the old version is still installed.
+first=@FORMAT_FIRST@ last=@FORMAT_LAST@
+# check_format PREFIX: ends the script unless the format can be read. The old version is installed below PREFIX.
+check_format() {
+    [ -S /run/vipd/control.sock ] || return 0
+    format=$("$1/bin/vipctl" --timeout 5s version -o json 2>/dev/null | sed -n 's/.*"format": *\([0-9][0-9]*\).*/\1/p' | head -n 1) || true
+    if [ "${format:-0}" -ne 0 ] && { [ "$format" -lt "$first" ] || [ "$format" -gt "$last" ]; }; then
+        echo "vipd: this node's cluster uses data format $format, and the new version reads only $first to $last." >&2
+        echo "Nothing was changed, and vipd runs on. Upgrade through each minor version: $1/share/doc/vipd/docs/upgrading.md" >&2
+        exit 1
+    fi
+}

@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# An apt with its own lists and no installed packages, which uses the same Debian archives and pins as this machine. Scripts source this file.
+
+# private_apt_open FOLDER TYPE ARCHITECTURE: downloads the lists into FOLDER. TYPE is deb or deb-src.
+private_apt_open() {
+    private_apt=$1
+    mkdir -p "$private_apt"/{lists,archives}/partial
+    : >"$private_apt/status"
+    apt-get indextargets --format "\$(ORIGIN)|$2 \$(REPO_URI) \$(RELEASE) main" 'Created-By: Packages' 'Component: main' |
+        sed -n 's/^Debian\( Backports\)\?|//p' | sort -u >"$private_apt/sources.list"
+    if [ ! -s "$private_apt/sources.list" ]; then
+        echo "${0##*/}: apt knows no archive of Debian: sudo apt update" >&2
+        return 1
+    fi
+    private_apt_options=(
+        -o "Dir::Etc::sourcelist=$private_apt/sources.list" -o Dir::Etc::sourceparts=- -o "Dir::State::lists=$private_apt/lists"
+        -o "Dir::State::status=$private_apt/status" -o "Dir::State::extended_states=$private_apt/extended_states"
+        -o "Dir::Cache=$private_apt" -o "Dir::Cache::archives=$private_apt/archives" -o Debug::NoLocking=1 -o Acquire::Retries=3
+        -o "APT::Architecture=$3" -o "APT::Architectures=$3" -o Acquire::Languages=none
+    )
+    private_apt_get update
+}
+
+# private_apt_get ARGUMENT...: runs apt-get, and prints its output only if it fails.
+private_apt_get() {
+    if ! apt-get -q "${private_apt_options[@]}" "$@" >"$private_apt/log" 2>&1 </dev/null; then
+        tail -n 20 "$private_apt/log" >&2
+        return 1
+    fi
+}
