@@ -54,6 +54,7 @@ for folder, others in {
 }.items():
     MAY_INCLUDE[folder] = {"base", *PURE, *others}
 MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "web"}
+MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian, and nothing includes it.
 LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {

@@ -355,6 +355,33 @@ done
 rm -r /opt/vipd
 systemctl daemon-reload
 
+# The tarball and the .rpm each run a node, upgrade it and remove it. Only a portable build has them.
+try_package() { # NAME INSTALL-COMMAND UPGRADE-COMMAND REMOVE-COMMAND
+    local pid before
+    userdel vipd >/tmp/said 2>&1
+    check "$1 is installed" sh -c "$2"
+    hash -r
+    check 'vipctl init starts its unit' vipctl init --address 10.99.0.1
+    soon 'a VIP is added' vipctl vip add "$vip/24" --name web --wait --timeout 60s
+    pid=$(main_pid) before=$(moves)
+    check "$1 is upgraded" sh -c "$3"
+    soon 'the daemon is restarted' runs_anew "$pid"
+    soon 'the VIP is held' owned_by a
+    check 'the VIP has not moved' test "$(moves)" = "$before"
+    check "$1 is removed" sh -c "$4"
+    hash -r
+    check 'the VIP is gone' not here
+    rm -r /etc/vipd /var/lib/vipd
+    check 'nothing else is left' not grep . <(left_behind)
+}
+if compgen -G '/packages/*.rpm' >/dev/null; then
+    mkdir /packages/tarball
+    tar -C /packages/tarball --strip-components=1 -xf /packages/vipd-*.tar.gz
+    try_package 'the tarball' /packages/tarball/install /packages/tarball/install '/packages/tarball/install --uninstall'
+    rm -r /packages/tarball
+    try_package 'the .rpm' 'rpm --install --nodeps /packages/*.rpm' 'rpm --reinstall --nodeps /packages/*.rpm' 'rpm --erase vipd'
+fi
+
 # An upgrade from the version that had no packages yet, in a cluster that was founded by hand, while a client pings
 check 'the package of the released version' apt-get -q -y install --no-install-recommends /released/vipd.deb
 mkdir -p /etc/vipd /run/old
