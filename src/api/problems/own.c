@@ -74,7 +74,8 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
 
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
  * and the way out. `others` are the slots of all other nodes. */
-static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms)
+static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms,
+                                  bool is_cause_known)
 {
     const struct api_daemon *daemon = call->daemon;
     uint64_t silent = call->table->voters & others & ~daemon->heard;
@@ -106,10 +107,12 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
     finding.command =
         api_format(call, "vipctl status, on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
-    finding.advice =
-        "Start the voters that are down, or repair the network: firewalls must pass TCP and UDP to "
-        "the port of `listen:`. If they are lost for good, vipd --recover makes a new cluster of "
-        "one node: docs/recovery.md";
+    if (!is_cause_known) {
+        finding.advice =
+            "Start the voters that are down, or repair the network: firewalls must pass TCP and UDP to "
+            "the port of `listen:`. If they are lost for good, vipd --recover makes a new cluster of "
+            "one node: docs/recovery.md";
+    }
     api_add_finding(call,
                     api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
                                daemon->node, since, n_reached, n_voters, n_needed),
@@ -151,7 +154,7 @@ static void diagnose_lost_quorum(const struct api_call *call)
                             .command = api_format(call, "ip link set %s up", daemon->dead_link),
                         });
     }
-    add_no_quorum_problem(call, others, since_ms);
+    add_no_quorum_problem(call, others, since_ms, has_wrong_address);
 }
 
 /*
