@@ -189,19 +189,25 @@ def test_nodes_may_use_a_vip_as_their_gateway(how):
         wait_until(lambda: host_has_address(witness.netns, gateway), 30, "the witness reaches the new owner")
 
 
-def test_disabling_the_probe_is_suggested_only_for_proxy_arp(empty_cluster):
-    """vipd suggests disabling the probe only if the other host answers for every address, as some gateways do."""
-    printer, gated = empty_cluster.vip4(63), empty_cluster.vip4(64)
-    with empty_cluster.rogue.has(printer):
-        empty_cluster.any().vipctl("vip", "add", printer, "--name", "print")
-        row = others.unheld(empty_cluster, "print")
-        assert others.MAC in row["why"] and "probe" not in row["why"]
-        assert "--probe" not in empty_cluster.any().vipctl_raw("explain", "vip", "print").stdout
-    with empty_cluster.rogue.announces(gated, 1000, "answers"):
-        empty_cluster.any().vipctl("vip", "add", gated, "--name", "gated")
-        row = others.unheld(empty_cluster, "gated")
-        assert others.MAC in row["why"] and "answers for every address: --probe no takes it" in row["why"]
-        empty_cluster.any().vipctl("vip", "set", "gated", "--probe", "no", "--wait")
+def test_disabling_the_probe_is_suggested_only_for_proxy_arp():
+    """vipd suggests disabling the probe only if the other host answers for every address, as some gateways do.
+
+    A node remembers for ten seconds whether a MAC address does that. One MAC address plays both hosts here, so each meets
+    another node of a new cluster."""
+    with Cluster(3, profile=CALM) as cluster:
+        rogue = others.Rogue(cluster)
+        node = cluster.start().wait_formed().any()
+        printer, gated = cluster.vip4(63), cluster.vip4(64)
+        with rogue.has(printer):
+            node.vipctl("vip", "add", printer, "--name", "print", "--nodes", "a")
+            row = others.unheld(cluster, "print")
+            assert others.MAC in row["why"] and "probe" not in row["why"]
+            assert "--probe" not in node.vipctl_raw("explain", "vip", "print").stdout
+        with rogue.announces(gated, 1000, "answers"):
+            node.vipctl("vip", "add", gated, "--name", "gated", "--nodes", "b")
+            row = others.unheld(cluster, "gated")
+            assert others.MAC in row["why"] and "answers for every address: --probe no takes it" in row["why"]
+            node.vipctl("vip", "set", "gated", "--probe", "no", "--wait")
 
 
 def test_virtual_mac_address_of_a_vrrp_router_is_a_conflict(empty_cluster):
