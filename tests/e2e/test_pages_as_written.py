@@ -19,6 +19,7 @@ VIP = "10.1.0.50"
 # These lines of the README build or install vipd, or run examples. The values are the tests that run them.
 RUN_ELSEWHERE = {
     r"sudo apt install |git clone |vipd/src/packages/build": "tests/vm/readme",
+    r"sudo dnf install ": "tests/vm/platforms",  # It installs the package with rpm, as Debian has no repository for dnf.
     r"sudo cluster-examples/quickstart/run": "tests/e2e/test_quickstart.py",
 }
 

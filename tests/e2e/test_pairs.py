@@ -70,7 +70,8 @@ def test_a_person_takes_over_and_the_other_node_returns():
         with pair.witness(vip) as witness:
             pair.wait_served(witness, vip)
             pair.power_off(a)
-            assert b.vipctl("takeover", "a", "--dry-run") == {"changed": True, "node": "b", "peer": "a", "dry_run": True}
+            assert b.vipctl("takeover", "a", "--dry-run") == {"changed": True, "node": "b", "peer": "a", "dry_run": True,
+                                                              "would_change": True}
             assert get_voters(b) == {"a", "b"}
             assert b.vipctl("takeover", "a") == {"changed": True, "node": "b", "peer": "a"}
             assert pair.wait_served(witness, vip) is b

@@ -44,6 +44,7 @@ INVALID_VALUES = [
     ("vip", "bgp", "bgp", "bgp", WORDS),
     ("vip", "every-node", "every-node", "every_node", WORDS),
     ("vip", "community", "community", "community", ["1", "65536:1", "1:2:3:4", "a\tb", LONG]),
+    ("vip", "unit", "unit", "unit", ["../a.service", "a b", "a.service,a.service", "\u0435.service", "a\tb", LONG]),
     ("vip", "attach", "attach", "attach", ["/bin/sh", ".x", "x" * 32, "\u0435"]),
     ("vip", "vmac", "vmac", "vmac", ["256", "maybe", "5x", "\u0663", "a\tb", LONG]),
     ("check", "every", "every", "every_ms", TIMES),
@@ -153,7 +154,7 @@ def convert_option_value(text, key):
     if key in ("prefer", "hooks"):
         pairs = (item.split("=") for item in text.split(","))
         return {name: int(value) if value.isdigit() else value for name, value in pairs}
-    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "vips", "ports", "to", "backup", "allow"):
+    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "unit", "vips", "ports", "to", "backup", "allow"):
         return text.split(",")
     return int(text) if re.fullmatch("[0-9]+", text) else text
 

@@ -91,7 +91,7 @@ def test_the_document_has_every_command():
 def printed_commands():
     """Each `vipctl ...` of the documents, as one would copy it, without its comment and what a shell does behind it."""
     for path in [TOP / "README.md", *TOP.glob("docs/*.md"), *TOP.glob("cluster-examples/*/README.md")]:
-        for line in re.findall(r"(?:^|`|sudo |=-)(vipctl [^`\n]+)", path.read_text(), re.MULTILINE):
+        for line in re.findall(r"(?:^|`|sudo |=-)(vipctl [^`\n]+)", path.read_text().replace("\\\n", " "), re.MULTILINE):
             yield path.name, re.split(r"\s+#|\s{3}|&&|;|[|>]", line)[0].strip()
 
 

@@ -215,12 +215,47 @@ static void test_typo_is_rejected_with_correct_suggestion(void **state)
     check_each_help_example(assert_typos_suggest_example);
 }
 
+/* Returns whether the command takes something away, so that no typed word may be dropped from a suggestion.
+ */
+static bool is_destructive(const struct command *command)
+{
+    static const char *const verbs[] = {
+        "del",   "disable", "drain",    "remove",          "demote", "takeover",
+        "reset", "apply",   "rollback", "maintenance run", "abort",
+    };
+
+    FOR_ALL(verb, verbs) {
+        const char *found = strstr(command->words, *verb);
+        if (found != NULL && (found == command->words || found[-1] == ' ') && streq(found, *verb)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void assert_rejected_with_help(struct line *typed, const struct command *command, const char *why)
+{
+    struct line help;
+    char text[64];
+
+    TEXT_PRINT(text, "vipctl %s --help", command->words);
+    split_shell_words(&help, text);
+    assert_rejected_with_suggestion(typed, &help, why);
+}
+
+/* The unknown option may have been meant as a restriction, so a change is not suggested without it. */
 static void assert_unknown_option_suggests_example(const struct command *command, const struct line *line)
 {
     struct line typed;
+    int n_name_words = 0;
 
-    (void)command;
-    edit_line_word(line, count_command_name_words(line) + 1, true, (char *)"--quux", &typed);
+    /* An example may show another command than the one whose help it is in. */
+    command = words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n_name_words);
+    edit_line_word(line, n_name_words + 1, true, (char *)"--quux", &typed);
+    if (command->changes || is_destructive(command)) {
+        assert_rejected_with_help(&typed, command, "an unknown option");
+        return;
+    }
     assert_rejected_with_suggestion(&typed, line, "an unknown option");
 }
 
@@ -243,9 +278,14 @@ static void assert_extra_argument_suggests_example(const struct command *command
     }
     edit_line_word(line, at, true, (char *)"quux", &typed);
     struct cli cli;
-    if (parse_command_line(&typed, &cli) != 0) { /* The command may accept an optional argument. */
-        assert_rejected_with_suggestion(&typed, line, "a word more");
+    if (parse_command_line(&typed, &cli) == 0) {
+        return; /* The command accepts an optional argument. */
     }
+    if (is_destructive(command)) {
+        assert_rejected_with_help(&typed, command, "a word more");
+        return;
+    }
+    assert_rejected_with_suggestion(&typed, line, "a word more");
 }
 
 static void test_extra_argument_is_rejected(void **state)
