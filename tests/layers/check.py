@@ -80,7 +80,7 @@ THIRD_PARTY = {
     r"zlib\.h": ("zlib", None),
     r"cap-ng\.h": ("libcap-ng", None),
     r"microhttpd\.h": ("libmicrohttpd", re.compile(r"^web/")),
-    r"netlink/.*": ("libnl-3", re.compile(r"^io/(net/nl(sock|parse)\.[ch]|fence/nft_name\.c)$")),
+    r"netlink/.*": ("libnl-3", re.compile(r"^io/net/nl(sock|parse)\.[ch]$")),
     r"seccomp\.h": ("libseccomp", None),
     r"libsmartcols/.*": ("libsmartcols", None),
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),

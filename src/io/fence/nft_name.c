@@ -7,8 +7,8 @@
 
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
-#include <netlink/attr.h>
-#include <netlink/msg.h>
+
+#include "io/net/nlsock.h"
 
 #define TABLE_PREFIX "vipd_fence_"
 
