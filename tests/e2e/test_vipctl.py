@@ -102,7 +102,7 @@ def test_the_documents_name_nothing_that_is_not_there():
         if "COMMAND" in command or "..." in command or command.startswith(("vipctl -", "vipctl keygen")):
             continue
         words = shlex.split(re.sub(r"[][]", "", command))[1:]
-        if words[0] in ("init", "join", "web"):  # these would change this host, or serve
+        if words[0] in ("init", "join", "reset", "web"):  # these would change this host, or serve
             words.append("--help")
         done = vipctl("-s", "/nonexistent/socket", *words, stdin=subprocess.DEVNULL)
         assert "there is no command" not in done.stderr and "there is no option" not in done.stderr, (path, command, done.stderr)
