@@ -73,9 +73,10 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
 }
 
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
- * and the way out. `others` are the slots of all other nodes. */
+ * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address,
+ * another problem already gives the remedy. */
 static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms,
-                                  bool is_cause_known)
+                                  bool has_wrong_address)
 {
     const struct api_daemon *daemon = call->daemon;
     uint64_t silent = call->table->voters & others & ~daemon->heard;
@@ -107,7 +108,7 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
     finding.command =
         api_format(call, "vipctl status, on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
-    if (!is_cause_known) {
+    if (!has_wrong_address) {
         finding.advice =
             "Start the voters that are down, or repair the network: firewalls must pass TCP and UDP to "
             "the port of `listen:`. If they are lost for good, vipd --recover makes a new cluster of "
