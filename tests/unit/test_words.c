@@ -215,18 +215,18 @@ static void test_typo_is_rejected_with_correct_suggestion(void **state)
     check_each_help_example(assert_typos_suggest_example);
 }
 
-/* Returns whether the command takes something away, so that no typed word may be dropped from a suggestion.
- */
+/* Returns whether the command deletes or interrupts something. The list is separate from that of words.c, so
+ * that a command which is missing there fails the test. */
 static bool is_destructive(const struct command *command)
 {
-    static const char *const verbs[] = {
-        "del",   "disable", "drain",    "remove",          "demote", "takeover",
-        "reset", "apply",   "rollback", "maintenance run", "abort",
+    static const char *const names[] = {
+        "vip del",    "vip disable", "service del", "service drain",   "check del",
+        "notify del", "node remove", "node demote", "drain",           "takeover",
+        "reset",      "apply",       "rollback",    "maintenance run", "maintenance abort",
     };
 
-    FOR_ALL(verb, verbs) {
-        const char *found = strstr(command->words, *verb);
-        if (found != NULL && (found == command->words || found[-1] == ' ') && streq(found, *verb)) {
+    FOR_ALL(name, names) {
+        if (streq(*name, command->words)) {
             return true;
         }
     }
@@ -249,11 +249,12 @@ static void assert_unknown_option_suggests_example(const struct command *command
     struct line typed;
     int n_name_words = 0;
 
-    /* An example may show another command than the one whose help it is in. */
-    command = words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n_name_words);
+    (void)command; /* An example may show another command than the one whose help it is in. */
+    const struct command *shown =
+        words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n_name_words);
     edit_line_word(line, n_name_words + 1, true, (char *)"--quux", &typed);
-    if (command->changes || is_destructive(command)) {
-        assert_rejected_with_help(&typed, command, "an unknown option");
+    if (shown->changes || is_destructive(shown)) {
+        assert_rejected_with_help(&typed, shown, "an unknown option");
         return;
     }
     assert_rejected_with_suggestion(&typed, line, "an unknown option");
