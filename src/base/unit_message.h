@@ -18,10 +18,10 @@
 #define UNIT_NAME_SIZE 128 /* bytes, including the NUL */
 #define UNIT_MESSAGE_VERSION 1
 
-/* What the daemon wants for a unit. */
+/* What the daemon asks vipd-units to do with a systemd unit. */
 enum unit_order
 {
-    UNIT_ORDER_KEEP = 0, /* The unit is not started. If an earlier order started it, that lease applies. */
+    UNIT_ORDER_KEEP = 0, /* The unit is not started. If it was started earlier, that order's lease applies. */
     UNIT_ORDER_RUN,      /* The unit is started once, and stopped at the end of the message's lease. */
     UNIT_ORDER_STOP,     /* The unit is stopped, whoever has started it. */
 };
@@ -37,7 +37,7 @@ enum unit_state
     UNIT_STATE_STOPPING,
     UNIT_STATE_FAILED,      /* The unit was ordered to run, and has ended or could not be started. */
     UNIT_STATE_MISSING,     /* systemd cannot load the unit, or the unit is masked. */
-    UNIT_STATE_FORBIDDEN,   /* Root has not permitted the unit. */
+    UNIT_STATE_FORBIDDEN,   /* The unit has no permit file in UNITS_PERMIT_DIR. */
     UNIT_STATE_UNREACHABLE, /* The daemon cannot connect to vipd-units. */
 };
 #define UNIT_STATE_LAST UNIT_STATE_UNREACHABLE
@@ -55,8 +55,8 @@ struct unit_message
 {
     uint32_t version;
     uint32_t n_items;
-    uint64_t generation;   /* It grows when the orders change. A reply has that of the orders it is about. */
-    uint64_t lease_end_ns; /* a time of CLOCK_BOOTTIME; used in requests */
+    uint64_t generation;   /* grows when the orders change; a reply repeats its request's value */
+    uint64_t lease_end_ns; /* when the lease expires, by CLOCK_BOOTTIME; used in requests */
     struct unit_item items[UNITS_MAX];
 };
 

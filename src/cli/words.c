@@ -509,7 +509,8 @@ static void suggest_option_with_value(struct template_match *match, int index,
         match->is_used[index + 1] = true;
     } else if (!has_prefix(option->value, "yes|")) { /* An option that accepts "yes" needs no value. */
         suggest_placeholder_value(match, option);
-        match->lost_option |= !is_exact && is_short_option(word); /* The letter was meant as a flag. */
+        /* A short option without a value was meant as a flag. */
+        match->lost_option |= !is_exact && is_short_option(word);
     }
 }
 
@@ -852,7 +853,8 @@ static struct suggestion match_template(const char *template, const struct typed
     fclose(match.options);
     fputs(options_text, match.suggestion);
     bool lacks_tail =
-        requires_tail && line->tail[0] == NULL; /* Such a line shows the form, and is not copied. */
+        requires_tail &&
+        line->tail[0] == NULL; /* The suggestion then has a placeholder, and cannot be run as it is. */
     if (lacks_tail) {
         fputs(" -- COMMAND", match.suggestion);
     }

@@ -61,7 +61,7 @@ struct modules_ops
     void (*caught_up)(void *ud);
     void (*renamed)(void *ud, const char *name);
     void (*joined)(void *ud, uint64_t id);
-    /* The node has joined, and the start can go on. */
+    /* The node has joined a cluster, so the daemon's startup can continue. */
     void (*join_finished)(void *ud);
 };
 

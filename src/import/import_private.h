@@ -109,7 +109,7 @@ const char *source_guess_node_name(struct import *import, const char *configured
 /* Adds a note for each node whose name was guessed, if there is more than one node. */
 void source_report_guessed_names(struct import *import);
 
-/* ------------------------------------------------------------------ readers */
+/* ------------------------------------------------------------------ The readers of the input formats */
 
 /*
  * Each of these functions reads all input files of one format (keepalived, Pacemaker and so on) into the
@@ -120,7 +120,7 @@ void ctdb_read_sources(struct import *import);
 void pacemaker_read_sources(struct import *import);
 void kube_vip_read_sources(struct import *import);
 
-/* ------------------------------------------------------------------ output */
+/* ------------------------------------------------------ Writing the cluster document and the nodes' files */
 
 /* Removes or changes the parts of the draft that a cluster would reject, and adds notes about them. */
 void draft_enforce_limits(struct import *import);

@@ -253,8 +253,9 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now);
 /* On the leader: whether the change at `index` may yet have an effect on the VIP. It is not planned yet, what was planned is not applied, or the
  * VIP's owner has not applied it. */
 bool core_change_pending(const struct core *core, int vip, uint64_t index);
-/* Returns whether the node's kernel has errors, or has lost errors, that the table does not show yet. A node sets this flag no
- * later than it reports that it holds a VIP or has applied a change. */
+/* Returns whether the node's kernel has errors, or has lost errors, that the table does not show yet. The result is also true
+ * while that kernel has not answered a request for a route or rule, which may still fail. A node sets this flag no later than it
+ * reports that it holds a VIP or has applied a change. */
 bool core_has_unreported_errors(const struct core *core, int node);
 
 struct plan_scratch;

@@ -1,11 +1,11 @@
 #ifndef VIPD_OWNERSHIP_DEPARTURE_H
 #define VIPD_OWNERSHIP_DEPARTURE_H
 
-/* Changes the voters before a planned stop that would end the majority, so that the nodes that stay keep
- * their VIPs (docs/design/membership.md, "Planned stops").
+/* Promotes or demotes nodes before a planned stop of a voter that would leave the cluster without a majority,
+ * so that the remaining nodes keep their VIPs (docs/design/membership.md, "Planned stops").
  *
- * This module chooses the next promotion or demotion. roster.c proposes it under rule L5, like every other
- * change of the voters. */
+ * This module only chooses the next promotion or demotion. roster.c proposes it like every other change of
+ * the voters (rule L5). */
 
 #include "ownership/core.h"
 
@@ -22,23 +22,27 @@ struct departure_step
     int node; /* the slot of the node to promote or demote */
 };
 
-/* Returns the next change that a stopping or drained voter needs, if there is such a voter. */
+/* Returns the next promotion or demotion that is needed to keep a majority without a stopping or drained
+ * voter. The result is DEPARTURE_NO_CHANGE if there is none to make now. */
 struct departure_step departure_get_next_step(const struct core *core, time_ns now);
 
-/* Returns whether `node` is stopping or drained, and the voters have yet to change for it. */
+/* Returns whether `node` is stopping or drained, and a promotion or demotion is still needed so that the
+ * cluster keeps its majority without that node. */
 bool departure_is_pending(const struct core *core, int node, time_ns now);
 
 /* Returns whether draining `node` would hand its vote to another node, so that the majority survives its
  * stop. */
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now);
 
-/* Returns the standbys that receive and acknowledge heartbeats as voters do. Their acks count only from their
- * promotion on (rule N1). Without them, the step from one voter to two would end every lease, because the
- * new majority needs the second voter's ack at once. */
+/* Returns the standbys that receive and acknowledge heartbeats as voters do. There are such standbys only in
+ * a cluster with one voter, and their acks count only once they are promoted (rule N1). Without these early
+ * acks, the step from one voter to two would end every lease, because the new majority needs the second
+ * voter's ack at once. */
 uint64_t departure_get_acking_standbys(const struct core *core);
 
-/* Returns whether `node` is one of those standbys and its acks have yet to arrive, so that its promotion
- * would end leases. */
+/* Returns whether promoting the standby `node` now would end a lease, because `node` does not ack this node's
+ * heartbeats yet or has no lease itself. Returns false for a node that is not in
+ * departure_get_acking_standbys(). */
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now);
 
 #endif

@@ -89,7 +89,7 @@ bool core_restart_has_longer_lease(const struct core *core, time_ns now)
 bool core_restart_is_known(const struct core *core, time_ns now)
 {
     if (!core_is_leased(core, now)) {
-        return true; /* A node without a lease cannot expect an ack. */
+        return true; /* A node without a lease cannot expect an ack of its restart announcement. */
     }
     int leader = table_node_by_id(core->table, core->lead.leader);
     if (leader != SLOT_NONE && core->agent.acked[leader] < core->restart_announced) {

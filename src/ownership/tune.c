@@ -31,8 +31,8 @@ static uint32_t compute_next_required_delay_free_ms(const struct tune_input *inp
     }
     if (input->slowed) {
         /*
-         * The wait is not doubled, because the current timing was itself a slowdown and not a failed attempt
-         * to speed up: the delays are growing step by step.
+         * The required time without delays is not doubled, because the current timing was itself a slowdown
+         * and not a failed attempt to speed up: the delays are growing step by step.
          */
         return calm;
     }

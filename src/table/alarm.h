@@ -1,29 +1,30 @@
 #ifndef VIPD_TABLE_ALARM_H
 #define VIPD_TABLE_ALARM_H
 
-/* An alarm says that the wrong number of backends pass the check of a service, or the wrong number of nodes a
- * role check. The table stores the alarm that was last reported, so that each change of it is one event,
- * whichever node leads. */
+/* An alarm is raised when no backend of a service passes its health check, or when a role check does not pass
+ * on exactly one node or backend. A role check (table/role.h) tests for a role such as that of a database's
+ * primary. The table stores the alarm that was last reported, so that each change causes one event in the
+ * history, whichever node leads. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"
 
-/* The values are stored. */
+/* The numbers of these values are stored on disk, so they must not change. */
 enum alarm
 {
     ALARM_OFF = 0,
     ALARM_NONE_PASSES,
-    ALARM_SEVERAL_PASS, /* This is an alarm only for a role. */
+    ALARM_SEVERAL_PASS, /* This is an alarm only for a role check, which exactly one should pass. */
 };
 
 /* The arguments of COMMAND_ALARM, by which the leader records what it has observed. */
 struct alarm_command
 {
-    bool is_service; /* `name` is that of a service. Otherwise it is that of a role check. */
+    bool is_service; /* true if `name` is a service; false if it is a role check */
     char name[NAME_SIZE];
-    uint64_t changed; /* the log index of the definition that the observation refers to (rule L0) */
+    uint64_t changed; /* the log index of the service's or check's last change (rule L0) */
     enum alarm alarm;
     uint32_t failed_backends; /* Bit i is the new value of backends[i].has_failed. */
 };

@@ -1,11 +1,13 @@
-/* This file applies COMMAND_ALARM, which turns the leader's observations of services and role checks into
- * events of the history. It changes nothing that the placement or the forwarding depends on. */
+/* This file applies COMMAND_ALARM, which turns the health check results that the leader has observed into
+ * events of the history. The results are those of services' backends and of role checks (table/role.h). The
+ * command changes nothing that the placement or the forwarding depends on. */
 
 #include "table/apply.h"
 #include "table/detail.h"
 #include "table/service_text.h"
 
-/* The events that begin and end the alarms of one kind of object. */
+/* The kinds of history events that mark the start and the end of an alarm, either for services or for role
+ * checks. */
 struct alarm_events
 {
     enum history_kind none_begins, none_ends;
@@ -53,7 +55,7 @@ static void record_backend_result(const struct apply *apply, const struct servic
     } else if (!has_failed) {
         apply_add_simple_history_event(apply, HISTORY_BACKEND_ROLE, service->name);
     } else {
-        return; /* It is normal that a backend fails a role check. */
+        return; /* Only one backend should have the role, so failing a role check is no event. */
     }
     apply_set_history_detail(apply, ENDPOINT_TEXT(&at));
 }

@@ -150,7 +150,8 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     vip->moved = apply->index;
     vip->moved_ms = apply->command->at_ms;
     vip->reason = reason;
-    /* An owner that has found another host has never held the VIP, so the next owner must probe too. */
+    /* If the previous owner's probe found another host with the VIP's address, that owner never held the VIP.
+     * So the next owner must probe for an address conflict too. */
     bool met_host = vip->conflict.kind == CONFLICT_TAKEN && apply->table->format >= FIRST_PROBE_FORMAT;
     vip->fresh = (from == SLOT_NONE || met_host) && to != SLOT_NONE;
     enum conflict_kind from_kind = vip->conflict.kind;

@@ -1,8 +1,8 @@
 #ifndef VIPD_TABLE_LONG_LEASE_H
 #define VIPD_TABLE_LONG_LEASE_H
 
-/* Long leases: while no further voter may fail, an owner keeps its VIPs for minutes without acks
- * (docs/design/leases.md, "Long leases"). */
+/* The table's state of long leases. While one more failure of a voter would end the majority, an owner gets a
+ * lease that lets it keep its VIPs for minutes without acks (docs/design/leases.md, "Long leases"). */
 
 #include <stdint.h>
 
@@ -13,8 +13,8 @@
 enum long_lease_phase
 {
     LONG_LEASE_NONE = 0,
-    LONG_LEASE_GRANTED,   /* Voters make long promises, and owners use them. */
-    LONG_LEASE_WITHDRAWN, /* A node that has not applied this yet may still use a long promise. */
+    LONG_LEASE_GRANTED,   /* Voters promise long leases, and owners use them. */
+    LONG_LEASE_WITHDRAWN, /* Nodes that have not applied the withdrawal may still use a long lease. */
 };
 
 struct long_lease
@@ -22,18 +22,20 @@ struct long_lease
     enum long_lease_phase phase;
     uint64_t index;         /* the log index at which the phase began */
     uint64_t granted_index; /* the log index at which LONG_LEASE_GRANTED last began */
-    uint32_t lease_ms;      /* the setting `long-lease` at that time */
+    uint32_t lease_ms;      /* the value of the setting `long-lease` at granted_index */
 };
 
-/* A COMMAND_LONG_LEASE begins the next phase. */
+/* The arguments of COMMAND_LONG_LEASE, which advances the long leases to their next phase: granted,
+ * withdrawn, and then none again. */
 struct long_lease_command
 {
-    uint64_t index; /* the beginning of the phase that ends (rule L0) */
+    uint64_t index; /* the log index at which the current phase began (rule L0) */
 };
 
 struct settings;
 
-/* Sets the default in settings that were read from a format without `long-lease`. */
+/* Gives the setting `long-lease` its default value, if `settings` were read from a data format that lacks
+ * this setting. */
 void long_lease_fill_default(struct settings *settings, uint32_t format);
 
 #endif

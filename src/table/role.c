@@ -1,4 +1,5 @@
-/* This file evaluates the results of role checks. */
+/* This file evaluates the results of role checks, which are health checks that exactly one node should pass,
+ * such as a database's primary. See role.h. */
 
 #include "table/role.h"
 

@@ -1,8 +1,9 @@
 #ifndef VIPD_TABLE_ROLE_H
 #define VIPD_TABLE_ROLE_H
 
-/* A role check asks whether a node has a role that exactly one node should have, such as that of a database's
- * primary. Another program assigns the role, and the VIPs that require the check follow it. */
+/* A role check is a health check that tests whether a node has a role that exactly one node should have, such
+ * as that of a database's primary. Another program assigns the role, and the VIPs that require the check move
+ * to the node that has it. */
 
 #include "table/table.h"
 
@@ -16,13 +17,14 @@ bool role_find_alarm(const struct table *table, const struct check *check, enum 
 /* Returns the first role check that `node` passes, or NULL if there is none. */
 const struct check *role_find_check_held_by(const struct table *table, int node);
 
-/* Returns whether the VIP requires a role check, and one of `nodes` could own it if it had the role. */
+/* Returns whether the VIP requires a role check, and one of `nodes` could own the VIP if that node passed the
+ * role check. */
 bool role_can_move_vip(const struct table *table, const struct vip *vip, uint64_t nodes);
 
 #define ROLE_MAINTENANCE_ROUNDS 3
 
-/* Returns in which round of a rolling maintenance a node has its turn: 2 if it has a role, else 1 if it is
- * the leader, else 0. */
+/* Returns the round of a rolling maintenance in which a node is maintained: 2 if the node passes a role check
+ * (for example as a database's primary), else 1 if it is the leader, else 0. */
 int role_get_maintenance_round(const struct table *table, int node, bool is_leader);
 
 #endif

@@ -2,15 +2,16 @@
 #define VIPD_TABLE_UNITS_H
 
 /*
- * The systemd units that follow a VIP (`vip set --unit`, docs/design/units.md). A VIP has them as a list like
- * "srv-data.mount,app.service", in the order of their start.
+ * A VIP can have systemd units, which run on whichever node holds the VIP (`vip set --unit`,
+ * docs/design/units.md). They are stored as a list like "srv-data.mount,app.service", in the order in which
+ * they start.
  */
 
 #include "base/unit_message.h"
 #include "table/apply.h"
 
-/* A move waits this long for units to stop. That is longer than systemd's SIGTERM and SIGKILL take by
- * default. */
+/* A VIP's move waits up to this long for its systemd units to stop. By default, systemd needs less time to
+ * stop a unit with SIGTERM and then SIGKILL. */
 #define UNIT_STOP_MAX_MS 300000
 
 /* Copies the next name of a list to `ret`, and advances *cursor past it. Returns false at the end of the
@@ -26,7 +27,7 @@ bool units_list_is_valid(const char *list);
 /* Returns the VIP's list of units, which is "" if it has none. It is valid until the table changes. */
 const char *units_get_list(const struct table *table, const struct vip *vip);
 
-/* Returns whether any unit follows the VIP. */
+/* Returns whether the VIP has any systemd unit. */
 bool units_follow_vip(const struct table *table, const struct vip *vip);
 
 /*
@@ -35,7 +36,10 @@ bool units_follow_vip(const struct table *table, const struct vip *vip);
  */
 bool units_validate_for_vip(const struct apply *apply, int slot, const char *list);
 
-/* Validates the same for all VIPs as they are after the document that `apply` applies. */
+/*
+ * Validates that, after a cluster document is applied, no systemd unit belongs to two VIPs and the cluster
+ * has at most UNITS_MAX units. Returns false, with the command's outcome set, if the document violates that.
+ */
 bool units_validate_for_document(const struct apply *apply);
 
 #endif

@@ -10,7 +10,7 @@
 
 struct sd_bus;
 
-/* The groups of a unit's ActiveState that matter here. */
+/* The values of a systemd unit's property ActiveState, reduced to those that vipd-units distinguishes. */
 enum systemd_activity
 {
     SYSTEMD_INACTIVE, /* includes "failed" */
@@ -47,8 +47,8 @@ NODISCARD int systemd_read_signals(struct sd_bus *bus, void (*on_changed)(void *
 NODISCARD int systemd_get_status(struct sd_bus *bus, const char *name, struct systemd_unit_status *ret);
 
 /*
- * These queue a job for a unit. They return 0 if systemd has replied, and log the reply if it is an error.
- * They return -errno if there was no reply.
+ * These functions ask systemd to queue a job that starts or stops a unit. They return 0 if systemd has
+ * replied, and log the reply if it is an error. They return -errno if there was no reply.
  */
 NODISCARD int systemd_start_unit(struct sd_bus *bus, const char *name);
 NODISCARD int systemd_stop_unit(struct sd_bus *bus, const char *name);

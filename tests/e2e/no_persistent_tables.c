@@ -18,7 +18,8 @@ ssize_t send(int fd, const void *bytes, size_t size, int flags)
         struct nlattr header;
         uint32_t value;
     } persistent = {{sizeof persistent, NFTA_TABLE_FLAGS}, htonl(NFT_TABLE_F_OWNER | TABLE_FLAG_PERSIST)};
-    /* The message that creates the table is the first of its transaction. */
+    /* The netlink message that creates the nftables table is the first of its transaction, so only this many
+     * bytes are searched. */
     const size_t table_message_end = 96;
 
     if (size > table_message_end && memmem(bytes, table_message_end, "vipd_fence_", strlen("vipd_fence_")) &&

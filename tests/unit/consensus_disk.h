@@ -33,7 +33,7 @@ static struct
     uint64_t first; /* the index of records[0] */
     struct record records[8192];
     size_t n;
-    struct consensus_snapshot snapshot; /* Its index is 0 if there is no snapshot. */
+    struct consensus_snapshot snapshot; /* snapshot.index is 0 if there is no snapshot. */
     uint8_t configuration[256], data[PAYLOAD_SIZE];
     struct consensus_job *jobs[CONSENSUS_JOBS_MAX + 1];
     size_t n_jobs;

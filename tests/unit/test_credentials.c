@@ -80,7 +80,8 @@ static void test_joining_node_trusts_only_the_named_voters(void **state)
     struct hello reply = list_voters_and_clear_table(bed);
     struct hello hello = {.from = 2, .credential = {2, 1}};
 
-    assert_false(credentials_is_unknown_peer(credentials, 9)); /* The node knows nobody yet. */
+    /* The joining node has no list of voters yet. */
+    assert_false(credentials_is_unknown_peer(credentials, 9));
     assert_int_equal(reply.n_voters, 3);
     assert_int_equal(credentials_store_voter_keys(credentials, &reply), 0);
     assert_true(credentials_is_sender_trusted(credentials, &hello));
@@ -172,7 +173,7 @@ static void test_forwarded_request_gets_no_invitation(void **state)
     const struct invites_deps deps = {
         .credentials = bed->modules.credentials, .members = bed->modules.members, .keys = bed->modules.keys};
     struct invites *invites = invites_new(&bed->context, &deps);
-    struct call call = {.kind = API_NODE, .request = {.op = "invite"}}; /* It has no local client. */
+    struct call call = {.kind = API_NODE, .request = {.op = "invite"}}; /* The call has no local client. */
     char log_text[LOG_LINE_SIZE] = "";
     int saved_stderr = dup(STDERR_FILENO);
     int log_pipe[2];

@@ -16,7 +16,7 @@
 
 #define SHOW_SUBNET_ROUTES "ip route show proto 118"
 
-static uv_sem_t rtnl_lock; /* stands for the kernel's lock */
+static uv_sem_t rtnl_lock; /* This semaphore simulates the kernel's rtnl lock. */
 static int n_late_requests_done;
 
 static void ignore_notification(void *ud)

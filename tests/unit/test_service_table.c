@@ -195,7 +195,8 @@ static void test_service_cannot_be_backend_of_another_service(void **state)
     assert_int_equal(prefix_parse("10.0.0.60/24", &vip.address, NULL), 0);
     assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
     command = make_service_command("front", 0, "80", "10.0.0.60:8080");
-    /* A program such as HAProxy that listens at another VIP is an ordinary backend. */
+    /* A program such as HAProxy that listens at another VIP is a valid backend, because it is not a service
+     * of vipd. */
     assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
     command = make_service_command("back", 2, "8081", "10.0.0.50:80");
     assert_string_equal(
@@ -288,7 +289,8 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     assert_int_equal(service_select_backends_keeping_flows(web, &health), 1);
     service_format_attribute(web, SERVICE_TO, text);
     assert_string_equal(text, "{10.0.0.12: {}}");
-    set_service_backends(table, "10.0.0.11,10.0.0.12"); /* The re-added backend is an ordinary one again. */
+    /* A removed backend that is added again is no longer marked as removed. */
+    set_service_backends(table, "10.0.0.11,10.0.0.12");
     assert_true(web->n_backends == 2 && service_count_backends_including_removed(web) == 2 &&
                 !web->backends[0].draining);
     /*

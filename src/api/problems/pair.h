@@ -1,7 +1,8 @@
 #ifndef VIPD_API_PROBLEMS_PAIR_H
 #define VIPD_API_PROBLEMS_PAIR_H
 
-/* What `status` and `doctor` say about a pair and its arbiter (docs/two-machines.md). */
+/* Reports the state of a pair (a cluster of two nodes) for `vipctl status` and `vipctl doctor`. That includes
+ * the pair's arbiter, which decides which node takes over (docs/two-machines.md). */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -16,20 +17,21 @@ struct value;
 /* The last answer of the arbiter to this node. */
 enum api_arbiter_state
 {
-    API_ARBITER_IDLE = 0, /* A program has not been asked; the gateway has not replied. */
+    API_ARBITER_IDLE = 0, /* The arbiter program has not been run, or the gateway has not replied. */
     API_ARBITER_AGREED,
     API_ARBITER_REFUSED,
     API_ARBITER_FAILED,
 };
 
-/* The pair as this node's log has it. */
+/* The state of a pair (a cluster of two nodes): the other node and the takeover terms from this node's Raft
+ * log, and the arbiter's last answer. */
 struct api_pair
 {
-    char peer[NAME_SIZE]; /* the other node, or "" if no terms are in force */
+    char peer[NAME_SIZE]; /* the other node's name, or "" if the pair has no takeover terms */
     uint64_t peer_id;
     struct pair_terms terms;
     enum api_arbiter_state state;
-    uint64_t age_ms; /* of a program's answer */
+    uint64_t age_ms; /* time since the arbiter program's last result */
     char
         detail[API_ARBITER_DETAIL_SIZE]; /* the program's output, or the address for which the peer replied */
 };
@@ -40,20 +42,23 @@ const char *api_describe_pair_wait(const struct api_pair *pair, char *ret, size_
 /* Returns whether this node is one of a pair, and receives no heartbeats from the other one. */
 bool api_is_pair_peer_silent(const struct api_call *call);
 
-/* Adds the problem that this node of a pair has no quorum, with its effect and the way out. */
+/* Adds the problem that this node of a pair has no quorum, with the effect on the VIPs and advice for the
+ * user. */
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms);
 
 /* Adds a finding about whether this node can use the arbiter that the settings name. */
 void api_add_arbiter_finding(const struct api_call *call);
 
-/* Adds the finding that says what two voters do not survive. */
+/* Adds a finding which warns that, with only two voters, the failure of one node takes VIPs down. Adds
+ * nothing for a pair that has an arbiter. */
 void api_add_two_voters_finding(const struct api_call *call);
 
 /* Returns whether the node that would remain after the loss of `lost` reports that it cannot use the arbiter.
  */
 bool api_survivor_lacks_arbiter(const struct api_call *call, int lost);
 
-/* Puts the key `pair`, with the arbiter, into the result of `status` if terms are in force. */
+/* Adds the key `pair`, which names the arbiter, to the result of "status". Does nothing unless the cluster is
+ * a pair whose takeover terms are in force. */
 void api_put_pair(const struct api_call *call, struct value *result);
 
 #endif

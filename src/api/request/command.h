@@ -13,7 +13,9 @@ const struct value *api_get_vips_arg(const struct api_call *call, uint32_t max);
  * slot, or SLOT_NONE after rejecting the request. */
 int api_begin_vip_set(const struct api_call *call, struct command *command);
 
-/* Returns the rule for the command of a request that adds or changes VIPs, from its argument `when_free`. */
+/* Returns what is to happen if another host already replies for a VIP that the request adds or changes. With
+ * the argument `when_free`, the VIP is taken once that host stops replying; without it, a new VIP stays
+ * unheld. Returns PROBE_RULE_NONE if the cluster's data format is too old for either rule. */
 enum probe_rule api_get_probe_rule(const struct api_call *call);
 
 /* Translates "vip.add" into `command`. Returns false after rejecting the request. */

@@ -1,4 +1,4 @@
-/* Converts the causes of rows to the codes that replies use. */
+/* Converts the enums of row_cause.h to the strings that the rows of a reply carry in the key `cause`. */
 
 #include "api/request/row_cause.h"
 

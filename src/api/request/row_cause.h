@@ -54,7 +54,8 @@ enum event_cause
     EVENT_CAUSE_NO_HOLDER,
 };
 
-/* Identifies the obstacle that one line of `explain node` tests for. */
+/* Identifies a reason why a node may be unable to hold VIPs. Each line of `explain node` tests for one such
+ * reason. */
 enum requirement_cause
 {
     REQUIREMENT_CAUSE_NONE = 0,

@@ -12,8 +12,9 @@ const char *api_describe_failed_provider_move(const struct table *table, const s
 /* Adds a problem if VIPs wait for their provider's API, or cannot leave a drained node. */
 void api_add_provider_findings(const struct api_call *call);
 
-/* Appends a warning to `warnings` if two VIPs share a floating IPv6 network of Hetzner, but no group. If
- * `vip_rows` is not NULL, one of the two must be in that array. */
+/* Appends a warning to `warnings` if two VIPs are in the same floating IPv6 /64 at Hetzner but not in the
+ * same group. Hetzner routes the whole /64 to one server, so the VIPs must move together. If `vip_rows` is
+ * not NULL, only pairs with a VIP in that array are considered. */
 void api_warn_of_shared_floating_network(const struct table *table, struct value_arena *arena,
                                          const struct value *vip_rows, struct value *warnings);
 

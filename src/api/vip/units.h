@@ -7,14 +7,14 @@
 
 struct api_call;
 
-/* One unit of the cluster, as it is on this node. */
+/* The state, on this node, of one systemd unit that runs wherever its VIP is held. */
 struct api_unit
 {
     char name[UNIT_NAME_SIZE];
-    int vip; /* the slot of the VIP that it follows */
+    int vip; /* the slot of the unit's VIP */
     enum unit_order order;
     enum unit_state state;
-    bool is_enabled; /* systemd starts it at boot */
+    bool is_enabled; /* true if systemd starts the unit at boot */
 };
 
 struct api_units

@@ -212,7 +212,7 @@ void credentials_on_table_changed(struct credentials *credentials, struct peers 
     }
 }
 
-/* ---------------------------------------------------------------- Invitations */
+/* ---------------------------------------------------------------- Signing and verifying invitations */
 
 #define INVITATION_PURPOSE                                                                                   \
     "vipd 1 invitation"          /* This prefix distinguishes invitations from other signed data. */

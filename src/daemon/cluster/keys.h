@@ -24,8 +24,8 @@ const struct config_keys *keys_get(const struct keys *keys);
  */
 void keys_reload(struct keys *keys);
 
-/* Accepts the keys of `file` besides the one in use. Returns 0, or -EINVAL with a message if that would make
- * three keys. */
+/* Makes this node accept the keys in `file` in addition to the cluster key that it uses. Returns 0, or
+ * -EINVAL with an error message if the node would then have three keys. */
 NODISCARD int keys_accept(struct keys *keys, const struct config_keys *file, char error[CONFIG_ERROR_SIZE]);
 
 /* Uses the accepted key with that id from now on. Returns 0, or -ENOENT if this node does not accept it. */

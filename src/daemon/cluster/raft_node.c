@@ -100,7 +100,7 @@ uint64_t raft_node_propose(struct raft_node *node, const struct command *command
 {
     struct command in_cluster_format = *command;
 
-    in_cluster_format.format = node->context->table->format; /* Every member can read that format. */
+    in_cluster_format.format = node->context->table->format; /* All members can read this format. */
     return raft_node_propose_in_given_format(node, &in_cluster_format);
 }
 
@@ -136,7 +136,8 @@ void raft_node_peer_connected(struct raft_node *node, uint64_t id)
     }
 }
 
-/* A timeout that is at most TICK_EARLY_MS away is treated as expired. */
+/* Handles the expiry of Raft's timer. If Raft's next timeout is at most TICK_EARLY_MS away, it is treated as
+ * expired. */
 static void tick_raft(void *ud)
 {
     struct raft_node *node = ud;

@@ -13,8 +13,8 @@ struct storage;
 
 struct storage_ops
 {
-    /* The thread has finished a write of Raft with that status. Returns 0, or an error that ends the daemon.
-     */
+    /* The writer thread has finished `job`, a disk write that Raft requested, with the result `status`.
+     * Returns 0, or an error that ends the daemon. */
     int (*written)(void *ud, struct consensus_job *job, int status);
 };
 
@@ -44,7 +44,7 @@ const struct consensus_state *storage_loaded_state(const struct storage *storage
 /* Ends the daemon with the store's error message, unless `result` is 0. */
 void storage_fail_on_error(struct storage *storage, int result);
 
-/* Queues a write of Raft. */
+/* Queues a disk write that Raft has requested, for the writer thread. */
 void storage_write(struct storage *storage, struct consensus_job *job);
 
 /* Waits until all values that were set in the store are on the disk. Returns 0 or a negative errno. */

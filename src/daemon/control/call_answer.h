@@ -2,8 +2,8 @@
 #define VIPD_DAEMON_CONTROL_CALL_ANSWER_H
 
 /*
- * Builds the replies to client requests (struct call). A reply that could block the event loop for longer
- * than a lease lasts is built by a forked child.
+ * Builds the replies to client requests (struct call). If building a reply could block the event loop until
+ * the node's lease expires, a forked child builds it.
  */
 
 #include "daemon/context.h"

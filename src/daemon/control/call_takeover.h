@@ -1,9 +1,9 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 #define VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 
-/* Handles the request `takeover`, by which a person says that a node is off. A node of a pair then becomes
- * the only voter. In a larger cluster, the leader stops waiting for that node's long lease. Either first
- * tests in every way that it can whether the node answers. */
+/* Handles the request "takeover", with which the user declares that a node is powered off. In a pair, the
+ * remaining node then becomes the only voter. In a larger cluster, the leader stops waiting for the end of
+ * that node's long lease. In both cases, vipd first probes whether the node still responds. */
 
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
@@ -24,10 +24,11 @@ struct call_takeover_deps
 struct call_takeover *call_takeover_new(const struct context *context, const struct call_takeover_deps *deps);
 void call_takeover_free(struct call_takeover *handler);
 
-/* Answers the call, or has it dispatched again when there is more to do. */
+/* Processes a "takeover" request as far as is possible now. If the request cannot be answered yet, it is
+ * scheduled to be dispatched again. */
 void call_takeover_handle(struct call_takeover *handler, struct call *call);
 
-/* Answers a call whose time is up. */
+/* Rejects a "takeover" request that has timed out. */
 void call_takeover_time_out(struct call_takeover *handler, struct call *call);
 
 #endif

@@ -32,7 +32,7 @@ uint64_t notification_program_parse_pending(uint64_t pending_addresses, const ch
 {
     char *end;
     uint64_t failed =
-        strtoull(*output, &end, 16); /* Its bits count only the addresses that the program got. */
+        strtoull(*output, &end, 16); /* Bit N stands for the Nth address passed to the program. */
     uint64_t still_pending = 0;
     int n_given = 0;
 
@@ -112,7 +112,7 @@ static void write_webhook_request(const struct config_notify *config, const stru
     notice_write_json(notice, missing_path[0] != '\0' || ends_with(url, ALERTMANAGER_PATH), input);
 }
 
-/* ---------------------------------------------------------------- The start */
+/* ---------------------------------------------------------------- Starting the notification program */
 
 /* Writes the standard input of the notification program into `input`, and starts the program. */
 static int start_program_with_input(const struct context *context, const struct notification_job *job,

@@ -75,7 +75,7 @@ struct api_view view_make_with_diagnostics(struct view_source *source, bool loca
 bool view_advance_failure_analysis(struct view_source *source, const struct api_view *view,
                                    uint32_t budget_ms);
 
-/* Returns the scratch memory that is used for building answers to the kernel. */
+/* Releases the scratch memory in which replies are built, so that the kernel can reclaim its pages. */
 void view_release_scratch(struct view_source *source);
 
 /* Sends this node's diagnostics to the leader if they have changed, or have not been sent for a while. */

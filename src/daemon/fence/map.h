@@ -48,7 +48,8 @@ bool fence_map_is_unfenced_witness(const struct fence_map *map);
 /* Sets the time of CLOCK_BOOTTIME at which the fence closes; 0 closes it at once. */
 void fence_map_set_lease(struct fence_map *map, time_ns end);
 
-/* Closes the fence for good, for a node that ends. */
+/* Makes the packet fence block VIP traffic permanently, whatever lease is set later. It is called when the
+ * daemon stops. */
 void fence_map_seal(struct fence_map *map);
 
 /* Returns whether this process has the lock that keeps other daemons out of the network namespace. */

@@ -2,10 +2,11 @@
 #define VIPD_DAEMON_FENCE_NFTABLES_H
 
 /*
- * Runs the nftables fence in the daemon: it puts the fence in force, checks it every second, and leaves the
- * repairs that need a transaction to a worker thread.
+ * Runs the nftables variant of the packet fence. This module activates the fence, checks it every second, and
+ * has a worker thread make the repairs that need an nftables transaction.
  *
- * If the fence stops executing commands, the daemon ends. Its gate then closes with the lease.
+ * If the fence stops executing commands, the daemon exits. The fence then blocks VIP traffic when the lease
+ * expires.
  */
 
 #include "daemon/context.h"

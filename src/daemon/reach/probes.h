@@ -21,7 +21,7 @@ struct probe_target
     int8_t node;         /* the VIP's owner, or the node that has `addr` */
     int16_t link;        /* this node's interface in the subnet of `addr` */
     int16_t
-        owner_link; /* for a node's own address: its interface there if a VIP on it is silent, or SLOT_NONE */
+        owner_link; /* if a silent VIP's owner is probed: the owner's interface for the VIP, or SLOT_NONE */
     uint32_t sent_tick;
 };
 
@@ -34,7 +34,7 @@ struct reach_probes_ops
     /* The kernel or a router has found no host with the address. This may come after the timeout. */
     void (*echo_unreachable)(void *ud, const struct probe_target *target);
     void (*echo_timed_out)(void *ud, const struct probe_target *target);
-    /* The attempt to connect is over. A refusal counts as an answer. */
+    /* A TCP probe has ended. `is_answered` is also true if the connection was refused. */
     void (*tcp_finished)(void *ud, const struct probe_target *target, bool is_answered);
     /* A router has replied to an echo of reach/self_check.c. */
     void (*router_replied)(void *ud, const struct addr *router, const struct echo_tag *tag);

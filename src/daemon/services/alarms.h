@@ -1,8 +1,12 @@
 #ifndef VIPD_DAEMON_SERVICES_ALARMS_H
 #define VIPD_DAEMON_SERVICES_ALARMS_H
 
-/* On the leader, this module compares the results of backends and of role checks with what the table has
- * recorded, and proposes COMMAND_ALARM for each difference. That command writes the events. */
+/* On the leader, this module turns changes in the health of backends and of role checks into events of the
+ * history. A role check is a health check that exactly one node or backend should pass, such as the test for
+ * a database's primary.
+ *
+ * The module compares the current check results with what the table has recorded, and proposes a
+ * COMMAND_ALARM for each difference. Applying that command writes the events. */
 
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"
@@ -14,7 +18,8 @@ struct alarms *alarms_new(const struct context *context, struct raft_node *raft,
                           struct backends_report *reports);
 void alarms_free(struct alarms *alarms);
 
-/* Does the comparison if it is due. The dispatcher calls this before the loop waits. */
+/* Compares the check results with the alarms in the table, if the poll interval has passed. The dispatcher
+ * calls this before the event loop waits. */
 void alarms_poll(struct alarms *alarms);
 
 #endif

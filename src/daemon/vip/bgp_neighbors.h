@@ -29,7 +29,8 @@ struct bgp_gateways
     uint64_t missing_since_ms; /* since when one of them is no default gateway any more, or 0 */
 };
 
-/* The struct begins zeroed. Only bgp_neighbors_update() writes it. */
+/* The list of this node's BGP neighbors. The caller initialises the struct with zeros, and only
+ * bgp_neighbors_update() changes it. */
 struct bgp_neighbors
 {
     unsigned n;
@@ -38,8 +39,9 @@ struct bgp_neighbors
     struct bgp_gateways gateways6;
 };
 
-/* Updates the list from the node's file, the host's routes, and the interfaces in `report`.
- * `keeps_earlier_options` is that of struct bird_config. Only the event loop may call this function. */
+/* Updates the list of BGP neighbors from the node configuration file, the host's routes, and the interfaces
+ * in `report`. `keeps_earlier_options` is true while the sessions must keep the options of vipd 0.5 (see
+ * struct bird_config). Only the event loop may call this function. */
 void bgp_neighbors_update(struct bgp_neighbors *neighbors, const struct context *context,
                           const struct host *host, const struct report *report, bool keeps_earlier_options);
 

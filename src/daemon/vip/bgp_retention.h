@@ -10,11 +10,12 @@
 
 #include "table/table.h"
 
-/* The state for one address family. The struct begins zeroed. */
+/* The state from which a node decides whether to keep the routed VIPs of one address family without a BGP
+ * session. The caller initialises the struct with zeros. */
 struct bgp_retention
 {
     char dev[DEV_SIZE]; /* the interface of the last session; "" if there is nothing to retain */
-    uint64_t lost_ms;   /* when that session was found to be down; 0 while it is up */
+    uint64_t lost_ms;   /* when the last session was found to be down; 0 while it is up */
     uint64_t peer_up_since_ms[NODES_MAX]; /* since when each node has had a session; 0 if it has none */
 };
 

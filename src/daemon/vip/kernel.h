@@ -1,8 +1,8 @@
 #ifndef VIPD_DAEMON_VIP_KERNEL_H
 #define VIPD_DAEMON_VIP_KERNEL_H
 
-/* Coordinates the modules of vip/ and fence/: opens and closes them in order, and passes on to them what
- * netlink reports and what changes in the table. */
+/* Coordinates the modules of vip/ and fence/: opens and closes them in order, and passes netlink's
+ * notifications and the changes of the table (the cluster's replicated state) on to them. */
 
 #include "daemon/context.h"
 #include "daemon/fence/attachment.h"
@@ -19,13 +19,13 @@
 
 #define INTRUDER_MESSAGE_SIZE (ADDR_TEXT_MAX + NAME_SIZE + DEV_SIZE + 40)
 
-/* The last address of another node's VIP that some other program has added on this host. */
+/* Describes the last time that another program added the address of another node's VIP on this host. */
 struct intruder
 {
     char what[INTRUDER_MESSAGE_SIZE];
     char dev[DEV_SIZE];
     uint8_t family;
-    int64_t at_ms; /* Unix time; 0 if there has been none */
+    int64_t at_ms; /* Unix time; 0 if this has never happened */
 };
 
 struct kernel;
@@ -58,11 +58,13 @@ void kernel_free(struct kernel *kernel);
  * Returns 0, or a negative errno that has been logged. */
 NODISCARD int kernel_open_netlink(struct kernel *kernel, struct netlink **ret);
 
-/* Opens the other modules, and adopts or removes what an earlier process left. `is_member` says whether the
- * data directory belongs to a cluster. Returns 0, or a negative errno that has been logged. */
+/* Opens the modules of vip/ and fence/, and adopts or removes what an earlier daemon process left in the
+ * kernel. `is_member` says whether the data directory belongs to a cluster. Returns 0, or a negative errno
+ * that has been logged. */
 NODISCARD int kernel_open(struct kernel *kernel, bool is_member);
 
-/* Closes the packet fence and removes all VIPs before it returns. Before a restart it leaves everything. */
+/* Makes the packet fence drop all traffic of VIPs, and removes all VIP addresses before it returns. If the
+ * daemon is about to restart, the function leaves both as they are, for the next process. */
 void kernel_release_all_vips(struct kernel *kernel);
 
 /*
@@ -80,7 +82,8 @@ void kernel_close(struct kernel *kernel);
 /* Executes ACT_LEASE: stores the end of the lease for the packet fence. */
 void kernel_set_lease(struct kernel *kernel, time_ns end);
 
-/* Updates the fence, the socket filter and BGP, if the table has changed since the last call. */
+/* Updates the packet fence, the socket filter of the address conflict detector, and BGP, if the table has
+ * changed since the last call. */
 void kernel_table_changed(struct kernel *kernel);
 
 /*
@@ -95,18 +98,21 @@ void kernel_skip_command(struct kernel *kernel, const struct command *command, u
  */
 void kernel_command_applied(struct kernel *kernel, const struct command *command);
 
-/* Attaches the fence, and builds the first report. If this node goes on holding all the addresses that it has
- * adopted, the earlier process's fence stays until kernel_replace_earlier_fence(), or until a timeout. */
+/* Attaches the packet fence and builds the first health report, once the table has caught up with the
+ * cluster. If this node goes on holding all the addresses that it has adopted from an earlier process, that
+ * process's fence stays until kernel_replace_earlier_fence(), or until a timeout. */
 void kernel_caught_up(struct kernel *kernel);
 
-/* Returns whether the earlier process's fence is still attached although the table has caught up. */
+/* Returns whether an earlier process's packet fence is still attached although this node's table has caught
+ * up with the cluster. */
 bool kernel_keeps_earlier_fence(const struct kernel *kernel);
 
 /* Attaches this process's fence in the place of the earlier one, unless that is done. The earlier fence knows
  * only the earlier process's VIPs, so this must precede every change of the addresses that the node holds. */
 void kernel_replace_earlier_fence(struct kernel *kernel);
 
-/* Repeats the requests that were refused while the requester was busy with one that took `ms`. */
+/* Handles the end of a netlink request that took `ms`, during which the requester thread rejected all other
+ * requests. Schedules a repair of addresses, routes and rules, and rebuilds the health report. */
 void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms);
 
 /* Returns whether this host has the address at which the node listens. */

@@ -16,10 +16,12 @@ struct owed_releases;
 struct owed_releases *owed_releases_new(const struct context *context, struct hooks *hooks);
 void owed_releases_free(struct owed_releases *owed);
 
-/* Runs the hooks that an earlier process owes, and brings the records in `store` up to date. */
+/* Runs the after-release hooks that an earlier process did not get to run, and brings the records in `store`
+ * up to date. */
 void owed_releases_poll(struct owed_releases *owed, struct store *store);
 
-/* Deletes the records of this process, because it ends in order and hooks_close() runs their hooks. */
+/* Deletes this process's records of pending after-release hooks during an orderly shutdown, in which
+ * hooks_close() runs these hooks. */
 void owed_releases_settle(struct owed_releases *owed, struct store *store);
 
 #endif

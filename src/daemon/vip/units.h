@@ -14,7 +14,8 @@ void units_free(struct units *units);
 /* Closes the connection to vipd-units. Units that still run are stopped when their lease ends. */
 void units_close(struct units *units);
 
-/* Brings the orders up to date with the table and the lease. Call it after the core has processed events. */
+/* Decides from the table and the lease which systemd units must run or stop, and sends these orders to
+ * vipd-units. Call it after the core has processed events. */
 void units_poll(struct units *units);
 
 /* Returns whether a VIP of this node has units that are not active yet, and not known to fail. */

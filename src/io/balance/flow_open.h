@@ -16,8 +16,8 @@ static inline __attribute__((always_inline)) __u32 flow_get_flags(const struct f
 }
 
 /*
- * Returns whether a flow is neither closed nor timed out. For a flow of the kind FLOW_LINK, this host sees
- * only the client's packets, so the client's FIN alone closes the flow.
+ * Returns whether a flow is neither closed nor timed out. If the flow's packets are forwarded unchanged
+ * (FLOW_LINK), this host sees only those of the client, so the client's FIN alone closes the flow.
  */
 static inline __attribute__((always_inline)) int flow_is_open(__u16 protocol, const struct flow_value *flow,
                                                               __u32 now_s)

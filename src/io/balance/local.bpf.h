@@ -9,9 +9,9 @@
 
 struct cgroup_scratch
 {
-    __u64 vip[3];     /* struct fence_key */
-    __u64 service[3]; /* struct service_key */
-    __u64 own[4];     /* struct sockaddr_in, sockaddr_in6 */
+    __u64 vip[3];     /* holds a struct fence_key */
+    __u64 service[3]; /* holds a struct service_key */
+    __u64 own[4];     /* holds a struct sockaddr_in or sockaddr_in6 */
 };
 
 /* Builds the last 64-bit word of a struct service_key. */

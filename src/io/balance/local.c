@@ -13,7 +13,7 @@
 #include "io/balance/private.h"
 
 #ifndef SO_NETNS_COOKIE
-#define SO_NETNS_COOKIE 71 /* Linux 5.14 */
+#define SO_NETNS_COOKIE 71 /* Older headers lack this option of Linux 5.14. */
 #endif
 
 static void list_cgroup_programs(const struct balance_bpf *skeleton,

@@ -376,7 +376,7 @@ static __always_inline int rewrite_packet(struct __sk_buff *skb, struct work *wo
             work->ports[0] = work->next.source_port;
             work->ports[1] = work->next.target_port;
             ports = find_transport_header(work);
-            if (ports) { /* The ports are then written together with the IP header. */
+            if (ports) { /* The ports are written later, with the IP header. */
                 __builtin_memcpy(ports, work->ports, sizeof(work->ports));
             } else {
                 err |= (int)bpf_skb_store_bytes(skb, work->transport, work->ports, sizeof(work->ports), 0);

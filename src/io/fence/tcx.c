@@ -27,7 +27,7 @@ struct tcx_attach_args
 };
 
 #define REGISTRY_SIZE 64
-#define ATTACH_TRIES_MAX 8 /* Other processes may change the hook concurrently. */
+#define ATTACH_TRIES_MAX 8 /* Attaching is retried, as other processes may change the hook. */
 #define PREFIX_SERVICES "vipd_balance"
 
 struct registered_program

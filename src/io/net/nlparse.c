@@ -12,7 +12,7 @@
 #include <linux/sock_diag.h>
 #include <netlink/msg.h>
 
-#define INTERFACE_NAME_SIZE 16 /* IFNAMSIZ */
+#define INTERFACE_NAME_SIZE 16 /* the same as IFNAMSIZ */
 #define IPV4_BYTES 4
 #define IPV6_BYTES 16
 #define MAC_BYTES 6
@@ -475,7 +475,7 @@ bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)
     return true;
 }
 
-/* ------------------------------------------------------------------ connections */
+/* ------------------------------------------------------------------ Conntrack entries and sockets */
 
 static bool parse_tuple_addresses(struct nlattr *nested, struct parsed_tuple *tuple)
 {

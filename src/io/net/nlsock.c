@@ -177,7 +177,7 @@ static int receive_replies_until_done(struct nl_sock *sock, nlsock_handler *hand
     return 0;
 }
 
-/* ------------------------------------------------------------------ one request */
+/* ---------------------------------------------------------- Sending one request and receiving its replies */
 
 struct pending_request
 {

@@ -34,7 +34,7 @@
  * decides what such a peer may do. */
 
 #define PROOF_SECRET_SIZE 32
-#define PROOF_PURPOSE "vipd 1 who speaks" /* distinguishes this from other data that the credential signs */
+#define PROOF_PURPOSE "vipd 1 who speaks" /* distinguishes a proof of identity from other signed data */
 
 struct signed_secret
 {

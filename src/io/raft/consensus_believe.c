@@ -62,8 +62,10 @@ static raft_term get_message_term(const struct raft_message *message)
     return 0;
 }
 
-#define TERMS_AHEAD_MAX ((raft_term)1 << 24)    /* 19 days of ten elections a second */
-#define INDEXES_AHEAD_MAX ((raft_index)1 << 36) /* two years of a thousand entries a second */
+/* Ten elections a second would take 19 days to get this far. */
+#define TERMS_AHEAD_MAX ((raft_term)1 << 24)
+/* A thousand entries a second would take two years to get this far. */
+#define INDEXES_AHEAD_MAX ((raft_index)1 << 36)
 
 /*
  * Returns whether a message has a term or index implausibly far ahead of this server's. Terms and indexes

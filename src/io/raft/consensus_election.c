@@ -13,7 +13,8 @@
 
 #include "io/raft/consensus_private.h"
 
-#define BACKOFF_MAX_MS 12000 /* two syncs of the slowest disk that is supported, and a margin */
+/* The longest election backoff: two syncs of the slowest supported disk, plus a margin. */
+#define BACKOFF_MAX_MS 12000
 #define BACKOFF_DOUBLINGS_MAX 10
 
 static bool is_writing_vote(const struct consensus *c)
@@ -163,6 +164,7 @@ bool consensus_election_extend(struct consensus *c)
         consensus_post(c, &message);
     }
     c->raft.election_timer_start = c->now_ms;
-    raft_set_election_timeout(&c->raft, c->options.election_ms); /* This draws a new random timeout. */
+    /* libraft now draws a new random election timeout. */
+    raft_set_election_timeout(&c->raft, c->options.election_ms);
     return true;
 }

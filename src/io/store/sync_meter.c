@@ -17,7 +17,7 @@
 
 /*
  * After a sync that takes at least this long, test writes are repeated quickly to confirm that the disk is
- * slow. That ends with a faster sync, or when all stored samples are this slow.
+ * slow. The quick test writes stop after a faster sync, or when all stored samples are this slow.
  */
 #define CONFIRM_MS 100
 
