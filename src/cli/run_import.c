@@ -308,7 +308,7 @@ static int import_and_print_document(struct cli *cli, struct import *import,
             return err;
         }
     }
-    bool succeeded = import_finish(import);
+    bool succeeded = import_convert_sources(import);
     fflush(cli->out);
     print_import_notes(import);
     if (!succeeded) {

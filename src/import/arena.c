@@ -10,9 +10,8 @@
 
 #define BLOCK_BYTES 65536
 #define LARGE_ALLOCATION_BYTES (BLOCK_BYTES / 4)
-#define ARRAY_FIRST_CAPACITY                                                                                 \
-    4 /* elements of a new array; the capacity doubles whenever the array is full                            \
-       */
+/* A new array has room for this many elements. The capacity doubles whenever the array is full. */
+#define ARRAY_FIRST_CAPACITY 4
 
 struct arena_block
 {

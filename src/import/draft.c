@@ -1,5 +1,6 @@
 /* Adds nodes, VIPs, checks and generated programs to the draft, and makes valid, unique names for them. */
 
+#include <limits.h>
 #include <string.h>
 
 #include "base/buffer.h"
@@ -184,6 +185,23 @@ struct draft_vip *draft_find_vip_by_name(const struct draft *draft, const char *
     size_t position = name_index_find(&draft->vip_positions, VIP_NAME_SCOPE, name);
 
     return position != NAME_INDEX_NONE ? &draft->vips[position] : NULL;
+}
+
+bool draft_is_default_broadcast(const struct prefix *address, const char *text)
+{
+    struct prefix broadcast;
+    struct addr last = address->addr;
+
+    if (streq(text, "255.255.255.255")) {
+        return true;
+    }
+    if (prefix_parse(text, &broadcast, NULL) != 0 || broadcast.addr.family != last.family) {
+        return false;
+    }
+    for (size_t bit = address->len; bit < addr_size(&last) * CHAR_BIT; bit++) {
+        last.bytes[bit / CHAR_BIT] |= (uint8_t)(0x80 >> (bit % CHAR_BIT));
+    }
+    return memcmp(broadcast.addr.bytes, last.bytes, addr_size(&last)) == 0;
 }
 
 void draft_add_peer(struct import *import, const struct addr *addr)

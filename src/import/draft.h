@@ -190,6 +190,9 @@ const char *draft_make_vip_name(struct import *import, const char *text);
 /* Returns the draft's VIP that has this name, or NULL if there is none. */
 struct draft_vip *draft_find_vip_by_name(const struct draft *draft, const char *name);
 
+/* Returns whether `text` is an address that the kernel treats as a broadcast address of a VIP anyway. */
+bool draft_is_default_broadcast(const struct prefix *address, const char *text);
+
 /* Adds an address to draft.peers, unless it is there already. */
 void draft_add_peer(struct import *import, const struct addr *addr);
 
@@ -197,8 +200,8 @@ void draft_add_peer(struct import *import, const struct addr *addr);
  * after an error note if there are too many VIPs. */
 struct draft_vip *draft_add_vip(struct import *import, const struct draft_vip *vip);
 
-/* Lets the nodes of `other`, which is the same address in another file, hold `vip`. Reports the attributes in
- * which the two differ. */
+/* Merges `other`, the VIP with the same address from another input file, into `vip`: the nodes of `other` may
+ * then hold `vip` too. Reports the attributes in which the two differ. */
 void draft_add_node_to_vip(struct import *import, struct draft_vip *vip, const struct draft_vip *other);
 
 /* Returns the draft's VIP that has this address, or NULL if there is none. */

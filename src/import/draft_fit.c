@@ -11,7 +11,7 @@
 #define CHECK_TIME_MAX_MS 3600000 /* longest interval and timeout of a service's health check */
 #define HTTP_PATH_MAX_LEN (SERVICE_TARGET_SIZE - 1)
 
-/* ------------------------------------------------------------------ backends */
+/* ------------------------------------------------------------------ Removing invalid backends */
 
 /* Returns the address family of the VIP with this name, or 0 if the draft has no such VIP. */
 static uint8_t get_vip_family(const struct draft *draft, const char *vip_name)
@@ -46,8 +46,8 @@ static bool service_has_vip(const struct draft_service *service, const char *vip
  * second time. A VIP may be a backend, for example with HAProxy listening on it. But it must not be one of
  * this service's VIPs, and no service may use the backend's port on that VIP.
  */
-static bool backend_is_balanced_again(const struct draft *draft, const struct draft_service *service,
-                                      const struct draft_backend *backend, const char *vip_name)
+static bool would_balance_backend_twice(const struct draft *draft, const struct draft_service *service,
+                                        const struct draft_backend *backend, const char *vip_name)
 {
     if (service_has_vip(service, vip_name)) {
         return true;
@@ -76,7 +76,7 @@ static const char *validate_backend(const struct draft *draft, const struct draf
         }
     }
     const struct draft_vip *vip = draft_find_vip(draft, &backend->addr);
-    if (vip != NULL && backend_is_balanced_again(draft, service, backend, vip->name)) {
+    if (vip != NULL && would_balance_backend_twice(draft, service, backend, vip->name)) {
         return "is itself a VIP, so it cannot be a backend. A program that listens on a VIP does not need a "
                "service";
     }
@@ -111,7 +111,7 @@ static void remove_invalid_backends(struct import *import, struct draft_service 
     service->n_backends = n_kept;
 }
 
-/* ------------------------------------------------------------------ VIPs and ports of services */
+/* ------------------------------------------------------------------ Enforcing the limits of services */
 
 static void remove_invalid_service_vips(struct import *import, struct draft_service *service)
 {
@@ -226,7 +226,7 @@ static void enforce_service_limits(struct import *import)
     draft->n_services = n_kept;
 }
 
-/* ------------------------------------------------------------------ VIPs */
+/* ------------------------------------------------------------------ Enforcing the limits of VIPs */
 
 /*
  * The cluster's replicated state stores a VIP's tracked interfaces as one string with separators, so the

@@ -38,7 +38,7 @@ static const char *format_duration(struct import *import, uint32_t ms)
  * Starts the YAML line of an object, such as a VIP or a service: initialises `line` with the object's name
  * and the opening brace of its attributes.
  */
-static void begin_object_line(struct import *import, struct text *line, const char *name)
+static void begin_yaml_object_line(struct import *import, struct text *line, const char *name)
 {
     *line = (struct text){.arena = &import->arena};
     text_append_format(line, "  %s: {", draft_format_yaml_scalar(import, name));
@@ -48,7 +48,7 @@ static void begin_object_line(struct import *import, struct text *line, const ch
  * Appends `line` to the document, with the closing brace and a comment that names the input file and line
  * from which the object was imported.
  */
-static void finish_object_line(struct import *import, struct text *line, struct place origin)
+static void finish_yaml_object_line(struct import *import, struct text *line, struct place origin)
 {
     text_append_format(&import->document, "%s}", text_get_string(line));
     if (origin.line > 0) {
@@ -176,14 +176,14 @@ static void write_checks_section(struct import *import)
     FOR_FIRST(check, import->draft.checks, import->draft.n_checks) {
         struct text line;
 
-        begin_object_line(import, &line, check->name);
+        begin_yaml_object_line(import, &line, check->name);
         add_attribute(&line, check_kind_text(check->kind), draft_format_yaml_scalar(import, check->target));
         add_duration_if_nonzero(import, &line, "every", check->every_ms);
         add_duration_if_nonzero(import, &line, "timeout", check->timeout_ms);
         add_number_if_nonzero(&line, "fall", check->fall);
         add_number_if_nonzero(&line, "rise", check->rise);
         add_number_if_nonzero(&line, "weight", check->weight);
-        finish_object_line(import, &line, check->at);
+        finish_yaml_object_line(import, &line, check->at);
     }
 }
 
@@ -196,9 +196,9 @@ static void write_groups_section(struct import *import)
     FOR_FIRST(group, import->draft.groups, import->draft.n_groups) {
         struct text line;
 
-        begin_object_line(import, &line, group->name);
+        begin_yaml_object_line(import, &line, group->name);
         add_placement_attributes(import, &line, &group->wish);
-        finish_object_line(import, &line, group->at);
+        finish_yaml_object_line(import, &line, group->at);
     }
 }
 
@@ -243,7 +243,7 @@ static void write_vip_line(struct import *import, const struct draft_vip *vip)
 {
     struct text line;
 
-    begin_object_line(import, &line, vip->name);
+    begin_yaml_object_line(import, &line, vip->name);
     add_string_attribute(import, &line, "address", PREFIX_TEXT(&vip->address));
     add_string_attribute(import, &line, "dev", vip->dev);
     if (vip->group >= 0) {
@@ -264,7 +264,7 @@ static void write_vip_line(struct import *import, const struct draft_vip *vip)
     add_attribute(&line, "enabled", vip->is_disabled ? "false" : NULL);
     add_attribute(&line, "probe", import->draft.no_probe ? "false" : NULL);
     add_attribute(&line, "hooks", format_vip_hooks(import, vip));
-    finish_object_line(import, &line, vip->at);
+    finish_yaml_object_line(import, &line, vip->at);
 }
 
 static void write_vips_section(struct import *import)
@@ -351,7 +351,7 @@ static void write_service_line(struct import *import, const struct draft_service
         text_append_format(&ports, "%s%u%s", i == 0 ? "" : ", ", service->ports[i],
                            service->is_udp ? "/udp" : "");
     }
-    begin_object_line(import, &line, service->name);
+    begin_yaml_object_line(import, &line, service->name);
     add_attribute(&line, "vips", format_string_list(import, service->vips, service->n_vips));
     add_attribute(&line, "ports", IMPORT_PRINT(import, "[%s]", text_get_string(&ports)));
     add_attribute(&line, "to", format_service_backends(import, service));
@@ -359,7 +359,7 @@ static void write_service_line(struct import *import, const struct draft_service
     add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
     add_attribute(&line, "on-fail", service->keeps ? "keep" : NULL);
     add_attribute(&line, "check", format_service_check(import, service));
-    finish_object_line(import, &line, service->at);
+    finish_yaml_object_line(import, &line, service->at);
 }
 
 static void write_services_section(struct import *import)
@@ -381,9 +381,9 @@ static void write_notifications_section(struct import *import)
         return;
     }
     text_append_format(&import->document, "notifications:\n");
-    begin_object_line(import, &line, import->draft.origin);
+    begin_yaml_object_line(import, &line, import->draft.origin);
     add_attribute(&line, "mail", format_string_list(import, import->draft.mails, import->draft.n_mails));
-    finish_object_line(import, &line, import->draft.mails_at);
+    finish_yaml_object_line(import, &line, import->draft.mails_at);
 }
 
 void draft_write_document(struct import *import)

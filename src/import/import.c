@@ -51,7 +51,7 @@ void import_add_file(struct import *import, const char *node, const char *path, 
     APPEND(import, import->sources, import->n_sources, source);
 }
 
-bool import_finish(struct import *import)
+bool import_convert_sources(struct import *import)
 {
     if (!import->failed) {
         keepalived_read_sources(import);

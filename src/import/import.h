@@ -4,8 +4,8 @@
 /* The importer converts the configuration of another program to a cluster document
  * (docs/cluster-document.md). It needs no running cluster, and all its I/O goes through the caller.
  *
- * Call import_new(), then import_add_file() for each file, then import_finish(). Fetch the results with
- * import_get_document(), import_get_notes() and import_get_output_files(), and end with import_free().
+ * Call import_new(), then import_add_file() for each file, then import_convert_sources(). Fetch the results
+ * with import_get_document(), import_get_notes() and import_get_output_files(), and end with import_free().
  *
  * The kind of a file is detected from its content: keepalived.conf(5), CTDB's nodes and public_addresses,
  * Pacemaker's configuration, or kube-vip's manifest. Each kind has a reader that fills the draft (draft.h),
@@ -84,7 +84,7 @@ void import_add_file(struct import *import, const char *node, const char *path, 
  * Converts all input files to a cluster document. Returns true on success, or false if a note of severity
  * IMPORT_ERROR was added, in which case there is no document.
  */
-bool import_finish(struct import *import);
+bool import_convert_sources(struct import *import);
 
 /* Returns the generated cluster document as YAML. The import owns the string. */
 const char *import_get_document(const struct import *import);

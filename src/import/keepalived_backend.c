@@ -97,6 +97,7 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
 
     check->timeout_ms = timeout_ms > 0 ? timeout_ms : loop_ms;
     check->fall = 1 + retries;
+    check->loop_ms = loop_ms;
 
     /*
      * After a failure keepalived retries at a shorter interval, whereas vipd has only one interval. That is
@@ -110,12 +111,9 @@ static void read_checker_intervals(struct import *import, struct ka_backend_chec
     if (check->timeout_ms <= check->every_ms) {
         return;
     }
-    check->fall = check_scale_run_count(check->fall, check->every_ms, check->timeout_ms);
+    check->fall = check_rescale_rise_or_fall(check->fall, check->every_ms, check->timeout_ms);
     check->every_ms = check->timeout_ms;
-    NOTE_STATEMENT(import, IMPORT_WARNING, checker,
-                   "a check's interval cannot be shorter than its timeout, so this check runs every %u ms, "
-                   "with `fall: %u`. To detect a failed backend sooner, lower the timeout",
-                   check->every_ms, check->fall);
+    check->is_slowed_by_timeout = true;
 }
 
 /*
@@ -186,11 +184,30 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
     return check;
 }
 
-void backend_check_report_status_codes(struct import *import, const struct ka_backend_check *check)
+static void report_changed_interval(struct import *import, const struct ka_backend_check *check)
+{
+    if (check->is_slowed_by_timeout) {
+        NOTE_STATEMENT(
+            import, IMPORT_WARNING, check->checker,
+            "a check has one interval for delay_loop and for the retries, which cannot be shorter than its "
+            "timeout. This check therefore runs every %u ms, with `fall: %u`. To detect a failed backend "
+            "sooner, lower the timeout",
+            check->every_ms, check->fall);
+    } else if (check->every_ms != check->loop_ms) {
+        NOTE_STATEMENT(
+            import, IMPORT_NOTE, check->checker,
+            "this check runs every %u ms, which is the average of delay_loop and the delays before the "
+            "retries, so that it detects a failure as soon as keepalived does",
+            check->every_ms);
+    }
+}
+
+void backend_check_report_differences(struct import *import, const struct ka_backend_check *check)
 {
     if (check->checker == NULL) {
         return;
     }
+    report_changed_interval(import, check);
     const struct ka_statement *url = statement_find(check->checker, "url", NULL);
     if (url == NULL) {
         return;
@@ -275,8 +292,8 @@ static void add_service_check_program(struct import *import, struct draft_servic
     NOTE_STATEMENT(
         import, IMPORT_NOTE, checker,
         "this check becomes the program %s, which --nodes DIR writes. Copy it to each node's checks-dir. It "
-        "runs as the user vipd, once for each backend (passed in $VIPD_BACKEND), and may need curl",
-        service->check_target);
+        "runs as the user vipd, once for each backend (passed in $VIPD_BACKEND)%s",
+        service->check_target, strstr(commands, "curl ") != NULL ? ", and needs curl" : "");
 }
 
 void backend_checks_merge_into_service(struct import *import, const struct ka_statement *const *real_servers,
@@ -321,7 +338,7 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
                            first->checker->at.line);
         }
     }
-    backend_check_report_status_codes(import, first);
+    backend_check_report_differences(import, first);
     if (name_index_add(&import->arena, &import->seen, "note", "all-failed of a service", 0)) {
         import_add_note(import, IMPORT_NOTE, service->at, "virtual_server",
                         "if all real servers fail their check, keepalived refuses clients, but vipd sends "

@@ -14,7 +14,8 @@
  * when a process exits, and polling once a second detects that nearly as well. */
 #define DEFAULT_INTERVAL_MS 1000
 
-/* What the nodes of a failover unit test for one tracked name. */
+/* The test that the nodes of a failover unit (VRRP instances whose addresses move together) run for one
+ * tracked script, process, file or interface. */
 struct merged_test
 {
     const struct ka_config *config;        /* first node that performs a test, or NULL if none does */
@@ -111,7 +112,8 @@ static const char *read_test_command(struct import *import, enum tracked_kind ki
     return command;
 }
 
-/* Reports the settings in which a node's definition differs from `first`, from which the check is made. */
+/* Reports the settings, such as `interval`, in which one node's definition of a tracked script or process
+ * differs from `first`, the definition from which the health check is made. */
 static void report_differing_settings(struct import *import, const struct ka_statement *definition,
                                       const struct ka_statement *first)
 {
@@ -130,7 +132,8 @@ static void report_differing_settings(struct import *import, const struct ka_sta
     }
 }
 
-/* Returns a node's definition of what it tracks. An interface has none, so the line that names it serves. */
+/* Returns the block in a node's file that defines a tracked script, process or file. An interface has no such
+ * block, so the line that tracks it is returned. */
 static const struct ka_statement *find_node_definition(const struct ka_config *config,
                                                        const struct ka_tracked *tracked)
 {
@@ -171,15 +174,15 @@ static struct merged_test merge_tests_of_nodes(const struct failover_unit *unit,
         }
         report_differing_settings(import, definition, merged.definition);
         text_append_format(&cases, "%s) %s\n;;\n", import->draft.nodes[config->node].name,
-                           script_remove_need_for_root(import, command));
+                           script_format_last_command(import, script_remove_need_for_root(import, command)));
     }
     if (merged.differs_by_node) {
-        merged.command = IMPORT_PRINT(import, "case $VIPD_NODE in\n%sesac", text_get_string(&cases));
+        merged.command = IMPORT_PRINT(import, SCRIPT_CASE_BY_NODE "%sesac", text_get_string(&cases));
     }
     return merged;
 }
 
-/* ------------------------------------------------------------------ times */
+/* ---------------------------------------------------- The interval, timeout, `rise` and `fall` of a check */
 
 /* Returns the `rise` or `fall` of a vrrp_script, limited to vipd's maximum. The default is 1. */
 static unsigned read_rise_or_fall(struct import *import, const struct ka_statement *definition,
@@ -195,7 +198,7 @@ static unsigned read_rise_or_fall(struct import *import, const struct ka_stateme
     return MIN(count, TARGET_COUNT_MAX);
 }
 
-unsigned check_scale_run_count(unsigned count, uint32_t old_ms, uint32_t new_ms)
+unsigned check_rescale_rise_or_fall(unsigned count, uint32_t old_ms, uint32_t new_ms)
 {
     unsigned scaled = (unsigned)(((uint64_t)count * old_ms + new_ms - 1) / new_ms);
 
@@ -217,8 +220,8 @@ static uint32_t read_script_duration_ms(struct import *import, const struct ka_s
 }
 
 /* Sets the times and counts of a check from a vrrp_script. The check must have its kind already. */
-static void read_script_times(struct import *import, const struct ka_statement *definition,
-                              struct draft_check *check)
+static void read_script_timing_and_counts(struct import *import, const struct ka_statement *definition,
+                                          struct draft_check *check)
 {
     const struct ka_statement *timeout = statement_find_last(definition, "timeout");
     uint32_t interval_ms =
@@ -239,8 +242,8 @@ static void read_script_times(struct import *import, const struct ka_statement *
     if (check->every_ms == interval_ms) {
         return;
     }
-    check->fall = check_scale_run_count(check->fall, interval_ms, check->every_ms);
-    check->rise = check_scale_run_count(check->rise, interval_ms, check->every_ms);
+    check->fall = check_rescale_rise_or_fall(check->fall, interval_ms, check->every_ms);
+    check->rise = check_rescale_rise_or_fall(check->rise, interval_ms, check->every_ms);
     import_add_note(
         import, IMPORT_WARNING, timeout != NULL ? timeout->at : definition->at, "interval",
         "a check's interval cannot be shorter than its timeout, or than 1 s if it runs a program. This check "
@@ -248,7 +251,8 @@ static void read_script_times(struct import *import, const struct ka_statement *
         check->every_ms, interval_ms, check->fall, check->rise);
 }
 
-/* Returns the number of runs that covers a delay of a vrrp_track_process. `delay` sets both delays. */
+/* Returns how many runs of a check cover the delay `keyword` of a vrrp_track_process. If the block lacks that
+ * keyword, its `delay` applies. */
 static unsigned count_runs_in_delay(struct import *import, const struct ka_statement *definition,
                                     const char *keyword)
 {
@@ -266,7 +270,7 @@ static unsigned count_runs_in_delay(struct import *import, const struct ka_state
     return MIN(n_runs, TARGET_COUNT_MAX);
 }
 
-/* ------------------------------------------------------------------ checks */
+/* -------------------------------------------------------- Converting tracked definitions to health checks */
 
 static void convert_vrrp_script(struct import *import, const struct merged_test *test,
                                 struct draft_check *check)
@@ -275,13 +279,13 @@ static void convert_vrrp_script(struct import *import, const struct merged_test 
     const char *user = script_find_user(test->config->root, test->definition);
 
     script_convert_to_check(import, test->command, user, at, check);
-    read_script_times(import, test->definition, check);
+    read_script_timing_and_counts(import, test->definition, check);
     if (check->kind == CHECK_EXEC && user != NULL) {
         /* systemd kills the script at least one second after vipd's own timeout. */
         struct user_program program = {
             .name = check->name, .user = user, .timeout_s = (check->timeout_ms + 999) / 1000 + 1};
 
-        user_program_add_units(import, &program, check->target, at);
+        user_program_add_systemd_units(import, &program, check->target, at);
     }
 }
 
@@ -297,12 +301,13 @@ static void convert_vrrp_track_process(struct import *import, const struct merge
     check->fall = count_runs_in_delay(import, test->definition, "terminate_delay");
     check->rise = count_runs_in_delay(import, test->definition, "fork_delay");
     if (test->differs_by_node || target_parse(CHECK_PROCESS, check->target, &target) != NULL) {
-        script_add_own_program(import, test->command, process->at, check);
+        script_add_generated_check_program(import, test->command, process->at, check);
     }
 }
 
-const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_tracked *tracked,
-                                   uint64_t tracking_nodes, unsigned weight)
+const char *failover_unit_add_tracked_check(const struct failover_unit *unit,
+                                            const struct ka_tracked *tracked, uint64_t tracking_nodes,
+                                            unsigned weight)
 {
     struct import *import = unit->import;
     struct merged_test test = merge_tests_of_nodes(unit, tracked, tracking_nodes);
@@ -330,7 +335,7 @@ const char *unit_add_tracked_check(const struct failover_unit *unit, const struc
         check.every_ms = DEFAULT_INTERVAL_MS;
         check.fall = 1;
         check.rise = 1;
-        script_add_own_program(import, test.command, check.at, &check);
+        script_add_generated_check_program(import, test.command, check.at, &check);
         break;
     }
     const char *name = draft_add_check(import, &check);

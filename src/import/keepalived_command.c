@@ -63,7 +63,8 @@ static char decode_escape(const char **cursor)
 }
 
 /* Records what a shell would make of the character at `c`, which is not in single quotes. */
-static void classify_character(const char *c, bool is_quoted, bool begins_word, struct split_command *command)
+static void record_shell_meaning_of_character(const char *c, bool is_quoted, bool begins_word,
+                                              struct split_command *command)
 {
     bool substitutes = *c == '`' || string_has_prefix(c, "$(");
 
@@ -105,7 +106,7 @@ static char *copy_word(const char **cursor, char *out, struct split_command *com
             quote = *c;
         } else {
             if (quote != '\'') {
-                classify_character(c, quote != '\0', c == *cursor, command);
+                record_shell_meaning_of_character(c, quote != '\0', c == *cursor, command);
             }
             *out++ = *c;
         }
@@ -144,7 +145,7 @@ static const char *join_quoted_words(struct import *import, const struct split_c
 }
 
 /* Returns whether a command has the form "sh -c SCRIPT", in which the script is meant for that shell. */
-static bool starts_own_shell(const struct split_command *command)
+static bool is_shell_dash_c_command(const struct split_command *command)
 {
     for (size_t i = 1; i < command->n_words; i++) {
         if (streq(command->words[i], "-c") &&
@@ -197,12 +198,13 @@ const char *statement_parse_command(struct import *import, const struct ka_state
     if (text[0] == '<') {
         return text;
     }
-    if (!command.has_operator && starts_own_shell(&command)) {
+    if (!command.has_operator && is_shell_dash_c_command(&command)) {
         return join_quoted_words(import, &command);
     }
     if (command.has_operator || command.has_quoted_substitution || command_is_shell_builtin(import, text)) {
         NOTE_STATEMENT(import, IMPORT_WARNING, statement,
-                       "this command needs a shell, so vipd runs it in one, as keepalived 1 did. keepalived "
+                       "this command is written for a shell, so the import interprets it as a shell does, "
+                       "like keepalived 1. keepalived "
                        "2 uses no shell, and passes words such as | and && as arguments");
         return text;
     }

@@ -3,11 +3,12 @@
 #include "import/keepalived_config.h"
 
 #include <ctype.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define VIRTUAL_ROUTER_ID_MAX 255
+#define ADVERT_INTERVAL_DEFAULT_MS 1000
+#define PASSWORD_MAX_LEN 8 /* keepalived ignores the rest of a longer auth_pass. */
 
 /* ------------------------------------------------------------------ addresses */
 
@@ -34,30 +35,11 @@ static bool is_vmac_interface(const struct ka_instance *instance, const char *de
     return string_has_prefix(dev, "vrrp.") || streq(dev, statement_get_value(instance->block, "use_vmac"));
 }
 
-/* Returns whether the argument of `brd` is an address that the kernel treats as a broadcast address anyway.
- */
-static bool is_default_broadcast(const struct prefix *address, const char *argument)
-{
-    struct prefix broadcast;
-    struct addr last = address->addr;
-
-    if (word_list_contains("+ 255.255.255.255", argument)) {
-        return true;
-    }
-    if (prefix_parse(argument, &broadcast, NULL) != 0 || broadcast.addr.family != last.family) {
-        return false;
-    }
-    for (size_t bit = address->len; bit < addr_size(&last) * CHAR_BIT; bit++) {
-        last.bytes[bit / CHAR_BIT] |= (uint8_t)(0x80 >> (bit % CHAR_BIT));
-    }
-    return memcmp(broadcast.addr.bytes, last.bytes, addr_size(&last)) == 0;
-}
-
 /* Returns whether the VIP behaves like an address with this option, although the option is not converted. */
 static bool option_makes_no_difference(const struct prefix *address, const char *option, const char *argument)
 {
     if (word_list_contains("brd broadcast", option)) {
-        return is_default_broadcast(address, argument);
+        return streq(argument, "+") || draft_is_default_broadcast(address, argument);
     }
     if (streq(option, "noprefixroute")) {
         return address->len == addr_size(&address->addr) * CHAR_BIT;
@@ -92,9 +74,11 @@ static bool is_on_other_interface(const struct ka_instance *instance, const char
     return dev != NULL && instance->interface != NULL && !streq(dev, instance->interface);
 }
 
-/* Reports the virtual MAC address that keepalived gives to an address on another interface. */
-static void report_vmac_of_address(struct import *import, const struct ka_statement *line,
-                                   const struct ka_instance *instance, const char *dev, bool has_option)
+/* Adds a note if keepalived gives a virtual MAC address to an address that is not on its instance's
+ * interface, because the import gives that VIP none. */
+static void report_lost_vmac_on_other_interface(struct import *import, const struct ka_statement *line,
+                                                const struct ka_instance *instance, const char *dev,
+                                                bool has_option)
 {
     if (is_on_other_interface(instance, dev) && (has_option || instance->has_vmac_on_other_interfaces)) {
         import_add_note(import, IMPORT_LOST, line->at, "use_vmac",
@@ -142,7 +126,7 @@ static const char *parse_address_options(struct import *import, const struct ka_
             }
         }
     }
-    report_vmac_of_address(import, line, instance, dev, has_vmac_option);
+    report_lost_vmac_on_other_interface(import, line, instance, dev, has_vmac_option);
     if (has_vmac_option && !had_vmac && !is_on_other_interface(instance, dev)) {
         report_vmac_differences(import, NULL, line->at);
     }
@@ -342,7 +326,7 @@ static void read_tracked_definition(struct import *import, const struct ka_state
         import_add_note(
             import, IMPORT_LOST, weight->at, tracked.name,
             "only `weight` and a number from -253 to 253 can follow the name, so the check is omitted. To "
-            "fail over when the check fails, define it and add `require: [%s]` to the VIP",
+            "move the VIP when the check fails, define it and add `require: [%s]` to the VIP",
             draft_sanitize_name(import, tracked.name));
         return;
     }
@@ -376,7 +360,7 @@ static void read_tracked_interface(struct import *import, const struct ka_statem
     if (line->n_words > 1 && !parse_tracking_weight(line, 2, &tracked.weight)) {
         import_add_note(import, IMPORT_LOST, line->at, "track_interface",
                         "only `weight` and a number can follow the interface name, so this line is ignored. "
-                        "To fail over when the interface goes down, add `track: [%s]` to the VIP",
+                        "To move the VIP when the interface goes down, add `track: [%s]` to the VIP",
                         name);
         return;
     }
@@ -410,7 +394,7 @@ static void read_notify_script(struct import *import, const struct ka_statement 
 
     if (notify.user == NULL) {
         notify.user = script_find_user(root, statement);
-    } else if (strpbrk(statement->raw, "\"'") == NULL) {
+    } else if (strpbrk(statement->raw, "\"'") == NULL && is_valid_user_name(notify.user)) {
         NOTE_STATEMENT(import, IMPORT_NOTE, statement,
                        "keepalived treats '%.40s' as the user that runs the script, and so does the import. "
                        "If it is an argument, put the whole command in quotes",
@@ -419,7 +403,7 @@ static void read_notify_script(struct import *import, const struct ka_statement 
     if (notify.user != NULL && !is_valid_user_name(notify.user)) {
         NOTE_STATEMENT(import, IMPORT_WARNING, statement,
                        "'%.40s' is not a valid user name, so keepalived does not run this script, and the "
-                       "import omits it",
+                       "import omits it. If it is an argument, put the whole command in straight quotes (\")",
                        notify.user);
         return;
     }
@@ -497,15 +481,16 @@ static void read_priority_and_preemption(struct import *import, struct ka_instan
     } else {
         instance->priority = statement_parse_number(import, priority, 1, PRIORITY_OWNER, PRIORITY_DEFAULT);
     }
-    /* With AH, keepalived starts as backup whatever the state is. */
+    /* With IPsec AH authentication, keepalived starts as backup whatever the keyword `state` says. */
     if (uses_ah && instance->priority != PRIORITY_OWNER) {
         is_master = false;
     }
     instance->nopreempt = nopreempt != NULL && !is_master && instance->priority != PRIORITY_OWNER;
     if (nopreempt != NULL && !instance->nopreempt) {
-        import_add_note(import, IMPORT_WARNING, nopreempt->at, "nopreempt",
-                        "keepalived ignores nopreempt with state MASTER or priority 255, so the VIP fails "
-                        "back in vipd too (`failback: auto`). To prevent that, set `failback: never`");
+        import_add_note(
+            import, IMPORT_WARNING, nopreempt->at, "nopreempt",
+            "keepalived ignores nopreempt with state MASTER or priority 255, and so does the import. "
+            "To keep the VIP from returning to a preferred node, set `failback: never`");
     }
     const struct ka_statement *delay = statement_find_last(block, "preempt_delay");
     if (delay == NULL || nopreempt != NULL) {
@@ -518,6 +503,30 @@ static void read_priority_and_preemption(struct import *import, struct ka_instan
         return;
     }
     instance->preempt_delay_ms = statement_parse_duration_ms(import, delay, 0);
+}
+
+/* Reads the settings that VRRP version 2 requires to be equal on all nodes. Version 3 has no such settings.
+ */
+static void read_advert_settings(struct import *import, struct ka_instance *instance)
+{
+    const struct ka_statement *block = instance->block;
+    const struct ka_statement *version = statement_find_last(block, "version");
+    const struct ka_statement *authentication = statement_find_last(block, "authentication");
+
+    if (version == NULL) {
+        version = statement_find_global(block->parent, "vrrp_version");
+    }
+    instance->password = "";
+    if (streq(statement_get_word(version, 1), "3") || find_instance_family(block) == 6) {
+        return;
+    }
+    instance->advert_interval_ms = statement_parse_duration_ms(
+        import, statement_find_last(block, "advert_int"), ADVERT_INTERVAL_DEFAULT_MS);
+    if (statement_find_last(authentication, "auth_type") != NULL &&
+        !is_in_strict_mode(block->parent, block)) {
+        instance->password =
+            IMPORT_PRINT(import, "%.*s", PASSWORD_MAX_LEN, statement_get_value(authentication, "auth_pass"));
+    }
 }
 
 /* Returns whether keepalived reads a vrrp_instance or vrrp_sync_group. If it does not, adds a warning. */
@@ -592,6 +601,7 @@ static void read_vrrp_instance(struct import *import, const struct ka_statement 
         report_vmac_differences(import, vmac, vmac->at);
     }
     read_priority_and_preemption(import, &instance);
+    read_advert_settings(import, &instance);
     read_tracking_and_notify_scripts(import, config->root, block, instance.interface, &instance.tracks);
     read_instance_addresses(import, &instance);
     if (instance.n_addresses > 0) {

@@ -77,6 +77,8 @@ struct ka_instance
     bool has_vmac_on_other_interfaces; /* The instance has use_vmac_addr. */
     bool ignores_own_interface;        /* The instance has dont_track_primary. */
     uint32_t preempt_delay_ms;
+    uint32_t advert_interval_ms; /* advert_int, or 0 if the nodes need not agree on it */
+    const char *password;        /* the part of auth_pass that keepalived uses, or "" */
     struct ka_address *addresses;
     size_t n_addresses;
     struct name_index address_set; /* the text of each address */
@@ -121,8 +123,17 @@ void script_convert_to_check(struct import *import, const char *command, const c
                              struct draft_check *check);
 
 /* Makes `check` an `exec` check whose program runs shell code of the importer, which needs no privileges. */
-void script_add_own_program(struct import *import, const char *code, struct place at,
-                            struct draft_check *check);
+void script_add_generated_check_program(struct import *import, const char *code, struct place at,
+                                        struct draft_check *check);
+
+/* The first line of shell code that has a branch for each node. */
+#define SCRIPT_CASE_BY_NODE "case $VIPD_NODE in\n"
+
+/* Returns shell code that runs `command` as the last step of a check's program. The program is often named
+ * after the server that it tests, so it must no longer be in the list of processes if the command reads that
+ * list. Code that begins with SCRIPT_CASE_BY_NODE is returned unchanged, because each branch has this form
+ * already. */
+const char *script_format_last_command(struct import *import, const char *command);
 
 /* Returns a shell command that needs no privileges, and succeeds if a process has this name. */
 const char *script_format_process_test(struct import *import, const char *name);
@@ -162,7 +173,7 @@ struct user_program
 const char *user_program_format_prologue(struct import *import, const struct user_program *program);
 
 /* Generates the systemd socket and service units that run the script `file` as program->user. */
-void user_program_add_units(struct import *import, const struct user_program *program, const char *file,
-                            struct place at);
+void user_program_add_systemd_units(struct import *import, const struct user_program *program,
+                                    const char *file, struct place at);
 
 #endif

@@ -221,9 +221,10 @@ static const char *resolve_include_pattern(const struct ka_expander *expander, c
     return pattern;
 }
 
-/* Returns whether an absolute pattern names files of the importing host, although the imported file is a copy
- * that may come from another host. */
-static bool is_outside_of_copy(const struct ka_expander *expander, const char *pattern)
+/* Returns whether an include pattern is an absolute path outside the folder of the imported file. Such a
+ * pattern matches files of the importing host, although the imported file may have been copied from another
+ * host. Returns false if the imported file is in /etc/keepalived/. */
+static bool is_include_outside_imported_folder(const struct ka_expander *expander, const char *pattern)
 {
     const char *top = expander->top_folder;
 
@@ -245,7 +246,7 @@ static void expand_include(struct ka_expander *expander, const char *pattern, st
         return;
     }
     const char *resolved = resolve_include_pattern(expander, pattern, at.file);
-    bool is_outside = is_outside_of_copy(expander, pattern);
+    bool is_outside = is_include_outside_imported_folder(expander, pattern);
 
     if (!(is_outside && streq(resolved, pattern)) && expand_matching_files(expander, resolved, at)) {
         return;
@@ -278,7 +279,7 @@ static const char *find_include_pattern(struct import *import, const char *line)
     return pattern;
 }
 
-/* ------------------------------------------------------------------ directives */
+/* ------------------------------------------------------- Conditions, variable definitions and repetitions */
 
 /* Returns the text after "@id" if the condition holds for the node, and otherwise "". */
 static const char *evaluate_condition(const struct ka_expander *expander, const char *line)
@@ -292,7 +293,7 @@ static const char *evaluate_condition(const struct ka_expander *expander, const 
 }
 
 /* Defines a variable if the line has the form "$NAME=TEXT". Returns whether it has. */
-static bool read_definition(struct ka_expander *expander, const char *line)
+static bool read_variable_definition(struct ka_expander *expander, const char *line)
 {
     struct import *import = expander->import;
 
@@ -314,7 +315,7 @@ static bool read_definition(struct ka_expander *expander, const char *line)
     return true;
 }
 
-static void continue_definition(struct ka_expander *expander, char *line)
+static void continue_variable_definition(struct ka_expander *expander, char *line)
 {
     struct text *value = &expander->continued->value;
 
@@ -339,7 +340,7 @@ static void expand_repetition(struct ka_expander *expander, const char *line, st
         return;
     }
     while (keepalived_count_expanded_bytes(import, repetition.n_names, at) &&
-           repetition_start_round(&expander->variables, &repetition)) {
+           repetition_start_next_iteration(&expander->variables, &repetition)) {
         expand_line(expander, repetition.body, at);
     }
 }
@@ -353,7 +354,7 @@ static const char *execute_directives(struct ka_expander *expander, const char *
         line = evaluate_condition(expander, line);
         line += strspn(line, BLANKS);
     }
-    if (read_definition(expander, line)) {
+    if (read_variable_definition(expander, line)) {
         return "";
     }
     if (line_is_repetition(line)) {
@@ -383,7 +384,7 @@ static void split_line_into_tokens(struct ka_expander *expander, const char *lin
             remove_trailing_blanks(text);
             expand_include(expander, text + (pattern - line), at);
         } else {
-            remove_continuation_mark(text); /* Outside of a definition it has no meaning. */
+            remove_continuation_mark(text); /* A final '\' matters only in a variable's definition. */
             APPEND(import, expander->tokens, expander->n_tokens, (struct ka_token){at, text});
         }
         line = execute_directives(expander, line + len, at);
@@ -434,9 +435,10 @@ static void expand_line(struct ka_expander *expander, const char *line, struct p
     expander->depth--;
 }
 
-/* ------------------------------------------------------------------ files */
+/* ------------------------------------------------------------------ Expanding a whole file */
 
-/* Defines $_PWD as the folder that a file of the copy has on its node. */
+/* Defines $_PWD as the folder that the file has on its own node. The folder of the file that the user named
+ * stands for /etc/keepalived/. */
 static void define_current_folder(struct ka_expander *expander, const char *path)
 {
     const char *top = expander->top_folder;
@@ -464,10 +466,10 @@ static void expand_file_content(struct ka_expander *expander, const char *path, 
         line[strcspn_outside_quotes(line, "#!")] = '\0';
         remove_trailing_blanks(line);
         if (is_comment) {
-            continue; /* Unlike an empty line, a comment does not end a definition. */
+            continue; /* Unlike an empty line, a comment does not end a variable's multi-line definition. */
         }
         if (expander->continued != NULL) {
-            continue_definition(expander, line);
+            continue_variable_definition(expander, line);
             continue;
         }
         if (n_included_files != import->n_included_files) {

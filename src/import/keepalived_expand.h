@@ -89,6 +89,6 @@ bool repetition_parse(struct ka_variables *variables, const char *line, struct p
                       struct ka_repetition *ret);
 
 /* Defines the variables for the next round. Returns false after the last round. */
-bool repetition_start_round(struct ka_variables *variables, struct ka_repetition *repetition);
+bool repetition_start_next_iteration(struct ka_variables *variables, struct ka_repetition *repetition);
 
 #endif

@@ -56,12 +56,36 @@ static const struct ka_notify *find_notify_script(const struct ka_tracks *tracks
 }
 
 /*
+ * Returns the script for a state's keyword, or NULL. keepalived runs notify_backup when a node recovers from
+ * a fault, but vipd runs no hook then. So notify_backup replaces a missing notify_fault; otherwise nothing
+ * would undo notify_master.
+ */
+static const struct ka_notify *find_script_for_state(struct import *import, const struct ka_tracks *tracks,
+                                                     const char *keyword)
+{
+    const struct ka_notify *notify = find_notify_script(tracks, keyword);
+
+    if (notify != NULL || !streq(keyword, "notify_fault")) {
+        return notify;
+    }
+    notify = find_notify_script(tracks, "notify_backup");
+    if (notify != NULL) {
+        import_add_note(
+            import, IMPORT_NOTE, notify->at, notify->event,
+            "there is no notify_fault, so this script also runs when the node releases the VIP after a "
+            "fault or without quorum. keepalived runs it later, when the node recovers");
+    }
+    return notify;
+}
+
+/*
  * Appends to `calls` the shell lines that run the notify scripts of an instance or a sync group. A script
  * that is configured with the plain keyword `notify` is called in every state, with the arguments `type`
  * ("INSTANCE" or "GROUP"), `name`, the state and `priority`.
  */
-static void add_notify_calls(struct arena *arena, struct notify_calls *calls, const struct ka_tracks *tracks,
-                             const char *type, const char *name, unsigned priority)
+static void add_notify_calls(struct import *import, struct notify_calls *calls,
+                             const struct ka_tracks *tracks, const char *type, const char *name,
+                             unsigned priority)
 {
     const struct
     {
@@ -82,7 +106,7 @@ static void add_notify_calls(struct arena *arena, struct notify_calls *calls, co
     }
     /* keepalived starts the script of the state first, and then the general one. */
     FOR_ALL(state, states) {
-        const struct ka_notify *specific = find_notify_script(tracks, state->keyword);
+        const struct ka_notify *specific = find_script_for_state(import, tracks, state->keyword);
         const struct ka_notify *general = find_notify_script(tracks, "notify");
 
         if (specific != NULL) {
@@ -90,7 +114,7 @@ static void add_notify_calls(struct arena *arena, struct notify_calls *calls, co
         }
         if (general != NULL) {
             text_append_format(state->lines, "%s %s %s %s %u\n", general->command, type,
-                               shell_quote_word(arena, name), state->name, priority);
+                               shell_quote_word(&import->arena, name), state->name, priority);
         }
     }
 }
@@ -118,14 +142,15 @@ static const struct notify_calls *collect_notify_calls(const struct failover_uni
 
             APPEND(unit->import, calls, n, node_calls);
         }
-        add_notify_calls(arena, &calls[n - 1], &instance->tracks, "INSTANCE", instance->name,
-                         unit_member_get_healthy_priority(member));
+        add_notify_calls(unit->import, &calls[n - 1], &instance->tracks, "INSTANCE", instance->name,
+                         vrrp_instance_get_healthy_priority(member));
         if (is_new_node) {
             last_sync = NULL;
         }
         if (instance->sync != NULL && instance->sync != last_sync) {
             last_sync = instance->sync;
-            add_notify_calls(arena, &calls[n - 1], &instance->sync->tracks, "GROUP", instance->sync->name, 0);
+            add_notify_calls(unit->import, &calls[n - 1], &instance->sync->tracks, "GROUP",
+                             instance->sync->name, 0);
         }
     }
     *ret_n = n;
@@ -256,12 +281,12 @@ static const char *add_hook_program(const struct failover_unit *unit, const stru
                                       first->at.line, prologue, commands);
     const char *file = draft_add_program(import, "hooks.d", name, script);
     if (program.user != NULL) {
-        user_program_add_units(import, &program, file, first->at);
+        user_program_add_systemd_units(import, &program, file, first->at);
     }
     return file;
 }
 
-void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip)
+void failover_unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip)
 {
     struct import *import = unit->import;
     const struct ka_notify *first = find_first_notify_script(unit);
@@ -287,7 +312,7 @@ void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_
     vip->hook_timeout_ms = DETACHED_HOOK_TIMEOUT_MS;
     import_add_note(import, first->user == NULL ? IMPORT_WARNING : IMPORT_NOTE, first->at, "notify",
                     "a hook runs this script as the user %s. It runs when the node takes or releases the "
-                    "VIP, but not when a backup node starts or fails a check. It has no time limit%s. "
+                    "VIP, but not when a backup node starts, stops or fails a check. It has no time limit%s. "
                     "--nodes DIR writes the hook programs; copy them to each node's hooks-dir: %s%s%s",
                     first->user != NULL ? first->user : DEFAULT_USER_TEXT,
                     first->user != NULL ? "" : ", but is killed when vipd.service stops",

@@ -84,7 +84,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_SCRIPT, KEYWORD_NEEDLESS, BLOCK_NONE, "init_fail", "not needed: a node gets a VIP only after the VIP's required checks have passed on that node"},
     {BLOCK_SCRIPT, KEYWORD_IMPORTED, BLOCK_NONE, "user", ADVICE_SCRIPT_USER},
     {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "track_script track_process", "`require` of the VIP or group"},
-    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "track_interface", "`track`, or an `exec` check if the interface has a weight. The VIP's own interface needs no entry, because a VIP always fails over when its interface goes down"},
+    {BLOCK_INSTANCE_OR_SYNC, KEYWORD_IMPORTED, BLOCK_UNCHECKED, "track_interface", "`track`, or an `exec` check if the interface has a weight. The VIP's own interface needs no entry, because a VIP always moves when its interface goes down"},
     {BLOCK_TOP, KEYWORD_IMPORTED, BLOCK_PROCESS, "vrrp_track_process", "a `process` check"},
     {BLOCK_PROCESS, KEYWORD_IMPORTED, BLOCK_NONE, "process delay terminate_delay fork_delay", "the check's `process`, `fall` and `rise`"},
     {BLOCK_PROCESS, KEYWORD_LOST, BLOCK_NONE, "param_match quorum quorum_max full_command",
@@ -94,7 +94,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "file init_file", "the file that the `exec` check for `track_file` reads"},
     {BLOCK_TOP | BLOCK_INSTANCE_OR_SYNC, KEYWORD_LOST, BLOCK_UNCHECKED, "bfd_instance track_bfd", ADVICE_BFD},
     {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "neighbor_ip neighbour_ip source_ip min_rx min_tx idle_tx multiplier passive ttl hoplimit max_hops multihop weight vrrp checker", ADVICE_BFD},
-    {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "interface_up_down_delays", "a VIP fails over immediately when its interface goes down. To delay its return, set `failback: after 1m`"},
+    {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "interface_up_down_delays", "a VIP moves immediately when its interface goes down. To delay its return, set `failback: after 1m`"},
     {BLOCK_INSTANCE, KEYWORD_LOST, BLOCK_NONE, "dont_track_primary track_src_ip", "a node cannot hold a VIP on an interface that is down, and this cannot be turned off"},
     {BLOCK_TOP | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_UNCHECKED, "linkbeat_use_polling linkbeat_interfaces", "not needed: the kernel notifies vipd when the state of an interface changes"},
 
@@ -135,8 +135,8 @@ static const struct keyword_row KEYWORD_ROWS[] = {
      ADVICE_NO_VRRP},
 
     /* These keywords configure gratuitous ARP and unsolicited neighbour advertisements. */
-    {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE,
-     "vrrp_garp_master_repeat vrrp_garp_master_delay vrrp_garp_master_refresh garp_master_repeat garp_master_delay garp_master_refresh", ADVICE_ANNOUNCEMENT_SETTINGS},
+    {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "vrrp_garp_master_repeat vrrp_garp_master_delay vrrp_garp_master_refresh", ADVICE_ANNOUNCEMENT_SETTINGS},
+    {BLOCK_INSTANCE, KEYWORD_IMPORTED, BLOCK_NONE, "garp_master_repeat garp_master_delay garp_master_refresh", ADVICE_ANNOUNCEMENT_SETTINGS},
     {BLOCK_GLOBAL | BLOCK_INSTANCE, KEYWORD_NEEDLESS, BLOCK_NONE,
      "vrrp_garp_master_refresh_repeat vrrp_garp_lower_prio_delay vrrp_garp_lower_prio_repeat vrrp_min_garp "
      "garp_master_refresh_repeat garp_lower_prio_delay garp_lower_prio_repeat",
@@ -156,7 +156,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
      "let systemd run the script: run `systemctl edit vipd`, and add `ExecStartPre=` or `ExecStopPost=` under `[Service]`"},
     {BLOCK_GLOBAL, KEYWORD_IMPORTED, BLOCK_NONE, "script_user", ADVICE_SCRIPT_USER},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "enable_script_security set_supplementary_groups",
-     "not needed: checks and hooks run as the user `vipd`, and only if their programs are writable by root alone"},
+     "vipd runs the program of a check or hook only if root alone can write to it, but does not verify the scripts that the program calls"},
     {BLOCK_GLOBAL, KEYWORD_NEEDLESS, BLOCK_NONE, "default_interface dynamic_interfaces",
      "not needed: interfaces can be added and removed while vipd runs. A VIP without `dev` uses the interface whose subnet contains its address"},
     {BLOCK_GLOBAL, KEYWORD_LOST, BLOCK_NONE, "vrrp_startup_delay vrrp_delay_after_boot",
@@ -331,8 +331,9 @@ static const struct ka_statement *find_root_statement(const struct ka_statement 
     return statement;
 }
 
-/* Returns whether `lvs_timeouts` sets only the idle timeouts that services have (io/balance/flow_open.h). */
-static bool sets_timeouts_of_services(const struct ka_statement *statement)
+/* Returns whether `lvs_timeouts` sets only values that equal the fixed idle timeouts of vipd's services
+ * (io/balance/flow_open.h). */
+static bool lvs_timeouts_equal_vipd_timeouts(const struct ka_statement *statement)
 {
     for (int i = 1; i < statement->n_words; i += 2) {
         const char *seconds = statement_get_word(statement, i + 1);
@@ -364,7 +365,7 @@ static bool statement_makes_no_difference(const struct ka_statement *statement)
         return statement_find_global(find_root_statement(statement), "notification_email") == NULL;
     }
     if (streq(keyword, "lvs_timeouts")) {
-        return sets_timeouts_of_services(statement);
+        return lvs_timeouts_equal_vipd_timeouts(statement);
     }
     return false;
 }

@@ -16,7 +16,8 @@
 
 #define VMAC_NUMBER_MAX 255
 
-/* These scopes of ka_merge.vmacs cannot be the name of an interface. */
+/* ka_merge.vmacs uses interface names as scopes. These two further scopes begin with '/', so no interface can
+ * have their names. */
 #define VMAC_SCOPE_ALL "/all"
 #define VMAC_SCOPE_NO_INTERFACE "/none"
 
@@ -49,7 +50,8 @@ struct ka_merge
     size_t n_configs;
     struct unit_member *members; /* the VRRP instances of all nodes */
     size_t n_members;
-    struct address_entry *entries; /* all addresses; merge_units_by_address() sorts them by identity */
+    struct address_entry
+        *entries; /* all addresses; group_instances_by_shared_address() sorts them by identity */
     size_t n_entries;
     struct disjoint_sets units; /* the failover units, as sets of indexes in `members` */
     struct name_index vmacs; /* the virtual MAC addresses that are in use, in the scope of their interface */
@@ -81,7 +83,7 @@ static const char *get_entry_interface(const struct ka_merge *merge, const struc
 
 /* ------------------------------------------------------------------ failover units */
 
-static int compare_entries_by_identity(const void *left, const void *right)
+static int compare_entries_by_vip_address(const void *left, const void *right)
 {
     const struct address_entry *a = left;
     const struct address_entry *b = right;
@@ -125,13 +127,13 @@ static bool entries_are_same_vip(const struct address_entry *a, const struct add
     return addr_equal(&a->identity, &b->identity);
 }
 
-static const char *format_entry_identity(struct import *import, const struct address_entry *entry)
+static const char *format_entry_address_with_zone(struct import *import, const struct address_entry *entry)
 {
     return IMPORT_PRINT(import, "%s%%%u", ADDR_TEXT(&entry->identity), addr_zone(&entry->identity));
 }
 
-/* Returns the nodes of each link-local identity, as a bit set in an array. `positions` is the array's index.
- */
+/* Returns an array with a bit set for each link-local address and its interface: the nodes that have this
+ * address. Fills `positions`, which maps the formatted address to its index in the array. */
 static uint64_t *collect_link_local_nodes(const struct ka_merge *merge, struct name_index *positions)
 {
     struct import *import = merge->import;
@@ -141,7 +143,7 @@ static uint64_t *collect_link_local_nodes(const struct ka_merge *merge, struct n
         const struct address_entry *entry = &merge->entries[i];
 
         if (addr_zone(&entry->identity) != 0) {
-            const char *identity = format_entry_identity(import, entry);
+            const char *identity = format_entry_address_with_zone(import, entry);
 
             name_index_add(&import->arena, positions, "", identity, i);
             nodes[name_index_find(positions, "", identity)] |= 1ull
@@ -152,7 +154,7 @@ static uint64_t *collect_link_local_nodes(const struct ka_merge *merge, struct n
 }
 
 /* Returns how often this function was called with the same key before. */
-static size_t count_earlier_calls(struct import *import, struct name_index *counts, const char *key)
+static size_t count_earlier_uses_of_key(struct import *import, struct name_index *counts, const char *key)
 {
     size_t last = name_index_find(counts, "", key);
     size_t count = last != NAME_INDEX_NONE ? last + 1 : 0;
@@ -167,7 +169,7 @@ static size_t count_earlier_calls(struct import *import, struct name_index *coun
  * the entry gets that of its counterpart in an earlier file: the n-th entry with the same address and
  * virtual_router_id. merge->entries must still be in the order of the files.
  */
-static void unify_link_local_identities(struct ka_merge *merge)
+static void match_link_local_vips_across_nodes(struct ka_merge *merge)
 {
     struct import *import = merge->import;
     struct name_index positions = {0};
@@ -183,15 +185,17 @@ static void unify_link_local_identities(struct ka_merge *merge)
         }
         const char *key = IMPORT_PRINT(import, "%s %u", ADDR_TEXT(&entry->identity),
                                        get_entry_instance(merge, entry)->virtual_router_id);
-        size_t n_earlier = count_earlier_calls(import, &counts, IMPORT_PRINT(import, "%s %d", key, node));
+        size_t n_earlier =
+            count_earlier_uses_of_key(import, &counts, IMPORT_PRINT(import, "%s %d", key, node));
         const char *ordinal = IMPORT_PRINT(import, "%zu", n_earlier);
         if (name_index_add(&import->arena, &positions, ordinal, key, i)) {
             continue;
         }
         const struct address_entry *counterpart = &merge->entries[name_index_find(&positions, ordinal, key)];
-        uint64_t own_nodes = nodes[name_index_find(&positions, "", format_entry_identity(import, entry))];
+        uint64_t own_nodes =
+            nodes[name_index_find(&positions, "", format_entry_address_with_zone(import, entry))];
         uint64_t *counterpart_nodes =
-            &nodes[name_index_find(&positions, "", format_entry_identity(import, counterpart))];
+            &nodes[name_index_find(&positions, "", format_entry_address_with_zone(import, counterpart))];
 
         if (own_nodes == 1ull << node && !has_bit(*counterpart_nodes, node)) {
             entry->identity = counterpart->identity;
@@ -200,11 +204,11 @@ static void unify_link_local_identities(struct ka_merge *merge)
     }
 }
 
-static void merge_units_by_address(struct ka_merge *merge)
+static void group_instances_by_shared_address(struct ka_merge *merge)
 {
-    unify_link_local_identities(merge);
+    match_link_local_vips_across_nodes(merge);
     if (merge->n_entries > 0) {
-        qsort(merge->entries, merge->n_entries, sizeof *merge->entries, compare_entries_by_identity);
+        qsort(merge->entries, merge->n_entries, sizeof *merge->entries, compare_entries_by_vip_address);
     }
     for (size_t i = 1; i < merge->n_entries; i++) {
         const struct address_entry *previous = &merge->entries[i - 1];
@@ -223,8 +227,8 @@ static void merge_units_by_address(struct ka_merge *merge)
 }
 
 /* Merges the failover unit of a member with that of the first member that has the same key. */
-static void merge_units_by_key(struct ka_merge *merge, struct name_index *firsts, const char *scope,
-                               const char *key, size_t member)
+static void group_instances_by_key(struct ka_merge *merge, struct name_index *firsts, const char *scope,
+                                   const char *key, size_t member)
 {
     name_index_add(&merge->import->arena, firsts, scope, key, member);
     disjoint_sets_merge(&merge->units, name_index_find(firsts, scope, key), member);
@@ -232,7 +236,7 @@ static void merge_units_by_key(struct ka_merge *merge, struct name_index *firsts
 
 /* Two instances of one node move together if they are in the same sync group. Instances of different nodes
  * move together if they have the same name and virtual_router_id. */
-static void merge_units_by_sync_group_or_name(struct ka_merge *merge)
+static void group_instances_by_sync_group_or_name(struct ka_merge *merge)
 {
     struct import *import = merge->import;
     struct name_index firsts = {0};
@@ -241,19 +245,20 @@ static void merge_units_by_sync_group_or_name(struct ka_merge *merge)
         const struct ka_instance *instance = merge->members[i].instance;
 
         if (instance->sync != NULL) {
-            merge_units_by_key(merge, &firsts,
-                               IMPORT_PRINT(import, "node %d", merge->members[i].config->node),
-                               instance->sync->name, i);
+            group_instances_by_key(merge, &firsts,
+                                   IMPORT_PRINT(import, "node %d", merge->members[i].config->node),
+                                   instance->sync->name, i);
         }
         if (instance->virtual_router_id != 0) {
-            merge_units_by_key(merge, &firsts, IMPORT_PRINT(import, "router %u", instance->virtual_router_id),
-                               instance->name, i);
+            group_instances_by_key(merge, &firsts,
+                                   IMPORT_PRINT(import, "router %u", instance->virtual_router_id),
+                                   instance->name, i);
         }
     }
 }
 
 /* Links the members of each failover unit by their field `next`. */
-static void link_unit_members(struct ka_merge *merge)
+static void link_instances_of_each_failover_unit(struct ka_merge *merge)
 {
     for (size_t i = merge->n_members; i > 0; i--) {
         struct unit_member *member = &merge->members[i - 1];
@@ -454,6 +459,40 @@ static void track_vrrp_interface(const struct ka_merge *merge, const struct vip_
     }
 }
 
+/* Returns the keyword because of which two instances reject each other's adverts, or NULL if there is none.
+ */
+static const char *find_advert_mismatch(const struct ka_instance *a, const struct ka_instance *b)
+{
+    if (a->virtual_router_id != b->virtual_router_id && a->virtual_router_id != 0 &&
+        b->virtual_router_id != 0) {
+        return "virtual_router_id";
+    }
+    if (a->advert_interval_ms != b->advert_interval_ms) {
+        return a->advert_interval_ms == 0 || b->advert_interval_ms == 0 ? "version" : "advert_int";
+    }
+    return streq(a->password, b->password) ? NULL : "auth_pass";
+}
+
+/* Warns about each node that does not take part in the same VRRP election as the first node with this
+ * address. */
+static void report_rejected_adverts(const struct ka_merge *merge, const struct vip_entries *same_vip)
+{
+    const struct address_entry *first = &same_vip->entries[0];
+
+    FOR_FIRST(entry, same_vip->entries, same_vip->n) {
+        const struct ka_instance *instance = get_entry_instance(merge, entry);
+        const char *keyword = find_advert_mismatch(get_entry_instance(merge, first), instance);
+
+        if (keyword != NULL && get_entry_node_config(merge, entry) != get_entry_node_config(merge, first)) {
+            import_add_note(
+                merge->import, IMPORT_WARNING, instance->at, keyword,
+                "this setting differs from %s, so keepalived ignores that node's adverts, and both nodes "
+                "hold the address at once. In vipd, only one node holds it",
+                first->address->at.file);
+        }
+    }
+}
+
 /* Reports the attributes of an address in which a node differs from the first one. */
 static void report_differences_between_nodes(const struct ka_merge *merge, const struct vip_entries *same_vip)
 {
@@ -558,6 +597,7 @@ static void add_vip_for_address(struct ka_merge *merge, const struct vip_entries
     }
     track_vrrp_interface(merge, same_vip, &vip);
     report_differences_between_nodes(merge, same_vip);
+    report_rejected_adverts(merge, same_vip);
     vip.nodes = determine_eligible_nodes(merge, unit, same_vip);
     if (group_index == DRAFT_NO_GROUP) {
         vip.wish = *placement;
@@ -580,7 +620,7 @@ static int compare_vips_by_file_order(const void *left, const void *right)
 }
 
 /* Returns an array that has the distinct addresses of each failover unit at the index of its first member. */
-static struct unit_addresses *list_addresses_by_unit(struct ka_merge *merge)
+static struct unit_addresses *list_addresses_by_failover_unit(struct ka_merge *merge)
 {
     struct unit_addresses *units = arena_alloc(&merge->import->arena, merge->n_members * sizeof *units);
     size_t i = 0;
@@ -602,14 +642,14 @@ static struct unit_addresses *list_addresses_by_unit(struct ka_merge *merge)
     return units;
 }
 
-/* ------------------------------------------------------------------ units and files */
+/* ------------------------------------------------ Converting failover units, and reading the nodes' files */
 
 /*
  * Adds the VIPs of a failover unit to the draft, and a group if there are several VIPs. `first_member` is
  * the index of the unit's first VRRP instance.
  */
-static void convert_failover_unit(struct ka_merge *merge, size_t first_member,
-                                  const struct unit_addresses *addresses)
+static void convert_failover_unit_to_vips(struct ka_merge *merge, size_t first_member,
+                                          const struct unit_addresses *addresses)
 {
     struct import *import = merge->import;
     struct draft *draft = &import->draft;
@@ -627,7 +667,7 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member,
     FOR_MEMBERS(&unit, member) {
         unit.nodes |= 1ull << member->config->node;
     }
-    unit_convert_priorities(&unit, &placement);
+    failover_unit_convert_priorities(&unit, &placement);
     if (addresses->n > 1) {
         if (draft->n_groups == GROUPS_MAX) {
             import_add_note(import, IMPORT_ERROR, instance->at, unit.name,
@@ -649,8 +689,8 @@ static void convert_failover_unit(struct ka_merge *merge, size_t first_member,
 
         /* The notify scripts must run once for each move, so only the unit's first VIP gets the user hooks.
          */
-        unit_convert_notify_scripts(&unit, &vips[0]);
-        unit_convert_routes_and_rules(&unit, vips, draft->n_vips - first_vip);
+        failover_unit_convert_notify_scripts(&unit, &vips[0]);
+        failover_unit_convert_routes_and_rules(&unit, vips, draft->n_vips - first_vip);
     }
 }
 
@@ -688,8 +728,9 @@ static void read_node_config(struct ka_merge *merge, const struct import_source 
 }
 
 /* Returns whether the user has given one of `ids` as the node name of this file, or of a copy of it. */
-static bool user_names_node_by_id(const struct import *import, const struct import_source *source,
-                                  const char *const *ids, size_t n_ids)
+static bool is_condition_id_given_as_node_name(const struct import *import,
+                                               const struct import_source *source, const char *const *ids,
+                                               size_t n_ids)
 {
     FOR_FIRST(other, import->sources, import->n_sources) {
         if (other->node != NULL && array_contains_string(ids, n_ids, other->node) &&
@@ -708,7 +749,8 @@ static void read_config_file(struct ka_merge *merge, const struct import_source 
     size_t n_ids;
     const char **ids = keepalived_list_condition_ids(import, source, &n_ids);
 
-    if (source->node != NULL && n_ids > 0 && !user_names_node_by_id(import, source, ids, n_ids)) {
+    if (source->node != NULL && n_ids > 0 &&
+        !is_condition_id_given_as_node_name(import, source, ids, n_ids)) {
         import_add_note(
             import, IMPORT_WARNING, at, "",
             "no condition (@id) matches node %s, so the node-specific lines are ignored. Use the ids from "
@@ -750,14 +792,14 @@ void keepalived_read_sources(struct import *import)
         return;
     }
     collect_instances_and_addresses(&merge);
-    merge_units_by_address(&merge);
-    merge_units_by_sync_group_or_name(&merge);
-    link_unit_members(&merge);
+    group_instances_by_shared_address(&merge);
+    group_instances_by_sync_group_or_name(&merge);
+    link_instances_of_each_failover_unit(&merge);
 
-    const struct unit_addresses *addresses = list_addresses_by_unit(&merge);
+    const struct unit_addresses *addresses = list_addresses_by_failover_unit(&merge);
     for (size_t i = 0; i < merge.n_members && !import->failed; i++) {
         if (addresses[i].n > 0) {
-            convert_failover_unit(&merge, i, &addresses[i]);
+            convert_failover_unit_to_vips(&merge, i, &addresses[i]);
         }
     }
     if (merge.n_configs > 0 && !import->failed) {

@@ -136,7 +136,7 @@ static bool parse_seconds_as_ms(const char *word, uint32_t *ret_ms)
     unsigned long seconds = strtoul(word, &end, 10);
     unsigned long fraction_ms = 0;
 
-    if (!is_digit(word[0])) {
+    if (!is_digit(word[0]) && !(word[0] == '.' && is_digit(word[1]))) {
         return false;
     }
     if (seconds > DURATION_MAX_S) {
@@ -166,7 +166,9 @@ uint32_t statement_parse_duration_ms(struct import *import, const struct ka_stat
     uint32_t ms;
 
     if (!parse_seconds_as_ms(word, &ms)) {
-        NOTE_STATEMENT(import, IMPORT_WARNING, statement, "'%.40s' is not a valid number of seconds", word);
+        NOTE_STATEMENT(import, IMPORT_WARNING, statement,
+                       "'%.40s' is not a valid number of seconds, so the import uses %u ms", word,
+                       fallback_ms);
         return fallback_ms;
     }
     return ms;

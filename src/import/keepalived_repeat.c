@@ -144,7 +144,7 @@ bool repetition_parse(struct ka_variables *variables, const char *line, struct p
     return ret->n_names == 1 && parse_sequence_range(arguments, ret);
 }
 
-static bool start_list_round(struct ka_variables *variables, struct ka_repetition *list)
+static bool start_next_list_iteration(struct ka_variables *variables, struct ka_repetition *list)
 {
     const char **values;
     size_t n_values;
@@ -161,12 +161,12 @@ static bool start_list_round(struct ka_variables *variables, struct ka_repetitio
     return true;
 }
 
-bool repetition_start_round(struct ka_variables *variables, struct ka_repetition *repetition)
+bool repetition_start_next_iteration(struct ka_variables *variables, struct ka_repetition *repetition)
 {
     long long number = repetition->next;
 
     if (repetition->values != NULL) {
-        return start_list_round(variables, repetition);
+        return start_next_list_iteration(variables, repetition);
     }
     bool is_past_end = repetition->step > 0 ? number > repetition->last : number < repetition->last;
     if (is_past_end) {

@@ -16,7 +16,7 @@ struct route_conversion
     struct draft_vip *vips;
     size_t n_vips;
     size_t last_used[2]; /* index of the VIP that got the last route or rule, for IPv4 and for IPv6 */
-    struct name_index nodes_by_text; /* the scope of a line's text is the name of a node that has the line */
+    struct name_index nodes_by_text; /* the converted lines of each node; the scope is the node's name */
 };
 
 /* Converts a line of virtual_routes or virtual_rules to vipd's syntax. Both programs use the words of ip(8),
@@ -57,7 +57,8 @@ static bool is_valid_for_family(const struct route_conversion *conversion, const
 
 /* Adds a route or rule to a VIP for which it is valid and fits, filling the VIPs in their order. If there is
  * none, adds a note. */
-static void assign_to_vip(struct route_conversion *conversion, const char *text, struct place at)
+static void assign_route_or_rule_to_vip(struct route_conversion *conversion, const char *text,
+                                        struct place at)
 {
     struct import *import = conversion->unit->import;
     bool is_valid_for_ipv4 = is_valid_for_family(conversion, text, 4);
@@ -99,8 +100,8 @@ static void assign_to_vip(struct route_conversion *conversion, const char *text,
         "'%s' is not a route or rule that vipd supports. For the syntax, see `vipctl vip set --help`", text);
 }
 
-static void convert_line(struct route_conversion *conversion, const struct unit_member *member,
-                         const struct ka_statement *line)
+static void convert_route_or_rule_line(struct route_conversion *conversion, const struct unit_member *member,
+                                       const struct ka_statement *line)
 {
     const struct failover_unit *unit = conversion->unit;
     struct import *import = unit->import;
@@ -112,7 +113,7 @@ static void convert_line(struct route_conversion *conversion, const struct unit_
         return;
     }
     if (member->config == unit->first->config) {
-        assign_to_vip(conversion, text, line->at);
+        assign_route_or_rule_to_vip(conversion, text, line->at);
     } else if (name_index_find(&conversion->nodes_by_text, first_node, text) == NAME_INDEX_NONE) {
         import_add_note(import, IMPORT_LOST, line->at, conversion->keyword,
                         "'%s': a VIP has the same routes and rules on all nodes, so the import uses those "
@@ -146,7 +147,7 @@ static void convert_routes_or_rules(struct route_conversion *conversion)
     FOR_MEMBERS(conversion->unit, member) {
         FOR_STATEMENTS(block, member->instance->block, conversion->keyword) {
             FOR_LINES(line, block) {
-                convert_line(conversion, member, line);
+                convert_route_or_rule_line(conversion, member, line);
             }
         }
     }
@@ -155,7 +156,8 @@ static void convert_routes_or_rules(struct route_conversion *conversion)
     }
 }
 
-void unit_convert_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips, size_t n_vips)
+void failover_unit_convert_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips,
+                                            size_t n_vips)
 {
     struct route_conversion routes = {
         .unit = unit, .keyword = "virtual_routes", .vips = vips, .n_vips = n_vips};

@@ -231,39 +231,110 @@ static bool convert_dev_tcp_command(struct import *import, const char *command, 
     return set_check_target_if_valid(check, CHECK_TCP, IMPORT_PRINT(import, "%s:%s", host, port));
 }
 
+/* Replaces "pkill -0 ARGUMENTS" by pgrep, which finds the same processes without privileges. Returns any
+ * other command unchanged. */
+static const char *replace_pkill_by_pgrep(struct import *import, const char *command)
+{
+    static const char SIGNAL_ZERO[] = " -0 ";
+    size_t program_len = strcspn(command, BLANKS);
+
+    if (!streq(path_skip_directory(IMPORT_COPY(import, command, program_len)), "pkill") ||
+        !string_has_prefix(command + program_len, SIGNAL_ZERO)) {
+        return command;
+    }
+    return IMPORT_PRINT(import, "pgrep %s", command + program_len + strlen(SIGNAL_ZERO));
+}
+
+/* Returns whether `exec` can run a command: it is one program with its arguments, and has no operator. */
+static bool is_single_program(struct import *import, const char *command)
+{
+    bool is_quoted = false;
+
+    for (const char *c = command; *c != '\0'; c++) {
+        if (*c == '\'') {
+            is_quoted = !is_quoted;
+        } else if (!is_quoted && string_has_prefix(c, "\\'")) {
+            c++;
+        } else if (!is_quoted && strchr("`|&;<>()\"\n", *c) != NULL) {
+            return false;
+        }
+    }
+    return !command_is_shell_builtin(import, command);
+}
+
+static bool may_list_processes(const char *command)
+{
+    static const char *const FRAGMENTS[] = {"ps ", "pgrep", "pkill", "pidof", "killall", "/proc/"};
+
+    FOR_ALL(fragment, FRAGMENTS) {
+        if (strstr(command, *fragment) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *script_format_last_command(struct import *import, const char *command)
+{
+    if (string_has_prefix(command, SCRIPT_CASE_BY_NODE)) {
+        return command;
+    }
+    if (is_single_program(import, command)) {
+        return IMPORT_PRINT(import, "exec %s", command);
+    }
+    if (!may_list_processes(command)) {
+        return command;
+    }
+    return IMPORT_PRINT(import,
+                        "export COMMAND=%s\n"
+                        "exec \"${BASH:-/bin/sh}\" -c 'eval \"$COMMAND\"' # This hides the check's own name "
+                        "from the command.",
+                        shell_quote_word(&import->arena, command));
+}
+
 static void convert_to_exec_check(struct import *import, const char *command, const char *user,
                                   struct place at, struct draft_check *check)
 {
-    bool is_simple_command =
-        strpbrk(command, SHELL_SPECIAL_CHARS) == NULL && !command_is_shell_builtin(import, command);
+    if (user == NULL) {
+        command = replace_pkill_by_pgrep(import, command);
+    }
+    if (user == NULL && strstr(command, "kill") != NULL && strstr(command, " -0 ") != NULL) {
+        import_add_note(
+            import, IMPORT_WARNING, at, "script",
+            "the user vipd may not send signal 0 to other users' processes, so this check would always "
+            "fail. Use pgrep instead, or add `user root` to the vrrp_script, and import again");
+    }
     const char *prologue = "";
 
     if (user != NULL) {
         prologue =
             user_program_format_prologue(import, &(struct user_program){.name = check->name, .user = user});
     }
-    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s%s\n", at.file, at.line, prologue,
-                                      is_simple_command ? "exec " : "", command);
+    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s%s\n", at.file, at.line, prologue,
+                                      script_format_last_command(import, command));
     check->kind = CHECK_EXEC;
     check->target = draft_add_program(import, "checks.d", check->name, script);
     import_add_note(import, user == NULL ? IMPORT_WARNING : IMPORT_NOTE, at, "script",
                     "this script becomes the program %s, which runs from each node's checks-dir%s. --nodes "
                     "DIR writes the program",
-                    check->target, user == NULL ? " as the user vipd, not as root" : "");
+                    check->target,
+                    user == NULL ? " as the user vipd, not as root (if it needs root, add `script_user root` "
+                                   "to global_defs, and import again)"
+                                 : "");
     if (!import->has_scripts_note) {
         import->has_scripts_note = true;
         import_add_note(
             import, IMPORT_NOTE, at, "script",
             "copy the check programs to every node before you apply the document, because a check fails on a "
-            "node that lacks its program. If a script stops keepalived, change it to fail instead (exit 1). "
-            "If a script needs root, add `script_user root` to global_defs, and import again");
+            "node that lacks its program. If a script stops keepalived, change it to fail instead (exit 1)");
     }
 }
 
-void script_add_own_program(struct import *import, const char *code, struct place at,
-                            struct draft_check *check)
+void script_add_generated_check_program(struct import *import, const char *code, struct place at,
+                                        struct draft_check *check)
 {
-    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s\n", at.file, at.line, code);
+    const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s\n", at.file, at.line,
+                                      script_format_last_command(import, code));
 
     check->kind = CHECK_EXEC;
     check->target = draft_add_program(import, "checks.d", check->name, script);
@@ -285,7 +356,7 @@ const char *script_remove_need_for_root(struct import *import, const char *comma
     if (convert_known_command(import, command, &check) && check.kind == CHECK_PROCESS) {
         return script_format_process_test(import, check.target);
     }
-    return command;
+    return replace_pkill_by_pgrep(import, command);
 }
 
 bool script_tests_keepalived(struct import *import, const char *command)
@@ -320,9 +391,10 @@ static const char *find_option_value(struct import *import, const char *command,
     return NULL;
 }
 
-/* Reports the options of a command that its built-in check does not have. */
-static void report_built_in_difference(struct import *import, const char *command, struct place at,
-                                       const struct draft_check *check)
+/* Warns about the options of a command, such as `ping -c 3`, that have no equivalent in the built-in check
+ * that replaces the command. */
+static void report_options_lost_in_builtin_check(struct import *import, const char *command, struct place at,
+                                                 const struct draft_check *check)
 {
     const char *count = find_option_value(import, command, 'c');
 
@@ -344,7 +416,7 @@ void script_convert_to_check(struct import *import, const char *command, const c
                              struct draft_check *check)
 {
     if (convert_known_command(import, command, check)) {
-        report_built_in_difference(import, command, at, check);
+        report_options_lost_in_builtin_check(import, command, at, check);
         return;
     }
     if (convert_dev_tcp_command(import, command, check)) {

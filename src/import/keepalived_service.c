@@ -14,6 +14,7 @@
 
 #define FRONTENDS_MAX 1024   /* pairs of a VIP and a port that are read from one virtual_server_group */
 #define REAL_SERVERS_MAX 256 /* real servers that are read from one virtual server */
+#define DEFAULT_SCHEDULER "wlc"
 #define IPVS_WEIGHT_MAX 65535
 #define IPV4_LOOPBACK_NETWORK 127
 
@@ -280,14 +281,39 @@ static bool uses_direct_routing(struct import *import, const struct ka_statement
 }
 
 /* Returns whether the connections of a real server stay with it when it fails. */
-static bool inhibits_on_failure(const struct ka_statement *server, const struct ka_statement *real_server)
+static bool has_inhibit_on_failure(struct import *import, const struct ka_statement *server,
+                                   const struct ka_statement *real_server)
 {
     const struct ka_statement *inhibit = statement_find_last(real_server, "inhibit_on_failure");
 
+    if (inhibit != NULL && inhibit->n_words > 1 &&
+        !word_list_contains("on yes true off no false", inhibit->words[1])) {
+        NOTE_STATEMENT(
+            import, IMPORT_WARNING, inhibit,
+            "'%.40s' is neither true nor false, so keepalived ignores this line, and so does the import",
+            inhibit->words[1]);
+        inhibit = NULL;
+    }
     if (inhibit == NULL) {
         inhibit = statement_find_last(server, "inhibit_on_failure");
     }
     return inhibit != NULL && !word_list_contains("off no false", statement_get_word(inhibit, 1));
+}
+
+static bool is_frontend_address(const struct import *import, const struct draft_service *service,
+                                const struct addr *addr)
+{
+    const struct draft_vip *vip = draft_find_vip(&import->draft, addr);
+
+    if (vip == NULL) {
+        return false;
+    }
+    FOR_FIRST(name, service->vips, service->n_vips) {
+        if (streq(*name, vip->name)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Adds the real servers of a virtual server to `service` as backends.
@@ -330,13 +356,20 @@ static const struct ka_statement **read_real_servers(struct import *import, cons
                             "'%.60s' is not a valid address", address);
             continue;
         }
+        if (is_frontend_address(import, service, &backend.addr)) {
+            import_add_note(
+                import, IMPORT_LOST, real_server->at, "real_server",
+                "this is the virtual server's own address, so it cannot be a backend. A program that "
+                "listens on a VIP does not need a service");
+            continue;
+        }
         /* Direct routing cannot change the port, so a real server's port matters only with other methods. */
         if (uses_direct_routing(import, server, real_server)) {
             n_direct++;
         } else {
             backend.port = parse_port_or_zero(statement_get_word(real_server, 2));
         }
-        if (inhibits_on_failure(server, real_server)) {
+        if (has_inhibit_on_failure(import, server, real_server)) {
             n_inhibiting++;
         }
         APPEND(import, service->backends, service->n_backends, backend);
@@ -472,17 +505,18 @@ static void convert_local_server_to_check(struct import *import, const struct ka
 
     if (check == NULL) {
         import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
-                        "its only real server is the node itself, so no service is created. To fail over "
+                        "its only real server is the node itself, so no service is created. To move the VIP "
                         "when that server fails, add a check (`vipctl check add`) and make %s require it",
                         vip->name);
         return;
     }
     import_add_note(import, IMPORT_NOTE, server->at, "virtual_server",
                     "its only real server is the node itself, so no service is created. Instead, %s requires "
-                    "the check %s, and fails over when that check fails. If notify_down does more than stop "
+                    "the check %s, and moves when that check fails. The check uses the loopback address, so "
+                    "the server must listen there too. If notify_down does more than stop "
                     "keepalived, use it as the VIP's `after-release` hook",
                     vip->name, check);
-    backend_check_report_status_codes(import, &backend_check);
+    backend_check_report_differences(import, &backend_check);
     APPEND(import, placement->require, placement->n_require, check);
 }
 
@@ -508,6 +542,23 @@ static bool read_server_protocol(struct import *import, const struct ka_statemen
         return false;
     }
     return true;
+}
+
+/* Reports that a hash replaces a virtual server's scheduler. `scheduler` is NULL for keepalived's default. */
+static void report_scheduler_replaced(struct import *import, const struct ka_statement *server,
+                                      const struct ka_statement *scheduler)
+{
+    const char *name = scheduler != NULL ? statement_get_word(scheduler, 1) : DEFAULT_SCHEDULER;
+    const char *effect = "which ignores the load of the backends";
+
+    if (word_list_contains("rr wrr", name)) {
+        effect = "so the backends are not used in turn, and a few clients may be spread unevenly";
+    }
+    NOTE_STATEMENT(
+        import, IMPORT_NOTE, scheduler != NULL ? scheduler : server,
+        "the scheduler %.20s is replaced by a weighted hash of the client's address and port (with "
+        "`sticky: client`, of the address alone), %s",
+        name, effect);
 }
 
 /* Sets service->is_sticky and the weights from the persistence and the scheduler of a virtual server. vipd
@@ -542,11 +593,8 @@ static void convert_scheduler(struct import *import, const struct ka_statement *
                        "keepalived fills the server with the highest weight first, but the service sends "
                        "clients to all backends, including a standby server. Remove the standby server from "
                        "`to`, or use a check that fails while a server is on standby");
-    } else if (scheduler != NULL && !word_list_contains("rr wrr", name)) {
-        NOTE_STATEMENT(import, IMPORT_NOTE, scheduler,
-                       "the scheduler %.20s is replaced by a weighted hash of the client's address and port, "
-                       "which ignores the load of the backends",
-                       name);
+    } else if (service->n_backends > 1) {
+        report_scheduler_replaced(import, server, scheduler);
     }
 }
 

@@ -17,14 +17,17 @@ struct ka_backend_check
     unsigned fall;
     uint32_t every_ms;
     uint32_t timeout_ms;
+    uint32_t loop_ms;          /* keepalived's interval while the real server is up */
+    bool is_slowed_by_timeout; /* `every_ms` was raised to `timeout_ms`. */
 };
 
 /* Reads the first checker in the block of a real_server. Returns the equivalent check. */
 struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
                                            bool is_udp);
 
-/* Adds a note if the check fetches a URL, because vipd accepts more HTTP status codes than keepalived. */
-void backend_check_report_status_codes(struct import *import, const struct ka_backend_check *check);
+/* Reports how a check differs from its checker: in the interval, and in the HTTP status codes that it
+ * accepts. */
+void backend_check_report_differences(struct import *import, const struct ka_backend_check *check);
 
 /* Combines the checkers of all backends into the one health check of `service`. `real_servers` has the
  * real_server block of each of the service's backends. */

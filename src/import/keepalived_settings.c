@@ -54,8 +54,10 @@ static uint32_t read_garp_setting(struct import *import, const struct ka_config 
 
     FOR_FIRST(config, configs, n_configs) {
         FOR_LINES(block, config->root) {
+            const char *valid_keyword = streq(block->words[0], "global_defs") ? global_keyword : keyword;
+
             FOR_LINES(line, block) {
-                if (!streq(line->words[0], keyword) && !streq(line->words[0], global_keyword)) {
+                if (!streq(line->words[0], valid_keyword)) {
                     continue;
                 }
                 unsigned value = statement_parse_number(import, line, 0, INT32_MAX, 0);
@@ -192,7 +194,8 @@ static void read_mail_settings(struct import *import, const struct ka_statement 
 
 /* ------------------------------------------------------------------ the cluster as a whole */
 
-/* Returns the number of machines that run an instance according to its unicast_peer. */
+/* Returns the number of machines that run a VRRP instance: this one, and the others in its unicast_peer
+ * block. */
 static size_t count_unicast_machines(const struct ka_statement *instance)
 {
     const struct ka_statement *peers = statement_find_last(instance, "unicast_peer");
@@ -210,8 +213,8 @@ static size_t count_unicast_machines(const struct ka_statement *instance)
     return n_machines;
 }
 
-/* Reports what follows from the number of machines, and from the number of those whose files were imported.
- */
+/* Adds the notes that depend on how many machines run keepalived, and on how many of their files were
+ * imported. */
 static void report_cluster_size(struct import *import, const struct ka_config *configs, size_t n_configs)
 {
     struct place at = import->draft.nodes[configs[0].node].at;

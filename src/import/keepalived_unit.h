@@ -33,10 +33,11 @@ struct failover_unit
  * Converts a failover unit's VRRP priorities, tracking weights and preemption to vipd's attributes `prefer`,
  * `require` and `failback`. The health checks that `require` names are added to the draft.
  */
-void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement);
+void failover_unit_convert_priorities(const struct failover_unit *unit,
+                                      struct draft_placement *ret_placement);
 
 /* Returns the VRRP priority that an instance has while all its tracked scripts and processes succeed. */
-unsigned unit_member_get_healthy_priority(const struct unit_member *member);
+unsigned vrrp_instance_get_healthy_priority(const struct unit_member *member);
 
 /* ------------------------------------------------------------------ keepalived_check.c */
 
@@ -45,12 +46,13 @@ unsigned unit_member_get_healthy_priority(const struct unit_member *member);
  * already. The check always passes on the nodes that are not in `tracking_nodes`. Returns the name of the
  * check. If no check is made, adds a note and returns NULL.
  */
-const char *unit_add_tracked_check(const struct failover_unit *unit, const struct ka_tracked *tracked,
-                                   uint64_t tracking_nodes, unsigned weight);
+const char *failover_unit_add_tracked_check(const struct failover_unit *unit,
+                                            const struct ka_tracked *tracked, uint64_t tracking_nodes,
+                                            unsigned weight);
 
-/* Returns how many runs at intervals of `new_ms` take as long as `count` runs at `old_ms`. If a single run
- * did not decide before, it does not decide afterwards. */
-unsigned check_scale_run_count(unsigned count, uint32_t old_ms, uint32_t new_ms);
+/* Converts a check's `rise` or `fall` to another interval: returns how many runs at intervals of `new_ms`
+ * take as long as `count` runs at `old_ms`. If `count` is more than 1, so is the result. */
+unsigned check_rescale_rise_or_fall(unsigned count, uint32_t old_ms, uint32_t new_ms);
 
 /* ------------------------------------------------------------------ keepalived_hook.c */
 
@@ -58,12 +60,13 @@ unsigned check_scale_run_count(unsigned count, uint32_t old_ms, uint32_t new_ms)
  * Generates the scripts that call a failover unit's notify scripts, and makes them the user hooks
  * `after-take` and `after-release` of `vip`.
  */
-void unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip);
+void failover_unit_convert_notify_scripts(const struct failover_unit *unit, struct draft_vip *vip);
 
 /* ------------------------------------------------------------------ keepalived_route.c */
 
 /* Distributes the routes and rules of a failover unit over its VIPs. */
-void unit_convert_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips, size_t n_vips);
+void failover_unit_convert_routes_and_rules(const struct failover_unit *unit, struct draft_vip *vips,
+                                            size_t n_vips);
 
 /* ------------------------------------------------------------------ keepalived_settings.c */
 

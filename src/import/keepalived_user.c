@@ -4,6 +4,10 @@
  * vipd has no privilege to change its user, so systemd does that. The script that is generated for a health
  * check or user hook connects to a systemd socket unit, whose service runs the same script again as that
  * user. If these units are not installed, the script runs as the daemon's user.
+ *
+ * The paths of the socket and of the script are passed in the environment. They contain the check's name,
+ * such as chk_nginx, so a script that searches all command lines for its server would otherwise always find
+ * one.
  */
 
 #include <string.h>
@@ -49,15 +53,17 @@ const char *user_program_format_prologue(struct import *import, const struct use
         "exit status.\n"
         "socket=/run/vipd-%s-%s\n"
         "if [ \"$1\" != run ] && [ -S \"$socket\" ]; then\n"
-        "    exec perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new(shift) or die \"$!\\n\"; %s@l = "
-        "<$s>; $r = pop @l; print @l; exit($r =~ /^(\\d+)$/ ? $1 : 1)' \"$socket\"\n"
+        "    export socket\n"
+        "    exec perl -MIO::Socket::UNIX -e '$s = IO::Socket::UNIX->new($ENV{socket}) or die \"$!\\n\"; "
+        "%s@l = "
+        "<$s>; $r = pop @l; print @l; exit($r =~ /^(\\d+)$/ ? $1 : 1)'\n"
         "fi\n",
         program->user, get_program_kind_name(program), program->name,
         program->is_hook ? PERL_SEND_HOOK_VARIABLES : "");
 }
 
-void user_program_add_units(struct import *import, const struct user_program *program, const char *file,
-                            struct place at)
+void user_program_add_systemd_units(struct import *import, const struct user_program *program,
+                                    const char *file, struct place at)
 {
     const char *kind = get_program_kind_name(program);
     const char *description = IMPORT_PRINT(import, "%s %s for vipd, run as %s",
@@ -77,9 +83,10 @@ void user_program_add_units(struct import *import, const struct user_program *pr
     const char *service_unit = IMPORT_PRINT(
         import,
         "[Unit]\nDescription=%s\nCollectMode=inactive-or-failed\n\n"
-        "[Service]\nUser=%s\nExecStart=/bin/sh -c '%s/etc/vipd/%ss.d/%s run 2>&1; r=$$?; echo; echo $$r'\n"
+        "[Service]\nUser=%s\nEnvironment=PROGRAM=/etc/vipd/%ss.d/%s\n"
+        "ExecStart=/bin/sh -c '%s$$PROGRAM run 2>&1; r=$$?; echo; echo $$r'\n"
         "%sStandardOutput=socket\n%s\nLogLevelMax=notice\n",
-        description, program->user, program->is_hook ? SHELL_READ_HOOK_VARIABLES : "", kind, file,
+        description, program->user, kind, file, program->is_hook ? SHELL_READ_HOOK_VARIABLES : "",
         program->is_hook ? "StandardInput=socket\n" : "", lifetime);
 
     draft_add_output_file(import, IMPORT_PRINT(import, "systemd.d/%s.socket", unit_name), false, socket_unit);
@@ -88,7 +95,10 @@ void user_program_add_units(struct import *import, const struct user_program *pr
     import_add_note(import, IMPORT_NOTE, at, "user",
                     "%s runs as %s through two systemd units, which --nodes DIR writes. Copy the files in "
                     "systemd.d to /etc/systemd/system, and run `systemctl enable --now %s.socket`. Without "
-                    "the units, it runs as the user vipd. /etc/vipd/%ss.d/%s must be owned by root, because "
-                    "anyone who can change it can run commands as %s",
+                    "the units, it runs as the user vipd. /etc/vipd/%ss.d/%s and the script that it calls "
+                    "must be owned by root, because "
+                    "anyone who can change them can run commands as %s. vipd does not verify the owner of "
+                    "that script, as "
+                    "keepalived does with enable_script_security",
                     program->name, program->user, unit_name, kind, file, program->user);
 }

@@ -146,10 +146,11 @@ static void record_instance_priority(struct unit_priorities *priorities, const s
     }
     FOR_FIRST(tracked, instance->tracks.tracked, instance->tracks.n_tracked) {
         if (tracked->weight != 0 && why_ignored != NULL) {
-            import_add_note(import, IMPORT_WARNING, tracked->at, tracked->name,
-                            "keepalived ignores a check with a weight %s, so the import omits it. To fail "
-                            "over when the check fails, define it and add `require: [%s]` to the VIP",
-                            why_ignored, draft_sanitize_name(import, tracked->name));
+            import_add_note(
+                import, IMPORT_WARNING, tracked->at, tracked->name,
+                "keepalived ignores a check with a weight %s, so it has no effect on this node in "
+                "vipd either. To move the VIP when the check fails, remove the weight and import again",
+                why_ignored);
         } else {
             record_tracked_weight(priorities, member->config, tracked);
         }
@@ -243,7 +244,7 @@ static int choose_check_weight(const struct unit_priorities *priorities, const s
     return configured;
 }
 
-/* What happens in keepalived when a tracked script or process fails on the VRRP master. */
+/* What happens in keepalived when a tracked script or process fails on the node that is VRRP master. */
 enum failure_effect
 {
     FAILURE_KEEPS_MASTER,         /* The master still has the highest priority. */
@@ -280,7 +281,7 @@ static void add_required_check(const struct unit_priorities *priorities, const s
                                int weight, struct draft_placement *placement)
 {
     const char *check =
-        unit_add_tracked_check(priorities->unit, &object->tracked, object->nodes, (unsigned)weight);
+        failover_unit_add_tracked_check(priorities->unit, &object->tracked, object->nodes, (unsigned)weight);
 
     struct import *import = priorities->unit->import;
 
@@ -315,6 +316,72 @@ static bool is_user_written_script(const struct ka_tracked *tracked)
     return command[0] == '/';
 }
 
+/* Reports the nodes from which vipd moves the VIP when a weighted check fails, although keepalived does not.
+ */
+static void report_moves_despite_nopreempt(const struct unit_priorities *priorities,
+                                           const struct tracked_object *object)
+{
+    struct import *import = priorities->unit->import;
+
+    FOR_BITS(node, object->nodes) {
+        if (predict_effect_of_master_failure(priorities, object, node) == FAILURE_BLOCKED_BY_NOPREEMPT) {
+            import_add_note(
+                import, IMPORT_WARNING, object->tracked.at, object->tracked.name,
+                "if this check fails on node %s while it holds the address, keepalived leaves the "
+                "address there, because each node with a higher priority has nopreempt. vipd moves the "
+                "VIP to such a node",
+                import->draft.nodes[node].name);
+        }
+    }
+}
+
+/* Converts a check whose weight does not take the addresses from the master in keepalived. */
+static void convert_ineffective_weight(const struct unit_priorities *priorities,
+                                       const struct tracked_object *object, int master,
+                                       enum failure_effect effect, struct draft_placement *placement)
+{
+    struct import *import = priorities->unit->import;
+    const struct ka_tracked *tracked = &object->tracked;
+    bool is_blocked = effect == FAILURE_BLOCKED_BY_NOPREEMPT;
+    bool is_only_object = priorities->n_objects == 1;
+    bool is_user_written = is_user_written_script(tracked);
+    const char *reason = "the next node in priority order has nopreempt";
+
+    if (!is_blocked) {
+        reason = IMPORT_PRINT(import, "a weight of %d does not exceed the gap between the priorities",
+                              object->weight[master]);
+    }
+    if (is_only_object && is_user_written) {
+        import_add_note(
+            import, IMPORT_NOTE, tracked->at, tracked->name,
+            "a failure of this script does not move the address in keepalived, because %s. The import "
+            "assumes that the script stops keepalived itself, and makes the check required: the VIP "
+            "moves when the script fails",
+            reason);
+        add_required_check(priorities, object, 0, placement);
+        return;
+    }
+    if (is_blocked) {
+        import_add_note(
+            import, IMPORT_WARNING, tracked->at, tracked->name,
+            "a failure of this check does not move the address in keepalived, because %s. The import "
+            "omits the check, so a node where it fails can also take the VIP back. To move the VIP "
+            "when the check fails, remove the weight and import again",
+            reason);
+        return;
+    }
+    if (is_only_object || is_user_written) {
+        import_add_note(
+            import, IMPORT_NOTE, tracked->at, tracked->name,
+            "a failure of this check alone does not move the address, in either keepalived or vipd, "
+            "because %s%s",
+            reason,
+            is_user_written ? ". If the script stops keepalived, remove its weight and import again" : "");
+    }
+    report_moves_despite_nopreempt(priorities, object);
+    add_required_check(priorities, object, choose_check_weight(priorities, object, master), placement);
+}
+
 /*
  * Converts a tracked script or process to an entry of the attribute `require`, with a weight that moves the
  * VIP as keepalived would.
@@ -342,7 +409,7 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
     }
     if (!priorities->unit->has_preference) {
         import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
-                        "whether a weight of %d causes a failover depends on the other nodes' priorities. "
+                        "whether a weight of %d moves the address depends on the other nodes' priorities. "
                         "The import assumes that it does, and makes the check required. For an exact result, "
                         "import the files of all nodes (a=FILE b=FILE)",
                         tracked->weight);
@@ -351,41 +418,17 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
     }
     if (node == master) {
         enum failure_effect effect = predict_effect_of_master_failure(priorities, object, master);
-        bool is_only_object = priorities->n_objects == 1;
 
-        if (effect != FAILURE_MOVES_ADDRESSES && is_only_object && is_user_written_script(tracked)) {
-            import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
-                            "a weight of %d is too small to cause a failover, so the import assumes that the "
-                            "script stops keepalived itself. The check is therefore required, and the VIP "
-                            "fails over when the script fails",
-                            tracked->weight);
-            add_required_check(priorities, object, 0, placement);
+        if (effect != FAILURE_MOVES_ADDRESSES) {
+            convert_ineffective_weight(priorities, object, master, effect, placement);
             return;
-        }
-        switch (effect) {
-        case FAILURE_BLOCKED_BY_NOPREEMPT:
-            import_add_note(import, IMPORT_WARNING, tracked->at, tracked->name,
-                            "this check never causes a failover, because the next node in priority order has "
-                            "nopreempt, so the import omits it. To fail over when the check fails, define it "
-                            "and add `require: [%s]` to the VIP",
-                            draft_sanitize_name(import, tracked->name));
-            return;
-        case FAILURE_KEEPS_MASTER:
-            if (is_only_object) {
-                import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
-                                "a weight of %d is smaller than the gap between the priorities, so a failure "
-                                "of this check alone causes no failover, in either keepalived or vipd",
-                                tracked->weight);
-            }
-            break;
-        case FAILURE_MOVES_ADDRESSES:
-            break;
         }
     }
+    report_moves_despite_nopreempt(priorities, object);
     add_required_check(priorities, object, choose_check_weight(priorities, object, node), placement);
 }
 
-unsigned unit_member_get_healthy_priority(const struct unit_member *member)
+unsigned vrrp_instance_get_healthy_priority(const struct unit_member *member)
 {
     const struct ka_instance *instance = member->instance;
     int bonus = 0;
@@ -427,7 +470,8 @@ static int64_t convert_preemption_to_failback(const struct node_priority *master
     return DRAFT_FAILBACK_AT_ONCE;
 }
 
-/* Reports where keepalived's elections differ from the one `failback` and the preferences that a VIP has. */
+/* Reports the cases in which keepalived would elect another master than vipd, whose VIP has only one
+ * `failback` setting and one preference for each node. */
 static void report_election_differences(const struct unit_priorities *priorities, int master)
 {
     const struct node_priority *nodes = priorities->nodes;
@@ -446,8 +490,10 @@ static void report_election_differences(const struct unit_priorities *priorities
         }
         if (priority == compute_healthy_priority(&nodes[master]) && !nodes[master].nopreempt) {
             import_add_note(import, IMPORT_NOTE, member->instance->at, "priority",
-                            "node %s has the same priority. keepalived then prefers the node with the higher "
-                            "IP address, but vipd leaves the VIP on its current node",
+                            "node %s has the same priority. If both claim the address at once, keepalived "
+                            "prefers the node with the higher "
+                            "IP address, but vipd prefers neither. Both leave the address on a node that "
+                            "already holds it",
                             import->draft.nodes[master].name);
         }
         bool can_preempt = priority > lowest;
@@ -461,7 +507,7 @@ static void report_election_differences(const struct unit_priorities *priorities
     }
 }
 
-void unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement)
+void failover_unit_convert_priorities(const struct failover_unit *unit, struct draft_placement *ret_placement)
 {
     struct unit_priorities priorities = {.unit = unit};
 

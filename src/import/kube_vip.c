@@ -26,7 +26,7 @@ struct manifest_variable
 #define ADVICE_BGP_SOURCE "a BGP session always uses the node's address in the router's subnet"
 #define ADVICE_BGP_TIMERS "vipd uses its own timers for BGP sessions"
 
-/* A variable that is not converted. */
+/* An environment variable of kube-vip that the import does not convert. */
 struct unsupported_variable
 {
     const char *variable;
@@ -47,7 +47,8 @@ struct manifest
     struct import *import;
     struct manifest_variable *variables;
     size_t n_variables;
-    const char *pending_name; /* name of the variable whose `value` key is expected next, or NULL */
+    struct manifest_variable
+        item; /* the keys `name` and `value` of the current list item, or NULL for each */
 };
 
 /* ------------------------------------------------------------------ environment variables */
@@ -98,25 +99,39 @@ static const char *parse_yaml_value(struct import *import, const char **cursor, 
     return parse_plain_value(import, cursor, terminators);
 }
 
-/* Stores an environment variable when a `value` key directly follows a `name` key. */
+/* Stores an environment variable as soon as a list item has the keys `name` and `value`, in either order. */
 static void collect_env_variable(struct manifest *manifest, const char *key, const char *value,
                                  struct place at)
 {
-    if (streq(key, "name")) {
-        manifest->pending_name = value;
-        return;
-    }
-    if (streq(key, "value") && manifest->pending_name != NULL) {
-        struct manifest_variable variable = {.at = at, .name = manifest->pending_name, .value = value};
+    struct manifest_variable *item = &manifest->item;
 
-        APPEND(manifest->import, manifest->variables, manifest->n_variables, variable);
+    if (streq(key, "name")) {
+        if (item->name != NULL) {
+            item->value = NULL;
+        }
+        item->name = value;
+    } else if (streq(key, "value")) {
+        if (item->name != NULL && item->value != NULL) {
+            import_add_note(manifest->import, IMPORT_WARNING, at, item->name,
+                            "this variable has more than one value, so the import uses the last one");
+        }
+        item->value = value;
+        item->at = at;
+    } else {
+        *item = (struct manifest_variable){0};
     }
-    manifest->pending_name = NULL;
+    if (item->name != NULL && item->value != NULL) {
+        APPEND(manifest->import, manifest->variables, manifest->n_variables, *item);
+    }
 }
 
 /* Parses a line such as "- name: x", "value: y" or "- {name: x, value: y}", or the same in JSON. */
 static void parse_manifest_line(struct manifest *manifest, const char *line, struct place at)
 {
+    line += strspn(line, BLANKS);
+    if (*line == '-' || *line == '{' || *line == '}') {
+        manifest->item = (struct manifest_variable){0};
+    }
     line += strspn(line, BLANKS "-");
     bool is_flow_map = *line == '{';
 
@@ -190,8 +205,8 @@ static bool is_env_variable_true(const struct manifest *manifest, const char *na
 
 /* ------------------------------------------------------------------ conversion to the draft */
 
-/* Reports what a BGP session of kube-vip has and vipd's does not have by itself. The password is not shown.
- */
+/* Reports the settings of a kube-vip BGP session that the user must add to each node configuration file: a
+ * password, multihop, or an internal (iBGP) neighbor. The password is not shown. */
 static void report_bgp_session(struct import *import, const struct manifest_variable *origin,
                                const struct bgp_peer *peer)
 {
@@ -485,7 +500,7 @@ static void add_api_server_vip(const struct manifest *manifest, const struct man
 }
 
 /* One node holds all addresses of a manifest, so the VIPs from index `first_vip` on become a group. */
-static void group_new_vips(struct import *import, size_t first_vip)
+static void add_group_for_manifest_vips(struct import *import, size_t first_vip)
 {
     struct draft *draft = &import->draft;
 
@@ -500,6 +515,24 @@ static void group_new_vips(struct import *import, size_t first_vip)
         draft->vips[i].group = (int)draft->n_groups;
     }
     APPEND(import, draft->groups, draft->n_groups, group);
+}
+
+/* Reports how vipd chooses the node. `node` is DRAFT_NO_NODE if the manifest applies to all nodes. */
+static void report_choice_of_node(struct import *import, const struct manifest_variable *addresses,
+                                  const char *check, int node)
+{
+    const char *selection = "";
+
+    if (node == DRAFT_NO_NODE) {
+        selection =
+            ". Any node can hold the VIP, because nodeSelector and affinity are not converted. If some "
+            "nodes are not in the control plane, list the others in the VIP's `nodes`";
+    }
+    import_add_note(
+        import, IMPORT_NOTE, addresses->at, addresses->name,
+        "instead of using a Kubernetes lease, the VIP requires the check %s, so it leaves a node whose "
+        "own API server accepts no connections%s",
+        check, selection);
 }
 
 static void import_manifest(struct import *import, const struct import_source *source)
@@ -528,12 +561,15 @@ static void import_manifest(struct import *import, const struct import_source *s
     const char *check = add_api_server_check(&manifest, addresses->at);
     size_t first_vip = import->draft.n_vips;
 
+    if (check != NULL && name_index_add(&import->arena, &import->seen, "note", "kube-vip check", 0)) {
+        report_choice_of_node(import, addresses, check, node);
+    }
     /* A dual-stack manifest has an IPv4 and an IPv6 address, separated by a comma. */
     for (const char *item = addresses->value; *item != '\0' && !import->failed;
          item = string_skip_past(item, ',')) {
         add_api_server_vip(&manifest, addresses, IMPORT_COPY(import, item, strcspn(item, ",")), check, node);
     }
-    group_new_vips(import, first_vip);
+    add_group_for_manifest_vips(import, first_vip);
 }
 
 void kube_vip_read_sources(struct import *import)

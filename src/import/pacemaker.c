@@ -16,13 +16,13 @@ struct cib_unit
     const struct cib_resource *stopped; /* first primitive whose target-role is Stopped, or NULL */
 };
 
-static bool is_stopped(const struct cib *cib, const struct cib_resource *resource)
+static bool is_resource_stopped(const struct cib *cib, const struct cib_resource *resource)
 {
     return strcasecmp(cib_get_meta_attribute(cib, resource, "target-role"), "Stopped") == 0;
 }
 
 /* Returns an array that has each failover unit at the index of the resource that identifies it. */
-static struct cib_unit *collect_units(struct cib *cib)
+static struct cib_unit *collect_failover_units(struct cib *cib)
 {
     struct cib_unit *units = arena_alloc(&cib->import->arena, cib->n_resources * sizeof *units);
 
@@ -35,7 +35,7 @@ static struct cib_unit *collect_units(struct cib *cib)
         }
         int stickiness = cib_parse_score(cib_get_meta_attribute(cib, resource, "resource-stickiness"));
         unit->stickiness = MIN(unit->stickiness + MAX(stickiness, 0), SCORE_INFINITY);
-        if (unit->stopped == NULL && is_stopped(cib, resource)) {
+        if (unit->stopped == NULL && is_resource_stopped(cib, resource)) {
             unit->stopped = resource;
         }
         if (resource->is_address) {
@@ -47,25 +47,26 @@ static struct cib_unit *collect_units(struct cib *cib)
 
 /* ------------------------------------------------------------------ preferences */
 
-/* Returns the nodes on which Pacemaker may run a failover unit. */
+/* Returns the nodes on which Pacemaker may run a failover unit. Any negative sum of scores excludes a node.
+ */
 static uint64_t compute_allowed_nodes(const struct cib *cib, const struct location_scores *scores,
                                       uint64_t all_nodes)
 {
     uint64_t allowed = all_nodes & ~scores->banned_nodes;
 
+    FOR_BITS(node, all_nodes) {
+        if (scores->by_node[node] < 0) {
+            allowed &= ~(1ull << node);
+        }
+    }
     return cib->is_opt_in ? allowed & scores->enabled_nodes : allowed;
 }
 
-/* Converts location scores to preferences. They are shifted so that none is negative, and those that are too
- * large are reduced in a way that keeps their order. */
+/* Converts the location scores of the allowed nodes to preferences. Scores that are too large are reduced in
+ * a way that keeps their order. */
 static void convert_scores_to_preferences(const struct location_scores *scores, uint64_t nodes,
                                           struct draft_placement *placement)
 {
-    int lowest = 0;
-
-    FOR_BITS(node, nodes) {
-        lowest = MIN(scores->by_node[node], lowest);
-    }
     FOR_BITS(node, nodes) {
         int limit = UINT16_MAX;
 
@@ -74,7 +75,7 @@ static void convert_scores_to_preferences(const struct location_scores *scores, 
                 limit--;
             }
         }
-        placement->prefer[node] = (uint32_t)MIN(scores->by_node[node] - lowest, limit);
+        placement->prefer[node] = (uint32_t)MIN(scores->by_node[node], limit);
     }
 }
 
@@ -116,8 +117,8 @@ static int64_t choose_failback(struct import *import, const struct location_scor
 
 /* Adds a VIP group for a failover unit that has several addresses. The group is named after the unit's first
  * resource group, or else after its first address. Returns the group's index, or DRAFT_NO_GROUP. */
-static int add_group_for_unit(struct cib *cib, const struct cib_unit *unit,
-                              const struct draft_placement *placement)
+static int add_vip_group_for_failover_unit(struct cib *cib, const struct cib_unit *unit,
+                                           const struct draft_placement *placement)
 {
     struct import *import = cib->import;
     struct draft *draft = &import->draft;
@@ -132,7 +133,7 @@ static int add_group_for_unit(struct cib *cib, const struct cib_unit *unit,
             break;
         }
     }
-    struct place at = cib_locate_element(cib, named->element);
+    struct place at = cib_get_element_file_and_line(cib, named->element);
     if (draft->n_groups == GROUPS_MAX) {
         import_add_note(import, IMPORT_LOST, at, named->name,
                         "a cluster can have at most %d groups, so these VIPs move separately", GROUPS_MAX);
@@ -144,17 +145,18 @@ static int add_group_for_unit(struct cib *cib, const struct cib_unit *unit,
     return (int)draft->n_groups - 1;
 }
 
-static void add_vips_for_unit(struct cib *cib, const struct cib_unit *unit,
-                              const struct location_scores *scores)
+static void add_vips_for_failover_unit(struct cib *cib, const struct cib_unit *unit,
+                                       const struct location_scores *scores)
 {
     struct import *import = cib->import;
     int n_nodes = import->draft.n_nodes;
     uint64_t all_nodes = n_nodes == 64 ? UINT64_MAX : (1ull << n_nodes) - 1;
     uint64_t nodes = compute_allowed_nodes(cib, scores, all_nodes);
     bool runs_nowhere = nodes == 0 && (cib->lists_nodes || cib->is_opt_in);
-    /* If nodes are missing in the file, the last slot stands for them: only general rules give it a score. */
+    /* The file may not list all nodes. The last node slot then stands for the unlisted ones, and gets a score
+     * only from rules that apply to nodes in general. */
     uint64_t compared_nodes = cib->lists_nodes && n_nodes > 1 ? nodes : nodes | 1ull << (NODES_MAX - 1);
-    struct place unit_at = cib_locate_element(cib, cib->resources[unit->addresses[0]].element);
+    struct place unit_at = cib_get_element_file_and_line(cib, cib->resources[unit->addresses[0]].element);
     struct draft_placement placement = {
         .failback_ms = choose_failback(import, scores, compared_nodes, unit->stickiness, unit_at)};
 
@@ -163,8 +165,18 @@ static void add_vips_for_unit(struct cib *cib, const struct cib_unit *unit,
                         "the file does not list the cluster's nodes. List the nodes that are not banned in "
                         "the VIP's `nodes`");
     }
+    if (unit->stickiness == 0 && placement.failback_ms == DRAFT_FAILBACK_UNSET &&
+        __builtin_popcountll(compared_nodes) > 1) {
+        cib->n_unsticky_units++;
+        if (cib->n_unsticky_units == 2) {
+            import_add_note(
+                import, IMPORT_NOTE, unit_at, "resource-stickiness",
+                "without stickiness, Pacemaker may redistribute the addresses when a node returns, but vipd "
+                "leaves them where they are. To redistribute them, run `vipctl settings set rebalance=auto`");
+        }
+    }
     convert_scores_to_preferences(scores, nodes, &placement);
-    int group = add_group_for_unit(cib, unit, &placement);
+    int group = add_vip_group_for_failover_unit(cib, unit, &placement);
 
     for (size_t i = 0; i < unit->n_addresses && !import->failed; i++) {
         struct cib_resource *address = &cib->resources[unit->addresses[i]];
@@ -175,8 +187,8 @@ static void add_vips_for_unit(struct cib *cib, const struct cib_unit *unit,
             .group = group,
             .nodes = nodes != all_nodes ? nodes : 0,
             .wish = placement,
-            .is_disabled = runs_nowhere || is_stopped(cib, address),
-            .at = cib_locate_element(cib, address->element),
+            .is_disabled = runs_nowhere || is_resource_stopped(cib, address),
+            .at = cib_get_element_file_and_line(cib, address->element),
         };
 
         if (runs_nowhere) {
@@ -185,7 +197,8 @@ static void add_vips_for_unit(struct cib *cib, const struct cib_unit *unit,
                             "`enabled: false`");
         } else if (!vip.is_disabled && unit->stopped != NULL) {
             import_add_note(import, IMPORT_WARNING, vip.at, address->name,
-                            "this address depends on %s, which is stopped. Pacemaker therefore does not "
+                            "this address runs together with %s, which is stopped. If the address depends on "
+                            "it, Pacemaker does not "
                             "start the address, but the VIP is enabled",
                             unit->stopped->name);
         }
@@ -205,11 +218,11 @@ static void read_ipsrcaddr_resource(struct cib *cib, const struct cib_resource *
         vip = draft_find_vip(&cib->import->draft, &prefix.addr);
     }
     if (vip == NULL) {
-        import_add_note(cib->import, IMPORT_LOST, cib_locate_element(cib, resource->element), resource->name,
-                        "'%s' is not a valid address for an IPaddr2 resource", ip);
+        import_add_note(cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, resource->element),
+                        resource->name, "'%s' is not a valid address for an IPaddr2 resource", ip);
         return;
     }
-    vip->is_source = !is_stopped(cib, resource);
+    vip->is_source = !is_resource_stopped(cib, resource);
 }
 
 static void convert_cib_to_draft(struct cib *cib)
@@ -219,12 +232,12 @@ static void convert_cib_to_draft(struct cib *cib)
     cib_read_resources(cib);
     cib_read_placement_constraints(cib);
 
-    const struct cib_unit *units = collect_units(cib);
+    const struct cib_unit *units = collect_failover_units(cib);
     for (size_t i = 0; i < cib->n_resources && !import->failed; i++) {
         size_t first = disjoint_sets_find(&cib->units, i);
 
         if (units[first].n_addresses > 0 && units[first].addresses[0] == i) {
-            add_vips_for_unit(cib, &units[first], cib->resources[first].scores);
+            add_vips_for_failover_unit(cib, &units[first], cib->resources[first].scores);
         }
     }
     if (import->failed) {

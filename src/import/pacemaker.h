@@ -39,7 +39,7 @@ struct cib_resource
     struct prefix prefix; /* valid if is_address is set */
     const char *dev;      /* interface of the address, or NULL */
     size_t vip;           /* index of the address's VIP in draft.vips */
-    struct location_scores *scores; /* scores of the unit that this resource identifies, or NULL */
+    struct location_scores *scores; /* scores of the failover unit that this resource identifies, or NULL */
 };
 
 struct cib
@@ -57,6 +57,7 @@ struct cib
     size_t n_constraints;
     struct disjoint_sets units; /* the failover units, as sets of indexes in `resources` */
     size_t n_systemd_units;     /* how many resources have become systemd units of VIPs */
+    size_t n_unsticky_units;    /* how many failover units have neither stickiness nor a preferred node */
     bool lists_nodes; /* The file has the list of nodes. Otherwise only those in constraints are known. */
     bool is_opt_in; /* A resource runs only where a location constraint enables it (symmetric-cluster=false).
                      */
@@ -88,7 +89,10 @@ const char *cib_get_meta_attribute(const struct cib *cib, const struct cib_resou
                                    const char *name);
 
 /* Returns the file and line of an element. */
-struct place cib_locate_element(const struct cib *cib, const struct xml_element *element);
+struct place cib_get_element_file_and_line(const struct cib *cib, const struct xml_element *element);
+
+/* Reports an `on-fail` among the operations of `owner`, which is a primitive, a template or op_defaults. */
+void cib_report_failure_policy(const struct cib *cib, const struct xml_element *owner);
 
 /* Parses a score such as "50", "INFINITY" or "-inf". Returns 0 for an invalid score. */
 int cib_parse_score(const char *text);
@@ -106,10 +110,11 @@ void cib_read_negative_colocations(struct cib *cib);
 
 /* ------------------------------------------------------------------ pacemaker_service.c */
 
-/* Converts services to `unit` of their VIP, and reports the other resources. The draft must have the VIPs. */
+/* Converts the systemd services that run with an address to the attribute `unit` of that VIP, and reports the
+ * other resources. The draft must have the VIPs already. */
 void cib_convert_services(struct cib *cib);
 
-/* ------------------------------------------------------------------ text notations */
+/* -------------------------------------------------------------- Parsers for the output of `pcs` and `crm` */
 
 /* Each function parses one notation. It returns the root of the equivalent CIB, or NULL after an error note.
  */

@@ -12,8 +12,7 @@
 #define TAG_MEMBERS_MAX 1024
 #define ADVICE_UNSUPPORTED_FORM                                                                              \
     "set a group, `prefer`, `nodes` or a check on the affected VIPs (for example, `ping: gateway` instead "  \
-    "of pingd) "                                                                                             \
-    "pingd)"
+    "of pingd)"
 
 /* A resource as a constraint names it. */
 struct resource_reference
@@ -27,7 +26,8 @@ struct resource_reference
 typedef void colocation_fn(struct cib *cib, struct resource_reference dependent,
                            struct resource_reference primary, int score, struct place at);
 
-static struct resource_reference make_reference(const struct cib *cib, const char *id, const char *role)
+static struct resource_reference make_resource_reference(const struct cib *cib, const char *id,
+                                                         const char *role)
 {
     return (struct resource_reference){.resource = cib_find_resource(cib, id), .id = id, .role = role};
 }
@@ -42,7 +42,7 @@ static bool is_promoted_role(const char *role)
     return strcasecmp(role, "Promoted") == 0 || strcasecmp(role, "Master") == 0;
 }
 
-static size_t find_unit(struct cib *cib, const struct cib_resource *resource)
+static size_t find_failover_unit(struct cib *cib, const struct cib_resource *resource)
 {
     return disjoint_sets_find(&cib->units, (size_t)(resource - cib->resources));
 }
@@ -58,8 +58,9 @@ static const char *get_renamed_attribute(const struct xml_element *constraint, c
 
 /* ------------------------------------------------------------------ colocations */
 
-/* Passes the pairs within one resource set to `handle`. A positive score needs only neighbours, because they
- * form one unit. With a negative score, a member is paired with as many others as `apart-from` can hold. */
+/* Passes the pairs of resources within one resource set to `handle`. With a positive score, only consecutive
+ * members are paired, which is enough to join them into one failover unit. With a negative score, a member is
+ * paired with as many others as `apart-from` can hold. */
 static void visit_pairs_in_set(struct cib *cib, const struct xml_element *set, int score,
                                colocation_fn *handle)
 {
@@ -73,9 +74,9 @@ static void visit_pairs_in_set(struct cib *cib, const struct xml_element *set, i
         const struct xml_element *later = first->next;
 
         for (int i = 0; i < n_partners_max && later != NULL; i++) {
-            handle(cib, make_reference(cib, xml_get_attribute(later, "id"), role),
-                   make_reference(cib, xml_get_attribute(first, "id"), role), score,
-                   cib_locate_element(cib, set->parent));
+            handle(cib, make_resource_reference(cib, xml_get_attribute(later, "id"), role),
+                   make_resource_reference(cib, xml_get_attribute(first, "id"), role), score,
+                   cib_get_element_file_and_line(cib, set->parent));
             later = later->next;
         }
     }
@@ -92,9 +93,12 @@ static void visit_pairs_between_sets(struct cib *cib, const struct xml_element *
         bool pairs_with_all = score > 0 && member == set->first_child;
 
         for (int i = 0; other != NULL && (pairs_with_all || i <= APART_MAX); i++) {
-            handle(cib, make_reference(cib, xml_get_attribute(member, "id"), xml_get_attribute(set, "role")),
-                   make_reference(cib, xml_get_attribute(other, "id"), xml_get_attribute(next_set, "role")),
-                   score, cib_locate_element(cib, set->parent));
+            handle(
+                cib,
+                make_resource_reference(cib, xml_get_attribute(member, "id"), xml_get_attribute(set, "role")),
+                make_resource_reference(cib, xml_get_attribute(other, "id"),
+                                        xml_get_attribute(next_set, "role")),
+                score, cib_get_element_file_and_line(cib, set->parent));
             other = other->next;
         }
     }
@@ -107,10 +111,10 @@ static void visit_colocated_pairs(struct cib *cib, const struct xml_element *col
     const char *score = xml_get_attribute(colocation, "score");
 
     if (dependent[0] != '\0') {
-        handle(cib, make_reference(cib, dependent, xml_get_attribute(colocation, "rsc-role")),
-               make_reference(cib, get_renamed_attribute(colocation, "with-rsc", "to"),
-                              xml_get_attribute(colocation, "with-rsc-role")),
-               cib_parse_score(score), cib_locate_element(cib, colocation));
+        handle(cib, make_resource_reference(cib, dependent, xml_get_attribute(colocation, "rsc-role")),
+               make_resource_reference(cib, get_renamed_attribute(colocation, "with-rsc", "to"),
+                                       xml_get_attribute(colocation, "with-rsc-role")),
+               cib_parse_score(score), cib_get_element_file_and_line(cib, colocation));
         return;
     }
     for (const struct xml_element *set = colocation->first_child; set != NULL; set = set->next) {
@@ -123,7 +127,8 @@ static void visit_colocated_pairs(struct cib *cib, const struct xml_element *col
     }
 }
 
-/* Returns whether a reference means a resource on one node. A promoted clone counts as that. */
+/* Returns whether a constraint's reference names a resource that runs on only one node at a time. The single
+ * promoted instance of a clone counts as such a resource. */
 static bool runs_on_one_node(const struct cib *cib, struct resource_reference reference)
 {
     if (reference.resource == NULL || xml_has_tag(reference.resource->element, "template")) {
@@ -137,18 +142,46 @@ static bool runs_on_one_node(const struct cib *cib, struct resource_reference re
            cib_parse_score(cib_get_meta_attribute(cib, reference.resource, "master-max")) <= 1;
 }
 
-/* Reports a colocation or order in which an address depends on something else, or which names no resource. */
-static void report_foreign_dependency(struct cib *cib, struct resource_reference dependent,
-                                      struct resource_reference primary, struct place at)
+/* Reports a colocation or order that relates an address to something else, or which names no resource.
+ * `relation` is the verb for the note, such as "waits for". */
+static void report_dependency_on_non_address(struct cib *cib, struct resource_reference dependent,
+                                             const char *relation, struct resource_reference primary,
+                                             struct place at)
 {
     if (refers_to_address(dependent) && !refers_to_address(primary)) {
-        import_add_note(cib->import, IMPORT_LOST, at, dependent.id,
-                        "this resource depends on %s, which is not an address. To get the same effect, add a "
-                        "check for that resource to the VIP's `require`",
-                        primary.id);
+        import_add_note(
+            cib->import, IMPORT_LOST, at, dependent.id,
+            "this resource %s %s, which is not an address. To make the VIP depend on the state of that "
+            "resource, add a check to the VIP's `require`",
+            relation, primary.id);
     } else if (dependent.resource == NULL || xml_has_tag(dependent.resource->element, "template")) {
         import_add_note(cib->import, IMPORT_LOST, at, dependent.id,
                         "this does not name a single resource; " ADVICE_UNSUPPORTED_FORM);
+    }
+}
+
+/* Reports a constraint by which a resource depends on an address in another failover unit. `relation` is the
+ * verb for the note. The failover units must be complete. */
+static void report_dependency_on_address(struct cib *cib, struct resource_reference dependent,
+                                         const char *relation, struct resource_reference primary,
+                                         struct place at)
+{
+    if (dependent.resource == NULL || !refers_to_address(primary)) {
+        return;
+    }
+    if (find_failover_unit(cib, dependent.resource) != find_failover_unit(cib, primary.resource)) {
+        import_add_note(
+            cib->import, IMPORT_LOST, at, dependent.id,
+            "this resource no longer %s the address %s, because vipd places that VIP independently", relation,
+            primary.id);
+    }
+}
+
+static void report_unmerged_pair(struct cib *cib, struct resource_reference dependent,
+                                 struct resource_reference primary, int score, struct place at)
+{
+    if (score > 0) {
+        report_dependency_on_address(cib, dependent, "runs with", primary, at);
     }
 }
 
@@ -160,7 +193,8 @@ static void merge_colocated_pair(struct cib *cib, struct resource_reference depe
     if (score == 0) {
         return;
     }
-    report_foreign_dependency(cib, dependent, primary, at);
+    report_dependency_on_non_address(cib, dependent, score > 0 ? "runs with" : "is kept apart from", primary,
+                                     at);
     if (are_addresses && abs(score) < SCORE_INFINITY) {
         import_add_note(
             cib->import, IMPORT_WARNING, at, dependent.id,
@@ -171,14 +205,14 @@ static void merge_colocated_pair(struct cib *cib, struct resource_reference depe
         return;
     }
     if (are_addresses || score == SCORE_INFINITY) {
-        disjoint_sets_merge(&cib->units, find_unit(cib, dependent.resource),
-                            find_unit(cib, primary.resource));
+        disjoint_sets_merge(&cib->units, find_failover_unit(cib, dependent.resource),
+                            find_failover_unit(cib, primary.resource));
     }
 }
 
 /* Adds the VIPs of the resource `primary` to the attribute `apart-from` of one VIP. */
-static void add_apart_references(struct cib *cib, struct draft_vip *vip, const struct cib_resource *primary,
-                                 struct place at)
+static void add_vips_to_apart_from_list(struct cib *cib, struct draft_vip *vip,
+                                        const struct cib_resource *primary, struct place at)
 {
     for (const struct cib_resource *other = primary; other < cib->resources + primary->end; other++) {
         if (!other->is_address) {
@@ -198,10 +232,17 @@ static void add_apart_references(struct cib *cib, struct draft_vip *vip, const s
     }
 }
 
-static void separate_colocated_pair(struct cib *cib, struct resource_reference dependent,
-                                    struct resource_reference primary, int score, struct place at)
+static bool runs_with_address(struct cib *cib, struct resource_reference reference)
 {
-    if (score >= 0 || !refers_to_address(primary)) {
+    /* Only the failover units that contain an address have scores. */
+    return reference.resource != NULL &&
+           cib->resources[find_failover_unit(cib, reference.resource)].scores != NULL;
+}
+
+static void convert_negative_colocation(struct cib *cib, struct resource_reference dependent,
+                                        struct resource_reference primary, int score, struct place at)
+{
+    if (score >= 0 || !runs_with_address(cib, primary)) {
         return;
     }
     if (!refers_to_address(dependent)) {
@@ -211,7 +252,10 @@ static void separate_colocated_pair(struct cib *cib, struct resource_reference d
                         primary.id);
         return;
     }
-    if (find_unit(cib, dependent.resource) == find_unit(cib, primary.resource)) {
+    if (!refers_to_address(primary)) {
+        return; /* report_dependency_on_non_address() has reported it. */
+    }
+    if (find_failover_unit(cib, dependent.resource) == find_failover_unit(cib, primary.resource)) {
         import_add_note(cib->import, IMPORT_LOST, at, dependent.id,
                         "this resource cannot be kept apart from %s, because both are in the same group",
                         primary.id);
@@ -219,7 +263,8 @@ static void separate_colocated_pair(struct cib *cib, struct resource_reference d
     }
     for (size_t i = (size_t)(dependent.resource - cib->resources); i < dependent.resource->end; i++) {
         if (cib->resources[i].is_address) {
-            add_apart_references(cib, &cib->import->draft.vips[cib->resources[i].vip], primary.resource, at);
+            add_vips_to_apart_from_list(cib, &cib->import->draft.vips[cib->resources[i].vip],
+                                        primary.resource, at);
         }
     }
 }
@@ -228,18 +273,18 @@ void cib_read_negative_colocations(struct cib *cib)
 {
     FOR_FIRST(constraint, cib->constraints, cib->n_constraints) {
         if (xml_has_tag(*constraint, "rsc_colocation")) {
-            visit_colocated_pairs(cib, *constraint, separate_colocated_pair);
+            visit_colocated_pairs(cib, *constraint, convert_negative_colocation);
         }
     }
 }
 
-/* ------------------------------------------------------------------ locations */
+/* ------------------------------------------------------------------ Location constraints */
 
 /* Returns the set that contains only the named node, which is added to the draft if it is new. */
 static uint64_t find_named_node(struct cib *cib, const char *name, const struct xml_element *origin)
 {
     int node = draft_find_or_add_node(cib->import, draft_sanitize_name(cib->import, name), true,
-                                      cib_locate_element(cib, origin));
+                                      cib_get_element_file_and_line(cib, origin));
 
     return node != DRAFT_NO_NODE ? 1ull << node : 0;
 }
@@ -316,7 +361,8 @@ static struct location_scores evaluate_location(struct cib *cib, const struct xm
             continue;
         }
         if (xml_find_attribute(rule, "score") == NULL || !evaluate_rule(cib, rule, 0, &nodes)) {
-            import_add_note(cib->import, IMPORT_LOST, cib_locate_element(cib, child), "rsc_location",
+            import_add_note(cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, child),
+                            "rsc_location",
                             "only rules on the node name (#uname) are imported; " ADVICE_UNSUPPORTED_FORM);
             continue;
         }
@@ -325,20 +371,31 @@ static struct location_scores evaluate_location(struct cib *cib, const struct xm
     return scores;
 }
 
-static void add_scores_to_unit(struct cib *cib, const struct cib_resource *resource,
-                               const struct location_scores *scores, struct place at)
+static bool has_negative_score(const struct location_scores *scores)
+{
+    FOR_ALL(score, scores->by_node) {
+        if (*score < 0) {
+            return true;
+        }
+    }
+    return scores->banned_nodes != 0;
+}
+
+static void add_scores_to_failover_unit(struct cib *cib, const struct cib_resource *resource,
+                                        const struct location_scores *scores, struct place at)
 {
     /* The scores of a clone say where its instances run, and not which of them is promoted. */
     if (resource->is_multiple) {
         return;
     }
-    struct cib_resource *unit = &cib->resources[find_unit(cib, resource)];
+    struct cib_resource *unit = &cib->resources[find_failover_unit(cib, resource)];
     if (unit->scores == NULL) {
         return;
     }
-    if (!resource->has_address && scores->banned_nodes != 0) {
+    if (!resource->has_address && has_negative_score(scores)) {
         import_add_note(cib->import, IMPORT_WARNING, at, resource->name,
-                        "the ban on this resource also keeps its VIP off the banned nodes. Pacemaker may run "
+                        "the negative score of this resource also counts for its VIP, and can keep the VIP "
+                        "off those nodes. Pacemaker may run "
                         "the address there on its own as a last resort");
     }
     for (int node = 0; node < NODES_MAX; node++) {
@@ -358,14 +415,14 @@ static void apply_location_to_id(struct cib *cib, const char *id, const struct l
     const struct xml_element *tag = cib_find_element(cib, id);
 
     if (resource != NULL && !xml_has_tag(resource->element, "template")) {
-        add_scores_to_unit(cib, resource, scores, at);
+        add_scores_to_failover_unit(cib, resource, scores, at);
         return;
     }
     const struct xml_element *member = xml_has_tag(tag, "tag") ? tag->first_child : NULL;
     for (int i = 0; member != NULL && i < TAG_MEMBERS_MAX; i++) {
         resource = cib_find_resource(cib, xml_get_attribute(member, "id"));
         if (resource != NULL) {
-            add_scores_to_unit(cib, resource, scores, at);
+            add_scores_to_failover_unit(cib, resource, scores, at);
         }
         member = member->next;
     }
@@ -375,9 +432,9 @@ static void apply_location_to_id(struct cib *cib, const char *id, const struct l
     }
 }
 
-static void read_location(struct cib *cib, const struct xml_element *location)
+static void read_location_constraint(struct cib *cib, const struct xml_element *location)
 {
-    struct place at = cib_locate_element(cib, location);
+    struct place at = cib_get_element_file_and_line(cib, location);
 
     if (xml_find_attribute(location, "rsc-pattern") != NULL) {
         import_add_note(cib->import, IMPORT_LOST, at, "rsc_location",
@@ -405,30 +462,38 @@ static void read_location(struct cib *cib, const struct xml_element *location)
     }
 }
 
-/* ------------------------------------------------------------------ all constraints */
+/* -------------------------------------------------------- Order constraints, groups, and the entry points */
 
-/* The order among addresses does not matter, so only an address that waits for something else is reported. */
-static void read_order(struct cib *cib, const struct xml_element *order)
+/* Reports an address that waits for something else, and a resource that waits for another unit's address. */
+static void read_order_constraint(struct cib *cib, const struct xml_element *order)
 {
     bool is_from_first = streq(xml_get_attribute(order, "type"), "before");
     const char *first = get_renamed_attribute(order, "first", is_from_first ? "from" : "to");
     const char *then = get_renamed_attribute(order, "then", is_from_first ? "to" : "from");
     struct resource_reference awaited = {.id = NULL};
-    struct place at = cib_locate_element(cib, order);
+    struct resource_reference awaited_address = {.id = NULL};
+    struct place at = cib_get_element_file_and_line(cib, order);
 
     if (first[0] != '\0') {
-        report_foreign_dependency(cib, make_reference(cib, then, ""), make_reference(cib, first, ""), at);
+        report_dependency_on_non_address(cib, make_resource_reference(cib, then, ""), "waits for",
+                                         make_resource_reference(cib, first, ""), at);
+        report_dependency_on_address(cib, make_resource_reference(cib, then, ""), "waits for",
+                                     make_resource_reference(cib, first, ""), at);
     }
     for (const struct xml_element *element = xml_next_element(order, NULL); element != NULL;
          element = xml_next_element(order, element)) {
         if (!xml_has_tag(element, "resource_ref")) {
             continue;
         }
-        struct resource_reference member = make_reference(cib, xml_get_attribute(element, "id"), "");
+        struct resource_reference member = make_resource_reference(cib, xml_get_attribute(element, "id"), "");
+        report_dependency_on_address(cib, member, "waits for", awaited_address, at);
         if (!refers_to_address(member)) {
             awaited = member;
-        } else if (awaited.id != NULL) {
-            report_foreign_dependency(cib, member, awaited, at);
+            continue;
+        }
+        awaited_address = member;
+        if (awaited.id != NULL) {
+            report_dependency_on_non_address(cib, member, "waits for", awaited, at);
         }
     }
 }
@@ -444,7 +509,7 @@ static void merge_members_of_groups(struct cib *cib)
         const struct cib_resource *group = &cib->resources[member->parent];
         if (cib_is_false(cib_get_meta_attribute(cib, group, "collocated"))) {
             import_add_note(
-                cib->import, IMPORT_WARNING, cib_locate_element(cib, group->element), group->name,
+                cib->import, IMPORT_WARNING, cib_get_element_file_and_line(cib, group->element), group->name,
                 "with collocated=false Pacemaker places the members separately, but the VIPs move together");
         }
         disjoint_sets_merge(&cib->units, member->parent, i);
@@ -463,7 +528,7 @@ void cib_read_placement_constraints(struct cib *cib)
         }
     }
     FOR_FIRST(resource, cib->resources, cib->n_resources) {
-        struct cib_resource *unit = &cib->resources[find_unit(cib, resource)];
+        struct cib_resource *unit = &cib->resources[find_failover_unit(cib, resource)];
 
         if (resource->is_address && unit->scores == NULL) {
             unit->scores = arena_alloc(&import->arena, sizeof *unit->scores);
@@ -473,11 +538,14 @@ void cib_read_placement_constraints(struct cib *cib)
         const struct xml_element *constraint = cib->constraints[i];
 
         if (xml_has_tag(constraint, "rsc_location")) {
-            read_location(cib, constraint);
+            read_location_constraint(cib, constraint);
         } else if (xml_has_tag(constraint, "rsc_order")) {
-            read_order(cib, constraint);
-        } else if (!xml_has_tag(constraint, "rsc_colocation")) {
-            import_add_note(import, IMPORT_LOST, cib_locate_element(cib, constraint), constraint->name,
+            read_order_constraint(cib, constraint);
+        } else if (xml_has_tag(constraint, "rsc_colocation")) {
+            visit_colocated_pairs(cib, constraint, report_unmerged_pair);
+        } else {
+            import_add_note(import, IMPORT_LOST, cib_get_element_file_and_line(cib, constraint),
+                            constraint->name,
                             "vipd has no equivalent constraint. Make the VIP require a check that tests the "
                             "same condition");
         }

@@ -48,7 +48,7 @@ static const char *copy_before_colon(struct import *import, const char *word)
 }
 
 /* Adds a word of the form "NAME=VALUE" or "$NAME=VALUE" to an element as an XML attribute. */
-static void add_option(struct import *import, struct xml_element *element, const char *word)
+static void add_option_as_xml_attribute(struct import *import, struct xml_element *element, const char *word)
 {
     word += strspn(word, "$");
     xml_add_attribute(import, element, IMPORT_COPY(import, word, strcspn(word, "=")),
@@ -69,6 +69,8 @@ static void parse_attribute_sections(struct import *import, const struct crm_sta
             set = xml_add_element(import, owner, "instance_attributes", statement->line);
         } else if (streq(word, "meta")) {
             set = xml_add_element(import, owner, "meta_attributes", statement->line);
+        } else if (word_list_contains("op op_meta", word)) {
+            set = xml_add_element(import, owner, "operations", statement->line);
         } else if (word_list_contains(SECTION_KEYWORDS, word)) {
             set = xml_add_element(import, NULL, "ignored", statement->line);
         } else if (streq(word, "rule")) {
@@ -76,7 +78,7 @@ static void parse_attribute_sections(struct import *import, const struct crm_sta
         } else if (is_score_word(word) && set->first_child == NULL) {
             xml_add_attribute(import, set, "score", copy_before_colon(import, word));
         } else if (word[0] == '$') {
-            add_option(import, set, word);
+            add_option_as_xml_attribute(import, set, word);
         } else {
             cib_add_nvpair(import, set, word, statement->line);
         }
@@ -148,7 +150,7 @@ static void parse_container(struct crm_parser *parser, const struct crm_statemen
 }
 
 /* Adds the outermost container of each resource to the tree, in the order of the primitives. */
-static void attach_resources(struct crm_parser *parser)
+static void attach_resources_to_tree(struct crm_parser *parser)
 {
     struct xml_element *section = xml_add_element(parser->import, parser->root, "resources", 1);
 
@@ -185,8 +187,8 @@ static void parse_resource_sets(struct import *import, const struct crm_statemen
             continue;
         }
         if (strchr(word, '=') != NULL) {
-            add_option(import, set != NULL && string_has_prefix(word, "sequential=") ? set : constraint,
-                       word);
+            add_option_as_xml_attribute(
+                import, set != NULL && string_has_prefix(word, "sequential=") ? set : constraint, word);
             continue;
         }
         if (set == NULL || !streq(role, set_role)) {
@@ -209,7 +211,7 @@ static size_t parse_rule(struct import *import, const struct crm_statement *stat
     struct xml_element *rule = xml_add_element(import, location, "rule", statement->line);
 
     for (i++; strchr(words[i], '=') != NULL; i++) {
-        add_option(import, rule, words[i]);
+        add_option_as_xml_attribute(import, rule, words[i]);
     }
     if (!is_score_word(words[i])) {
         xml_add_attribute(import, rule, "score", "INFINITY");
@@ -333,11 +335,16 @@ static void parse_simple_statement(struct crm_parser *parser, const struct crm_s
         parse_attribute_sections(import, statement, 1, parser->options, "cluster_property_set");
     } else if (streq(keyword, "rsc_defaults")) {
         parse_attribute_sections(import, statement, 1, parser->defaults, "meta_attributes");
+    } else if (streq(keyword, "op_defaults")) {
+        parse_attribute_sections(import, statement, 1,
+                                 xml_add_element(import, parser->root, keyword, statement->line),
+                                 "meta_attributes");
+    } else if (streq(keyword, "alert")) {
+        xml_add_element(import, parser->root, keyword, statement->line);
     } else if (streq(keyword, "rsc_ticket")) {
         xml_add_element(import, parser->constraints, keyword, statement->line);
-    } else if (!word_list_contains(
-                   "group clone ms master op_defaults fencing_topology alert role user acl_target acl_group",
-                   keyword)) {
+    } else if (!word_list_contains("group clone ms master fencing_topology role user acl_target acl_group",
+                                   keyword)) {
         import_add_note(import, IMPORT_LOST, (struct place){parser->file, statement->line}, keyword,
                         "this statement is not imported. If it affects an address, import the output of "
                         "`cibadmin --query` instead");
@@ -412,6 +419,6 @@ const struct xml_element *crm_parse_source(struct import *import, const struct i
             parse_container(&parser, statement, "clone");
         }
     }
-    attach_resources(&parser);
+    attach_resources_to_tree(&parser);
     return parser.root;
 }

@@ -33,7 +33,9 @@ enum pcs_section
     SECTION_ORDERS,
     SECTION_TICKETS,
     SECTION_DEFAULTS,
+    SECTION_OPERATION_DEFAULTS,
     SECTION_OPTIONS,
+    SECTION_ALERTS,
     SECTION_IGNORED,
 };
 
@@ -62,6 +64,8 @@ struct pcs_parser
     struct xml_element *constraints;
     struct xml_element *options;
     struct xml_element *defaults;
+    struct xml_element *operation_defaults;
+    struct xml_element *alerts;
     struct open_element open[RESOURCE_DEPTH_MAX];
     size_t n_open;
     struct xml_element *current; /* constraint or set of attributes that the next lines continue, or NULL */
@@ -110,7 +114,7 @@ static size_t find_word(const struct pcs_line *line, const char *wanted)
     return i;
 }
 
-static void add_line_pairs(struct import *import, const struct pcs_line *line, struct xml_element *set)
+static void add_nvpairs_from_line(struct import *import, const struct pcs_line *line, struct xml_element *set)
 {
     FOR_FIRST(word, line->words, line->n_words) {
         cib_add_nvpair(import, set, *word, line->number);
@@ -134,9 +138,9 @@ static const char *choose_resource_tag(const struct pcs_line *line)
         const char *keyword;
         const char *tag;
     } TAGS[] = {
-        {"Resource:", "primitive"},  {"Group:", "group"},   {"Clone:", "clone"},
-        {"Master:", "clone"},        {"Bundle:", "bundle"}, {"Attributes:", "instance_attributes"},
-        {"Meta", "meta_attributes"},
+        {"Resource:", "primitive"},  {"Group:", "group"},           {"Clone:", "clone"},
+        {"Master:", "clone"},        {"Bundle:", "bundle"},         {"Attributes:", "instance_attributes"},
+        {"Meta", "meta_attributes"}, {"Operations:", "operations"},
     };
 
     FOR_ALL(row, TAGS) {
@@ -149,7 +153,7 @@ static const char *choose_resource_tag(const struct pcs_line *line)
 
 static bool is_attribute_set(const struct xml_element *element)
 {
-    return xml_has_tag(element, "instance_attributes") || xml_has_tag(element, "meta_attributes");
+    return word_list_contains("instance_attributes meta_attributes operations", element->name);
 }
 
 static void parse_resource_line(struct pcs_parser *parser, const struct pcs_line *line)
@@ -177,7 +181,7 @@ static void parse_resource_line(struct pcs_parser *parser, const struct pcs_line
         if (streq(line->words[0], "Rule:")) {
             xml_add_element(import, parent, "rule", line->number);
         } else if (!streq(line->words[0], "Expression:")) {
-            add_line_pairs(import, line, parent);
+            add_nvpairs_from_line(import, line, parent);
         }
         return;
     }
@@ -190,7 +194,7 @@ static void parse_resource_line(struct pcs_parser *parser, const struct pcs_line
 
     parser->open[parser->n_open++] = (struct open_element){element, line->indent};
     if (is_attribute_set(element)) {
-        add_line_pairs(import, line, element);
+        add_nvpairs_from_line(import, line, element);
     } else if (is_resource) {
         xml_add_attribute(import, element, "id", line->words[1]);
         xml_add_attribute(import, element, "type", type != NULL ? type : "");
@@ -215,7 +219,7 @@ static void parse_option_line(struct pcs_parser *parser, const struct pcs_line *
                        IMPORT_PRINT(import, "%.*s=%s", (int)strcspn(first, ":"), first, line->words[1]),
                        line->number);
     } else {
-        add_line_pairs(import, line, parser->current);
+        add_nvpairs_from_line(import, line, parser->current);
     }
 }
 
@@ -272,7 +276,7 @@ static void parse_rule_line(struct pcs_parser *parser, const struct pcs_line *li
 }
 
 /* Parses "[ROLE] resource 'ID' [prefers|avoids node 'NODE' with score SCORE]". */
-static void parse_location_sentence(struct pcs_parser *parser, const struct pcs_line *line, size_t resource)
+static void parse_location_preference(struct pcs_parser *parser, const struct pcs_line *line, size_t resource)
 {
     struct import *import = parser->import;
     const char **words = line->words + resource;
@@ -293,7 +297,7 @@ static void parse_location_sentence(struct pcs_parser *parser, const struct pcs_
 }
 
 /* Parses "Enabled on: NODE (score:50)", "Disabled on: ..." or "Node: NODE (score:50)". */
-static void parse_located_node(struct pcs_parser *parser, const struct pcs_line *line)
+static void parse_location_node_line(struct pcs_parser *parser, const struct pcs_line *line)
 {
     const char *node = streq(line->words[0], "Node:") ? line->words[1] : line->words[2];
 
@@ -316,7 +320,7 @@ static void parse_location_line(struct pcs_parser *parser, const struct pcs_line
         xml_add_attribute(parser->import, add_constraint(parser, "rsc_location", line), "rsc-pattern", "");
         parser->located = NULL;
     } else if (streq(words[resource], "resource")) {
-        parse_location_sentence(parser, line, resource);
+        parse_location_preference(parser, line, resource);
     } else if (streq(words[0], "Resource:")) {
         parser->located = words[1];
         parser->current = NULL;
@@ -329,7 +333,7 @@ static void parse_location_line(struct pcs_parser *parser, const struct pcs_line
                (parser->rule.element != NULL && line->indent > parser->rule.indent)) {
         parse_rule_line(parser, line);
     } else if (word_list_contains("Enabled Disabled Node:", words[0])) {
-        parse_located_node(parser, line);
+        parse_location_node_line(parser, line);
     } else if (streq(words[0], "Constraint:")) {
         copy_line_options(parser->import, line, add_location(parser, line));
     } else if (parser->current != NULL && strchr(words[0], '=') != NULL) {
@@ -340,8 +344,8 @@ static void parse_location_line(struct pcs_parser *parser, const struct pcs_line
 }
 
 /* Parses "set ID... OPTION... [set ...] setoptions OPTION...", or "Resources: 'ID', 'ID'". */
-static void parse_set_words(struct import *import, const struct pcs_line *line,
-                            struct xml_element *constraint)
+static void parse_constraint_resource_sets(struct import *import, const struct pcs_line *line,
+                                           struct xml_element *constraint)
 {
     struct xml_element *set = NULL;
 
@@ -372,9 +376,9 @@ static bool parse_set_or_option_line(struct pcs_parser *parser, const struct pcs
     if (streq(first, "Set")) {
         add_constraint(parser, tag, line);
     } else if (streq(first, "set")) {
-        parse_set_words(parser->import, line, add_constraint(parser, tag, line));
+        parse_constraint_resource_sets(parser->import, line, add_constraint(parser, tag, line));
     } else if (current != NULL && streq(first, "Resources:")) {
-        parse_set_words(parser->import, line, current);
+        parse_constraint_resource_sets(parser->import, line, current);
     } else if (current != NULL && strchr(first, '=') != NULL) {
         copy_line_options(parser->import, line, current->last_child != NULL ? current->last_child : current);
     } else {
@@ -385,8 +389,8 @@ static bool parse_set_or_option_line(struct pcs_parser *parser, const struct pcs
 
 /* Sets an attribute of a constraint to the id in "[ROLE | ACTION] [resource] ID", which begins at `words`.
  * Returns the role or action, or NULL if there is none. */
-static const char *parse_resource_phrase(struct import *import, const char *const *words,
-                                         struct xml_element *constraint, const char *attribute)
+static const char *parse_resource_reference(struct import *import, const char *const *words,
+                                            struct xml_element *constraint, const char *attribute)
 {
     const char *qualifier = NULL;
 
@@ -411,8 +415,9 @@ static void parse_colocation_line(struct pcs_parser *parser, const struct pcs_li
         return;
     }
     struct xml_element *colocation = add_constraint(parser, "rsc_colocation", line);
-    const char *dependent_role = parse_resource_phrase(import, line->words, colocation, "rsc");
-    const char *primary_role = parse_resource_phrase(import, line->words + with + 1, colocation, "with-rsc");
+    const char *dependent_role = parse_resource_reference(import, line->words, colocation, "rsc");
+    const char *primary_role =
+        parse_resource_reference(import, line->words + with + 1, colocation, "with-rsc");
 
     xml_add_attribute(import, colocation, "rsc-role", dependent_role != NULL ? dependent_role : "");
     xml_add_attribute(import, colocation, "with-rsc-role", primary_role != NULL ? primary_role : "");
@@ -432,8 +437,8 @@ static void parse_order_line(struct pcs_parser *parser, const struct pcs_line *l
         return;
     }
     struct xml_element *order = add_constraint(parser, "rsc_order", line);
-    parse_resource_phrase(parser->import, line->words, order, "first");
-    parse_resource_phrase(parser->import, line->words + then + 1, order, "then");
+    parse_resource_reference(parser->import, line->words, order, "first");
+    parse_resource_reference(parser->import, line->words + then + 1, order, "then");
 }
 
 /* ------------------------------------------------------------------ sections */
@@ -454,11 +459,15 @@ static bool parse_heading(struct pcs_parser *parser, const struct pcs_line *line
         {"Order Ordering", "Constraints: Set", SECTION_ORDERS},
         {"Ticket", "Constraints: Set", SECTION_TICKETS},
         {"Resources", "Defaults:", SECTION_DEFAULTS},
+        {"Operations", "Defaults:", SECTION_OPERATION_DEFAULTS},
         {"Cluster", "Properties:", SECTION_OPTIONS},
     };
     const char **words = line->words;
     enum pcs_section section = streq(words[0], "Resources:") ? SECTION_RESOURCES : SECTION_IGNORED;
 
+    if (streq(words[0], "Alerts:")) {
+        section = SECTION_ALERTS;
+    }
     FOR_ALL(heading, HEADINGS) {
         if (word_list_contains(heading->first_words, words[0]) &&
             word_list_contains(heading->second_words, words[1])) {
@@ -493,9 +502,9 @@ static void parse_section_line(struct pcs_parser *parser, const struct pcs_line 
         }
         break;
     case SECTION_NODE_ATTRIBUTES:
-        add_line_pairs(import, line,
-                       xml_add_element(import, add_node(parser, line->words[0], line->number),
-                                       "instance_attributes", line->number));
+        add_nvpairs_from_line(import, line,
+                              xml_add_element(import, add_node(parser, line->words[0], line->number),
+                                              "instance_attributes", line->number));
         break;
     case SECTION_LOCATIONS:
         parse_location_line(parser, line);
@@ -511,6 +520,14 @@ static void parse_section_line(struct pcs_parser *parser, const struct pcs_line 
         break;
     case SECTION_DEFAULTS:
         parse_option_line(parser, line, parser->defaults, "meta_attributes");
+        break;
+    case SECTION_OPERATION_DEFAULTS:
+        parse_option_line(parser, line, parser->operation_defaults, "meta_attributes");
+        break;
+    case SECTION_ALERTS:
+        if (streq(line->words[0], "Alert:")) {
+            xml_add_element(import, parser->alerts, "alert", line->number);
+        }
         break;
     case SECTION_OPTIONS:
         parse_option_line(parser, line, parser->options, "cluster_property_set");
@@ -531,6 +548,8 @@ const struct xml_element *pcs_parse_source(struct import *import, const struct i
     parser.resources = xml_add_element(import, root, "resources", 1);
     parser.constraints = xml_add_element(import, root, "constraints", 1);
     parser.defaults = xml_add_element(import, root, "rsc_defaults", 1);
+    parser.operation_defaults = xml_add_element(import, root, "op_defaults", 1);
+    parser.alerts = xml_add_element(import, root, "alerts", 1);
     for (const char *text = source->bytes; *text != '\0'; text = string_skip_past(text, '\n')) {
         line.number++;
         line.indent = cib_measure_indent(text);

@@ -14,13 +14,15 @@
 #define META_ATTRIBUTES "meta_attributes"
 #define CLUSTER_OPTIONS "cluster_property_set"
 
-/* The import reads these parameters of an address, or they concern only how the agent does its work. */
+/* These parameters of an address resource need no note: the import converts them, or they concern only how
+ * the resource agent does its work. */
 #define HARMLESS_PARAMETERS                                                                                  \
-    "ip ipv6addr nic cidr_netmask netmask broadcast arp_interval arp_count arp_count_refresh arp_bg "        \
-    "arp_sender "                                                                                            \
-    "ARP_INTERVAL_MS ARP_REPEAT ARP_BACKGROUND send_arp_opts flush_routes run_arping nodad monitor_retries"
+    "ip ipv6addr nic cidr_netmask netmask broadcast arp_bg arp_sender ARP_BACKGROUND send_arp_opts "         \
+    "flush_routes "                                                                                          \
+    "run_arping nodad monitor_retries"
+#define ANNOUNCEMENT_PARAMETERS "arp_interval arp_count arp_count_refresh ARP_INTERVAL_MS ARP_REPEAT"
 
-/* ------------------------------------------------------------------ values */
+/* ------------------------------------------------------------------ Parsing scores and booleans */
 
 int cib_parse_score(const char *text)
 {
@@ -57,7 +59,7 @@ static bool is_switched_on(const char *text)
     return text[0] != '\0' && !cib_is_false(text);
 }
 
-struct place cib_locate_element(const struct cib *cib, const struct xml_element *element)
+struct place cib_get_element_file_and_line(const struct cib *cib, const struct xml_element *element)
 {
     return (struct place){cib->file, element->line};
 }
@@ -93,7 +95,7 @@ static const struct xml_element *resolve_reference(const struct cib *cib, const 
 }
 
 /* Returns the first element in a set of attributes. Before Pacemaker 1.0, another element enclosed them. */
-static const struct xml_element *find_first_pair(const struct xml_element *set)
+static const struct xml_element *find_first_nvpair(const struct xml_element *set)
 {
     for (const struct xml_element *child = set->first_child; child != NULL; child = child->next) {
         if (xml_has_tag(child, "attributes")) {
@@ -103,7 +105,7 @@ static const struct xml_element *find_first_pair(const struct xml_element *set)
     return set->first_child;
 }
 
-static bool set_has_rule(const struct xml_element *set)
+static bool attribute_set_has_rule(const struct xml_element *set)
 {
     for (const struct xml_element *child = set->first_child; child != NULL; child = child->next) {
         if (xml_has_tag(child, "rule")) {
@@ -121,10 +123,11 @@ static void index_attribute_set(struct cib *cib, const struct xml_element *set)
     const char *scope = IMPORT_PRINT(cib->import, "%zu %s", set->parent->number, set->name);
     int score = cib_parse_score(xml_get_attribute(definition, "score"));
 
-    if (set_has_rule(definition)) {
+    if (attribute_set_has_rule(definition)) {
         return;
     }
-    for (const struct xml_element *child = find_first_pair(definition); child != NULL; child = child->next) {
+    for (const struct xml_element *child = find_first_nvpair(definition); child != NULL;
+         child = child->next) {
         const struct xml_element *pair = resolve_reference(cib, child);
         const char *name = xml_find_attribute(child, "name");
 
@@ -138,7 +141,7 @@ static void index_attribute_set(struct cib *cib, const struct xml_element *set)
     }
 }
 
-static void index_tree(struct cib *cib)
+static void build_cib_element_index(struct cib *cib)
 {
     const struct xml_element *root = cib->root;
 
@@ -164,8 +167,8 @@ static void index_tree(struct cib *cib)
 
 /* Returns the nvpair element that `owner` has in its sets with the tag `set_tag`, or NULL. `owner` may be
  * NULL. */
-static const struct xml_element *find_pair(const struct cib *cib, const struct xml_element *owner,
-                                           const char *set_tag, const char *name)
+static const struct xml_element *find_nvpair(const struct cib *cib, const struct xml_element *owner,
+                                             const char *set_tag, const char *name)
 {
     if (owner == NULL) {
         return NULL;
@@ -173,14 +176,14 @@ static const struct xml_element *find_pair(const struct cib *cib, const struct x
     return find_indexed_element(cib, FORMAT_TEMP("%zu %s", owner->number, set_tag), name);
 }
 
-static const char *get_pair_value(const struct xml_element *pair)
+static const char *get_nvpair_value(const struct xml_element *pair)
 {
     return pair != NULL ? xml_get_attribute(pair, "value") : "";
 }
 
 static const struct xml_element *find_cluster_option(const struct cib *cib, const char *name)
 {
-    return find_pair(cib, find_indexed_element(cib, "section", "crm_config"), CLUSTER_OPTIONS, name);
+    return find_nvpair(cib, find_indexed_element(cib, "section", "crm_config"), CLUSTER_OPTIONS, name);
 }
 
 struct cib_resource *cib_find_resource(const struct cib *cib, const char *id)
@@ -199,16 +202,16 @@ static const struct xml_element *find_template(const struct cib *cib, const stru
     return template != NULL ? template->element : NULL;
 }
 
-static const struct xml_element *find_resource_pair(const struct cib *cib,
-                                                    const struct cib_resource *resource, const char *set_tag,
-                                                    const char *name)
+static const struct xml_element *find_resource_nvpair(const struct cib *cib,
+                                                      const struct cib_resource *resource,
+                                                      const char *set_tag, const char *name)
 {
-    const struct xml_element *pair = find_pair(cib, resource->element, set_tag, name);
+    const struct xml_element *pair = find_nvpair(cib, resource->element, set_tag, name);
 
     if (pair != NULL) {
         return pair;
     }
-    return find_pair(cib, find_template(cib, resource), set_tag, name);
+    return find_nvpair(cib, find_template(cib, resource), set_tag, name);
 }
 
 const char *cib_get_agent_type(const struct cib *cib, const struct cib_resource *resource)
@@ -227,43 +230,72 @@ const char *cib_get_agent_class(const struct cib *cib, const struct cib_resource
 
 const char *cib_get_parameter(const struct cib *cib, const struct cib_resource *resource, const char *name)
 {
-    const struct xml_element *pair = find_resource_pair(cib, resource, PARAMETERS, name);
+    const struct xml_element *pair = find_resource_nvpair(cib, resource, PARAMETERS, name);
 
     if (pair == NULL && resource->parent != NAME_INDEX_NONE) {
         return cib_get_parameter(cib, &cib->resources[resource->parent], name);
     }
-    return get_pair_value(pair);
+    return get_nvpair_value(pair);
 }
 
 const char *cib_get_meta_attribute(const struct cib *cib, const struct cib_resource *resource,
                                    const char *name)
 {
-    const struct xml_element *pair = find_resource_pair(cib, resource, META_ATTRIBUTES, name);
+    const struct xml_element *pair = find_resource_nvpair(cib, resource, META_ATTRIBUTES, name);
 
     if (pair == NULL && resource->parent != NAME_INDEX_NONE) {
         return cib_get_meta_attribute(cib, &cib->resources[resource->parent], name);
     }
     if (pair == NULL) {
-        pair = find_pair(cib, find_indexed_element(cib, "section", "rsc_defaults"), META_ATTRIBUTES, name);
+        pair = find_nvpair(cib, find_indexed_element(cib, "section", "rsc_defaults"), META_ATTRIBUTES, name);
     }
     if (pair == NULL) {
         /* Before Pacemaker 2.0, defaults were cluster options, such as default-resource-stickiness. */
         pair = find_cluster_option(cib, FORMAT_TEMP("default-%s", name));
     }
-    return get_pair_value(pair);
+    return get_nvpair_value(pair);
 }
 
 /* Reports the sets of attributes of `owner` that depend on a rule. `owner` may be NULL. */
-static void report_conditional_sets(const struct cib *cib, const struct xml_element *owner)
+static void report_attribute_sets_with_rules(const struct cib *cib, const struct xml_element *owner)
 {
     if (owner == NULL) {
         return;
     }
     for (const struct xml_element *set = owner->first_child; set != NULL; set = set->next) {
-        if (set_has_rule(resolve_reference(cib, set))) {
-            import_add_note(cib->import, IMPORT_LOST, cib_locate_element(cib, set), "rule",
+        if (attribute_set_has_rule(resolve_reference(cib, set))) {
+            import_add_note(cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, set), "rule",
                             "these attributes depend on a rule, but a VIP's settings are the same on all "
                             "nodes and at all times");
+        }
+    }
+}
+
+/* Returns the `on-fail` that an operation or a name-value pair sets, or "" if the element sets none. */
+static const char *get_failure_policy(const struct xml_element *element)
+{
+    if (xml_has_tag(element, "nvpair")) {
+        return word_list_contains("on-fail on_fail", xml_get_attribute(element, "name"))
+                   ? get_nvpair_value(element)
+                   : "";
+    }
+    const char *policy = xml_find_attribute(element, "on-fail");
+
+    return policy != NULL ? policy : xml_get_attribute(element, "on_fail");
+}
+
+void cib_report_failure_policy(const struct cib *cib, const struct xml_element *owner)
+{
+    for (const struct xml_element *element = xml_next_element(owner, NULL); element != NULL;
+         element = xml_next_element(owner, element)) {
+        const char *policy = get_failure_policy(element);
+
+        if (policy[0] != '\0' && !streq(policy, "restart")) {
+            import_add_note(
+                cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, element), "on-fail",
+                "vipd has no equivalent of on-fail=%.20s. It restores an address that was deleted, and "
+                "moves the VIP if its interface or its unit fails",
+                policy);
         }
     }
 }
@@ -300,26 +332,32 @@ static void report_unsupported_parameters(const struct cib *cib, const struct xm
     if (owner == NULL) {
         return;
     }
-    report_conditional_sets(cib, owner);
+    report_attribute_sets_with_rules(cib, owner);
+    cib_report_failure_policy(cib, owner);
     for (const struct xml_element *set = owner->first_child; set != NULL; set = set->next) {
         if (!xml_has_tag(set, PARAMETERS)) {
             continue;
         }
-        for (const struct xml_element *pair = find_first_pair(set); pair != NULL; pair = pair->next) {
+        for (const struct xml_element *pair = find_first_nvpair(set); pair != NULL; pair = pair->next) {
             const char *name = xml_get_attribute(pair, "name");
             const char *advice = "VIPs have no equivalent attribute";
 
-            if (word_list_contains(HARMLESS_PARAMETERS, name) || !is_switched_on(get_pair_value(pair))) {
+            if (word_list_contains(HARMLESS_PARAMETERS, name) || !is_switched_on(get_nvpair_value(pair))) {
                 continue;
             }
             if (streq(name, "iflabel")) {
                 advice = "VIPs have no label. Programs must look up the address itself (`ip address show to "
                          "ADDRESS`)";
+            } else if (word_list_contains(ANNOUNCEMENT_PARAMETERS, name)) {
+                advice = "the gratuitous ARP settings apply to all VIPs. To change them, add `settings: "
+                         "{announce: "
+                         "{count: 5, interval: 200ms, refresh: 60s}}` with your values";
             } else if (streq(name, "lvs_support")) {
                 advice = "vipd does not add the address to `lo` on the other nodes. A vipd service (`vipctl "
                          "service`) does not need it there";
             }
-            import_add_note(cib->import, IMPORT_LOST, cib_locate_element(cib, pair), name, "%s", advice);
+            import_add_note(cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, pair), name, "%s",
+                            advice);
         }
     }
 }
@@ -329,7 +367,7 @@ static const char *read_address_interface(const struct cib *cib, const struct ci
 {
     const char *nic = cib_get_parameter(cib, address, "nic");
     const char *dev = IMPORT_COPY(cib->import, nic, strcspn(nic, ":"));
-    struct place at = cib_locate_element(cib, address->element);
+    struct place at = cib_get_element_file_and_line(cib, address->element);
 
     if (nic[0] == '\0') {
         return NULL;
@@ -351,7 +389,7 @@ static const char *read_address_interface(const struct cib *cib, const struct ci
 /* Sets the prefix length of an address from its netmask parameter. */
 static void read_address_netmask(const struct cib *cib, struct cib_resource *address, bool has_length)
 {
-    struct place at = cib_locate_element(cib, address->element);
+    struct place at = cib_get_element_file_and_line(cib, address->element);
     const char *netmask = cib_get_parameter(cib, address, "cidr_netmask");
     struct prefix *prefix = &address->prefix;
 
@@ -369,11 +407,42 @@ static void read_address_netmask(const struct cib *cib, struct cib_resource *add
     }
 }
 
+/* Reports the settings of a valid address with which Pacemaker behaves differently from vipd. */
+static void report_address_differences(const struct cib *cib, const struct cib_resource *address)
+{
+    struct import *import = cib->import;
+    struct place at = cib_get_element_file_and_line(cib, address->element);
+    const char *broadcast = cib_get_parameter(cib, address, "broadcast");
+    int threshold = cib_parse_score(cib_get_meta_attribute(cib, address, "migration-threshold"));
+
+    if (cib_is_false(cib_get_meta_attribute(cib, address, "is-managed")) ||
+        is_switched_on(cib_get_meta_attribute(cib, address, "maintenance"))) {
+        import_add_note(
+            import, IMPORT_WARNING, at, address->name,
+            "this resource is currently unmanaged in Pacemaker, but vipd will place and move the VIP");
+    }
+    if (broadcast[0] != '\0' && !streq(broadcast, "+") &&
+        !draft_is_default_broadcast(&address->prefix, broadcast)) {
+        import_add_note(
+            import, IMPORT_LOST, at, "broadcast",
+            "vipd sets no broadcast address, so the kernel uses the last address of the subnet. If you "
+            "need %.40s, set it on the host's own address",
+            broadcast);
+    }
+    if (threshold > 0 && threshold < SCORE_INFINITY &&
+        name_index_add(&import->arena, &import->seen, "note", "migration-threshold", 0)) {
+        import_add_note(
+            import, IMPORT_NOTE, at, "migration-threshold",
+            "vipd does not count the failures of an address. It always restores an address that was "
+            "deleted, and moves the VIP as soon as its interface goes down");
+    }
+}
+
 /* Reads an IPaddr2, IPaddr or IPv6addr resource. Returns false, after a note, if it cannot become a VIP. */
 static bool read_address_resource(const struct cib *cib, struct cib_resource *address)
 {
     struct import *import = cib->import;
-    struct place at = cib_locate_element(cib, address->element);
+    struct place at = cib_get_element_file_and_line(cib, address->element);
     const char *ip = cib_get_parameter(cib, address, "ip");
     bool has_length;
 
@@ -404,23 +473,18 @@ static bool read_address_resource(const struct cib *cib, struct cib_resource *ad
                         ip);
         return false;
     }
-    if (cib_is_false(cib_get_meta_attribute(cib, address, "is-managed")) ||
-        is_switched_on(cib_get_meta_attribute(cib, address, "maintenance"))) {
-        import_add_note(
-            import, IMPORT_WARNING, at, address->name,
-            "this resource is currently unmanaged in Pacemaker, but vipd will place and move the VIP");
-    }
+    report_address_differences(cib, address);
     return true;
 }
 
 static void read_primitive(struct cib *cib, struct cib_resource *resource)
 {
     const char *type = cib_get_agent_type(cib, resource);
-    struct place at = cib_locate_element(cib, resource->element);
+    struct place at = cib_get_element_file_and_line(cib, resource->element);
     bool has_address_agent = word_list_contains("IPaddr2 IPaddr IPv6addr", type);
 
     if (!has_address_agent && !streq(type, "IPsrcaddr")) {
-        return; /* cib_convert_services() handles it. */
+        return; /* cib_convert_services() handles all other resources. */
     }
     if (resource->is_multiple) {
         import_add_note(
@@ -438,7 +502,7 @@ static void read_primitive(struct cib *cib, struct cib_resource *resource)
     }
 }
 
-/* ------------------------------------------------------------------ the whole tree */
+/* ---------------------------------------------- Reading the resources, nodes and options of the whole CIB */
 
 /* Adds the resources among the descendants of `container` to cib->resources. */
 static void collect_resources(struct cib *cib, const struct xml_element *container, size_t parent)
@@ -468,7 +532,7 @@ static void read_node(struct cib *cib, const struct xml_element *node)
 {
     struct import *import = cib->import;
     const char *uname = xml_get_attribute(node, "uname");
-    struct place at = cib_locate_element(cib, node);
+    struct place at = cib_get_element_file_and_line(cib, node);
 
     if (uname[0] == '\0') {
         return;
@@ -476,11 +540,16 @@ static void read_node(struct cib *cib, const struct xml_element *node)
     const char *name = draft_sanitize_name(import, uname);
     cib->lists_nodes = true;
     draft_find_or_add_node(import, name, true, at);
-    if (is_switched_on(get_pair_value(find_pair(cib, node, PARAMETERS, "standby")))) {
+    if (is_switched_on(get_nvpair_value(find_nvpair(cib, node, PARAMETERS, "standby")))) {
         import_add_note(import, IMPORT_WARNING, at, "standby",
                         "the document allows node %s to hold VIPs. To keep VIPs off it, run `vipctl drain "
                         "%s` before you apply the document",
                         name, name);
+    }
+    if (is_switched_on(get_nvpair_value(find_nvpair(cib, node, PARAMETERS, "maintenance")))) {
+        import_add_note(import, IMPORT_WARNING, at, "maintenance",
+                        "Pacemaker is currently not managing node %s, but vipd will move VIPs to and from it",
+                        name);
     }
 }
 
@@ -507,16 +576,16 @@ static void read_cluster_options(struct cib *cib)
 
     FOR_ALL(option, OPTIONS) {
         const struct xml_element *pair = find_cluster_option(cib, option->name);
-        const char *value = get_pair_value(pair);
+        const char *value = get_nvpair_value(pair);
 
         if (is_switched_on(value) && !word_list_contains(option->harmless_values, value)) {
-            import_add_note(cib->import, IMPORT_WARNING, cib_locate_element(cib, pair), option->name, "%s",
-                            option->difference);
+            import_add_note(cib->import, IMPORT_WARNING, cib_get_element_file_and_line(cib, pair),
+                            option->name, "%s", option->difference);
         }
     }
-    cib->is_opt_in = cib_is_false(get_pair_value(find_cluster_option(cib, "symmetric-cluster")));
-    report_conditional_sets(cib, find_indexed_element(cib, "section", "crm_config"));
-    report_conditional_sets(cib, find_indexed_element(cib, "section", "rsc_defaults"));
+    cib->is_opt_in = cib_is_false(get_nvpair_value(find_cluster_option(cib, "symmetric-cluster")));
+    report_attribute_sets_with_rules(cib, find_indexed_element(cib, "section", "crm_config"));
+    report_attribute_sets_with_rules(cib, find_indexed_element(cib, "section", "rsc_defaults"));
 }
 
 void cib_read_resources(struct cib *cib)
@@ -524,7 +593,7 @@ void cib_read_resources(struct cib *cib)
     /* The file may consist of a single resource, so the search begins above the root. */
     const struct xml_element document = {.first_child = (struct xml_element *)cib->root};
 
-    index_tree(cib);
+    build_cib_element_index(cib);
     collect_resources(cib, &document, NAME_INDEX_NONE);
     read_cluster_options(cib);
     for (const struct xml_element *element = cib->root; element != NULL;
@@ -533,6 +602,11 @@ void cib_read_resources(struct cib *cib)
             read_node(cib, element);
         } else if (string_has_prefix(element->name, "rsc_") && xml_has_tag(element->parent, "constraints")) {
             APPEND(cib->import, cib->constraints, cib->n_constraints, element);
+        } else if (xml_has_tag(element, "op_defaults")) {
+            cib_report_failure_policy(cib, element);
+        } else if (xml_has_tag(element, "alert")) {
+            import_add_note(cib->import, IMPORT_LOST, cib_get_element_file_and_line(cib, element), "alert",
+                            "vipd does not run alert agents. For mail or a webhook, run `vipctl notify add`");
         }
     }
     for (size_t i = 0; i < cib->n_resources; i++) {
@@ -541,7 +615,7 @@ void cib_read_resources(struct cib *cib)
         if (xml_has_tag(resource->element, "primitive")) {
             read_primitive(cib, resource);
         } else if (xml_has_tag(resource->element, "group")) {
-            report_conditional_sets(cib, resource->element);
+            report_attribute_sets_with_rules(cib, resource->element);
         }
     }
 }

@@ -6,13 +6,15 @@
 #include "base/unit_message.h"
 #include "import/pacemaker.h"
 
-/* What runs with the addresses of one failover unit. */
+/* The state of converting the services that run together with the addresses of one failover unit. */
 struct companions
 {
-    const struct cib_resource *address;     /* the first address, or NULL if the failover unit has none */
-    const struct cib_resource *unconverted; /* the first resource that cannot become a unit, or NULL */
-    const struct cib_resource *previous;    /* the last service that has become a unit, or NULL */
-    size_t list_len;                        /* of the VIP's units, with a separator after each */
+    const struct cib_resource *address; /* the first address, or NULL if the failover unit has none */
+    /* the first resource that cannot become a systemd unit, or NULL */
+    const struct cib_resource *unconverted;
+    const struct cib_resource *previous; /* the last service that became a systemd unit, or NULL */
+    const struct cib_resource *promoted; /* the first clone whose promoted instance is in the unit, or NULL */
+    size_t list_len;                     /* length of the VIP's unit names, with a separator after each */
 };
 
 static bool is_service_primitive(const struct cib *cib, const struct cib_resource *resource)
@@ -43,8 +45,9 @@ static bool is_run_by_pacemaker(const struct cib *cib, const struct cib_resource
            (maintenance[0] == '\0' || cib_is_false(maintenance));
 }
 
-/* Returns an array that has the companions of each failover unit at the index that identifies the unit. */
-static struct companions *collect_companions(struct cib *cib)
+/* Finds the first address and the first unconvertible service of each failover unit. Returns an array that
+ * has them at the index of the resource that identifies the failover unit. */
+static struct companions *collect_services_by_failover_unit(struct cib *cib)
 {
     struct companions *all = arena_alloc(&cib->import->arena, cib->n_resources * sizeof *all);
 
@@ -54,6 +57,9 @@ static struct companions *collect_companions(struct cib *cib)
 
         if (resource->is_address && companions->address == NULL) {
             companions->address = resource;
+        }
+        if (resource->is_multiple && companions->promoted == NULL) {
+            companions->promoted = resource;
         }
         if (!is_service_primitive(cib, resource) || resource->is_multiple ||
             companions->unconverted != NULL) {
@@ -66,8 +72,10 @@ static struct companions *collect_companions(struct cib *cib)
     return all;
 }
 
-/* Returns the advice for a resource that does not become a unit by itself. */
-static const char *advise_on_resource(struct cib *cib, const struct cib_resource *resource, bool has_address)
+/* Returns the text of a note that tells the user what to do with a resource that the import does not convert
+ * to a systemd unit. */
+static const char *
+format_advice_for_unconverted_resource(struct cib *cib, const struct cib_resource *resource, bool has_address)
 {
     const char *type = cib_get_agent_type(cib, resource);
     const char *class = cib_get_agent_class(cib, resource);
@@ -81,6 +89,12 @@ static const char *advise_on_resource(struct cib *cib, const struct cib_resource
                             "nodes could write to the same disk",
                             type);
     }
+    if (word_list_contains("ping pingd", type)) {
+        return "to keep the VIP on a node that reaches these hosts, make the VIP require a `ping` check";
+    }
+    if (streq(type, "ethmonitor")) {
+        return "to keep the VIP on a node where this interface is up, add the interface to the VIP's `track`";
+    }
     if (resource->is_multiple) {
         return IMPORT_PRINT(cib->import,
                             "%s runs on several nodes, so keep it in Pacemaker. To keep the VIP on a node "
@@ -93,7 +107,8 @@ static const char *advise_on_resource(struct cib *cib, const struct cib_resource
     }
     if (!is_run_by_pacemaker(cib, resource)) {
         return IMPORT_PRINT(
-            cib->import, "%s is currently stopped in Pacemaker, so the VIP does not start it either", type);
+            cib->import,
+            "%s is currently stopped or unmanaged in Pacemaker, so the VIP does not start it either", type);
     }
     return IMPORT_PRINT(cib->import,
                         "vipd does not run the resource agent %s. If the service has a systemd unit, add "
@@ -101,12 +116,12 @@ static const char *advise_on_resource(struct cib *cib, const struct cib_resource
                         type);
 }
 
-static void add_unit_to_vip(struct cib *cib, const struct cib_resource *service, const char *unit,
-                            struct companions *companions)
+static void add_systemd_unit_to_vip(struct cib *cib, const struct cib_resource *service, const char *unit,
+                                    struct companions *companions)
 {
     struct import *import = cib->import;
     struct draft_vip *vip = &import->draft.vips[companions->address->vip];
-    struct place at = cib_locate_element(cib, service->element);
+    struct place at = cib_get_element_file_and_line(cib, service->element);
 
     if (companions->list_len + strlen(unit) >= UNITS_SIZE || cib->n_systemd_units == UNITS_MAX) {
         import_add_note(
@@ -119,10 +134,14 @@ static void add_unit_to_vip(struct cib *cib, const struct cib_resource *service,
                         "an earlier resource already uses %s, and a unit can follow only one VIP", unit);
         return;
     }
-    import_add_note(import, IMPORT_WARNING, at, service->name,
-                    "%s starts when its node holds VIP %s. You must permit the unit on each node. After a "
-                    "failover, it may still be stopping on the old node (see docs/units.md)",
-                    unit, vip->name);
+    import_add_note(
+        import, IMPORT_WARNING, at, service->name,
+        "%s starts when its node holds VIP %s. You must permit the unit on each node. After a "
+        "failover, it may still be stopping on the old node. Pacemaker by default restarts a failed service "
+        "on "
+        "the same node, but vipd moves the VIP unless the unit has `Restart=` (see docs/units.md)",
+        unit, vip->name);
+    cib_report_failure_policy(cib, service->element);
     const struct cib_resource *previous = companions->previous;
     if (previous != NULL && (service->parent == NAME_INDEX_NONE || service->parent != previous->parent)) {
         import_add_note(import, IMPORT_WARNING, at, service->name,
@@ -139,13 +158,13 @@ static void add_unit_to_vip(struct cib *cib, const struct cib_resource *service,
 static void convert_service(struct cib *cib, const struct cib_resource *service,
                             struct companions *companions)
 {
-    struct place at = cib_locate_element(cib, service->element);
+    struct place at = cib_get_element_file_and_line(cib, service->element);
     const char *unit = get_systemd_unit(cib, service);
     bool has_address = companions->address != NULL;
 
     if (unit == NULL || !has_address || service->is_multiple || !is_run_by_pacemaker(cib, service)) {
         import_add_note(cib->import, IMPORT_LOST, at, service->name, "%s",
-                        advise_on_resource(cib, service, has_address));
+                        format_advice_for_unconverted_resource(cib, service, has_address));
         return;
     }
     if (companions->unconverted != NULL) {
@@ -155,16 +174,35 @@ static void convert_service(struct cib *cib, const struct cib_resource *service,
             unit, companions->unconverted->name);
         return;
     }
-    add_unit_to_vip(cib, service, unit, companions);
+    add_systemd_unit_to_vip(cib, service, unit, companions);
+}
+
+/* Warns if a resource that runs with the addresses of a failover unit is not converted. */
+static void report_unconverted_colocated_resource(struct cib *cib, const struct companions *companions)
+{
+    const struct cib_resource *separated =
+        companions->unconverted != NULL ? companions->unconverted : companions->promoted;
+
+    if (companions->address == NULL || separated == NULL) {
+        return;
+    }
+    import_add_note(
+        cib->import, IMPORT_WARNING, cib_get_element_file_and_line(cib, companions->address->element),
+        companions->address->name,
+        "Pacemaker runs this address together with %s, which is not converted, so the two can end up "
+        "on different nodes. If that resource stays in Pacemaker, make the VIP require a role check that "
+        "passes only where it is active (see docs/health.md)",
+        separated->name);
 }
 
 void cib_convert_services(struct cib *cib)
 {
-    struct companions *all = collect_companions(cib);
+    struct companions *all = collect_services_by_failover_unit(cib);
 
     for (size_t i = 0; i < cib->n_resources; i++) {
         if (is_service_primitive(cib, &cib->resources[i])) {
             convert_service(cib, &cib->resources[i], &all[disjoint_sets_find(&cib->units, i)]);
         }
+        report_unconverted_colocated_resource(cib, &all[i]);
     }
 }

@@ -17,7 +17,7 @@ SAYS = {
     "bgp": ["the nodes have AS 65100", "The VIP has moved. The outage lasted"],
     "dual-stack": ["Both VIPs moved from", "ms for IPv4 and", "IPv4: ", "after the other VIP had left that node: 0"],
     "from-keepalived": ["sent to a: a response to a request sent to b: b", "now holds the VIP. The outage lasted",
-                        "because it has a quorum together with the witness", "move web b > a prefer"],
+                        "because it has a quorum together with the witness", "move web b > a placement rule"],
     "haproxy": ["of the health check; no node failed. The outage lasted", "web is still on", "although its check fails",
                 "where the check passes. The outage lasted", "a required check fails"],
     "load-balancer": ["New connections go to s2 and s3", "24 of 24 downloads completed, each over its original connection",

@@ -17,7 +17,7 @@ import time
 import pytest
 
 import kernel
-from cluster import CALM, VIPCTL, Cluster, run, wait_until
+from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, run, wait_until
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "bench"))
 import rival  # noqa: E402
@@ -147,8 +147,25 @@ class Pair(contextlib.ExitStack):
         return last
 
     def stop_keepalived(self):
+        """Stops keepalived, and removes the addresses that it has left. It kills a VRRP process that does not end within five seconds."""
         for daemon in self.daemons:
             daemon.terminate()
+        for vip, names in self.find_address_holders().items():
+            for node in self.nodes:
+                if node.name in names:
+                    node.exec("ip", "address", "del", vip, "dev", "eth0")
+
+
+def apply_when_addresses_are_free(node, document):
+    """Applies the document. The cluster refuses it until each node has reported that keepalived's addresses are gone, and a node whose
+    link was down may first report that it has them."""
+
+    def is_applied():
+        done = node.vipctl_raw("apply", "-f", str(document), "--wait", "--timeout", f"{PATIENCE_S}s")
+        assert done.returncode == 0 or "is already an address of node" in done.stderr, done
+        return done.returncode == 0
+
+    wait_until(is_applied, 30, "no node has keepalived's addresses")
 
 
 def move_vips_to_keepalived_masters(cluster, pair, wanted):
@@ -203,8 +220,7 @@ def compare_failover_with_keepalived(configs, vips, faults, say):
             document.write_text(run(VIPCTL, "import", *files, "--nodes", cluster.folder / "made").stdout)
             for program in (cluster.folder / "made").glob("checks.d/*"):
                 shutil.copy(program, programs)
-            wait_until(lambda: cluster["a"].vipctl_raw("diff", "-f", str(document)).returncode == 0, 15, "no node has the addresses")
-            cluster["a"].vipctl("apply", "-f", str(document), "--wait")
+            apply_when_addresses_are_free(cluster["a"], document)
             move_vips_to_keepalived_masters(cluster, pair, expected[0])
             for step, wanted in enumerate(expected):
                 if step > 0:

@@ -1,6 +1,7 @@
 """Tests that imported scripts run as they do under keepalived: with the same arguments, and for as long."""
 
 import contextlib
+import os
 import pathlib
 import re
 import shutil
@@ -99,6 +100,35 @@ def test_imported_commands_get_the_same_arguments():
             output.unlink()
             subprocess.run([made / "checks.d" / name], check=True)
         assert [output.read_text() for output in outputs] == expected
+
+
+@pytest.mark.parametrize(
+    "command, is_on_all_nodes",
+    [
+        ("killall -0 NAME", False),
+        ("pgrep NAME", False),
+        ("pgrep -f 'NAME|NAME: master'", True),
+        ("pgrep -f NAME >/dev/null || exit 1", True),
+        ("ps -e | grep -q NAME", False),
+    ],
+)
+def test_check_named_after_its_server_does_not_find_itself(tmp_path, command, is_on_all_nodes):
+    name = f"srv{os.getpid()}d"
+    tracking = format_config({name: f'script "{command.replace("NAME", name)}"'})
+    (tmp_path / "a.conf").write_text(tracking)
+    (tmp_path / "b.conf").write_text(tracking if is_on_all_nodes else INSTANCE.format(vip=VIP, lines=""))
+    run(VIPCTL, "import", f"a={tmp_path}/a.conf", f"b={tmp_path}/b.conf", "--nodes", tmp_path / "made")
+
+    def run_check():
+        return subprocess.run([tmp_path / "made/checks.d" / name], env={**os.environ, "VIPD_NODE": "a"}).returncode
+
+    assert run_check() == 1
+    server = subprocess.Popen([shutil.copy(shutil.which("sleep"), tmp_path / name), "600"])
+    try:
+        assert run_check() == 0
+    finally:
+        server.kill()
+        server.wait()
 
 
 @needs_keepalived

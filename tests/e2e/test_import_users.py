@@ -55,6 +55,7 @@ def run_imported_program_as_user_nobody(new, kind, name, env=None):
     service, listen = ((units / f"vipd-{kind}-{name}{end}").read_text() for end in ("@.service", ".socket"))
     assert "User=nobody\n" in service
     started = re.search("^ExecStart=(.*)$", service, re.MULTILINE).group(1)
+    started = " ".join(["env", *re.findall("^Environment=(.*)$", service, re.MULTILINE), started])
     started = started.replace("$$", "$").replace(f"/etc/vipd/{kind}s.d", str(program.parent))
     socket = pathlib.Path(re.search("^ListenStream=(.*)$", listen, re.MULTILINE).group(1))
     as_nobody = ["setpriv", "--reuid", "nobody", "--clear-groups", *shlex.split(started)]
@@ -82,6 +83,19 @@ def test_imported_check_runs_as_its_configured_user(folder, status):
     assert subprocess.run([program], capture_output=True, text=True).stdout == "root\n"
     done = run_imported_program_as_user_nobody(new, "check", name)
     assert (done.stdout.split(), done.returncode) == (["nobody"], status), done
+
+
+@pytest.mark.skipif(ACTIVATE is None, reason="systemd-socket-activate is not installed")
+def test_script_does_not_find_its_own_wrappers_by_the_name_of_the_check(folder):
+    """A check is often named after the server that its script looks for in the list of processes."""
+    server = f"srv{os.getpid()}d"
+    script, config, new = folder / "script", folder / "keepalived.conf", folder / "new"
+    script.write_text(f"#!/bin/sh\nexec pgrep -af '^(perl|/bin/sh) .*{server[:-1]}[d]'\n")
+    script.chmod(0o755)
+    config.write_text(CONFIG.format(name=f"chk_{server}", script=script))
+    run(VIPCTL, "import", str(config), "--nodes", str(new))
+    done = run_imported_program_as_user_nobody(new, "check", f"chk_{server}")
+    assert (done.stdout.split(), done.returncode) == ([], 1), done
 
 
 HOOKS = """global_defs {{

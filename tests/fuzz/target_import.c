@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (nul != NULL) {
         import_add_file(import, NULL, "b.conf", other.bytes, other.size);
     }
-    bool done = import_finish(import);
+    bool done = import_convert_sources(import);
     check_import_notes(import, done);
     if (done) {
         check_document_parses(import_get_document(import));

@@ -7,6 +7,8 @@
  *     --- document              the expected document, without comments other than rows for the user to
  *                               complete
  *     --- programs              the expected generated files; this section is optional
+ *     --- phrases               on each line, a phrase that some note must contain, or "!" and a phrase that
+ *                               no note may contain; this section is optional
  *
  * Each document must also be accepted by vipd's own reader. If a section differs, the actual output is
  * printed in full, so that it can be reviewed and copied. With the environment variable ONLY set, only the
@@ -262,6 +264,40 @@ static void compare_with_expected_section(const struct example *example, const c
     }
 }
 
+static bool some_note_contains(const struct import *import, const char *phrase, size_t len)
+{
+    size_t n;
+    const struct import_note *notes = import_get_notes(import, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        if (memmem(notes[i].text, strlen(notes[i].text), phrase, len) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void compare_with_expected_phrases(const struct example *example, const struct import *import)
+{
+    const struct example_section *phrases = find_example_section(example, "phrases");
+
+    if (phrases == NULL) {
+        return;
+    }
+    for (const char *line = phrases->text; line < phrases->text + phrases->len;
+         line = string_skip_past(line, '\n')) {
+        bool is_wanted = line[0] != '!';
+        const char *phrase = is_wanted ? line : line + 1;
+        size_t len = strcspn(phrase, "\n");
+
+        if (some_note_contains(import, phrase, len) != is_wanted) {
+            fprintf(stderr, "%s: %s note contains: %.*s\n", example->name, is_wanted ? "no" : "a", (int)len,
+                    phrase);
+            n_differing_sections++;
+        }
+    }
+}
+
 /* Loads an example into `current_example`. Returns an import to which its input files have been added. */
 static struct import *import_example_file(const char *file)
 {
@@ -275,8 +311,7 @@ static struct import *import_example_file(const char *file)
         const char *node = NULL;
         const char *path = name;
 
-        if (name[0] == '&' || strcmp(name, "notes") == 0 || strcmp(name, "document") == 0 ||
-            strcmp(name, "programs") == 0) {
+        if (name[0] == '&' || word_list_contains("notes document programs phrases", name)) {
             continue;
         }
         if (equals != NULL) {
@@ -294,9 +329,10 @@ static void run_example_file(const char *file)
 {
     static char text[TEXT_SIZE];
     struct import *import = import_example_file(file);
-    bool done = import_finish(import);
+    bool done = import_convert_sources(import);
 
     compare_with_expected_section(&current_example, "notes", format_notes_summary(import, text, sizeof text));
+    compare_with_expected_phrases(&current_example, import);
     if (done) {
         assert_cluster_accepts_document(file, import_get_document(import));
         compare_with_expected_section(&current_example, "document",
@@ -360,7 +396,7 @@ static void assert_imports_as_minimal_config(const char *bytes, size_t size, siz
     struct import *import = start_import_of_bytes(bytes, size);
     size_t n;
 
-    assert_true(import_finish(import));
+    assert_true(import_convert_sources(import));
     assert_string_equal(strip_document_comments(import_get_document(import), text),
                         "vips:\n  VI_1: {address: 10.0.0.50/24, dev: eth0}\n");
     import_get_notes(import, &n);
@@ -405,7 +441,7 @@ static void assert_import_fails_at_line(const char *bytes, size_t size, int line
     struct import *import = start_import_of_bytes(bytes, size);
     size_t n;
 
-    assert_false(import_finish(import));
+    assert_false(import_convert_sources(import));
     const struct import_note *notes = import_get_notes(import, &n);
     assert_true(n >= 1);
     assert_int_equal(notes[0].weight, IMPORT_ERROR);
@@ -449,7 +485,7 @@ static void test_import_fails_only_above_vip_limit(void **state)
         }
         len += snprintf(text + len, sizeof text - (size_t)len, "}\n}\n");
         struct import *import = start_import_of_bytes(text, (size_t)len);
-        assert_int_equal(import_finish(import), !n_extra);
+        assert_int_equal(import_convert_sources(import), !n_extra);
         import_get_notes(import, &n);
         assert_int_equal(n, n_extra);
         import_free(import);
@@ -499,7 +535,7 @@ static void test_mail_relay_and_script_user_are_imported(void **state)
     struct import *import = import_new(&access, "prod");
 
     import_add_file(import, "a", "a.conf", CONFIG, sizeof CONFIG - 1);
-    assert_true(import_finish(import));
+    assert_true(import_convert_sources(import));
     assert_node_file_contains(import, "notify: {relay: \"smtp://mail\\\\x:25\"}\n");
     /*
      * The systemd unit runs the program as root, so the importer's note must warn about the owner of the
@@ -515,12 +551,12 @@ static void assert_example_has_note(const char *file, const char *keyword, const
 {
     struct import *import = import_example_file(file);
 
-    assert_true(import_finish(import));
+    assert_true(import_convert_sources(import));
     assert_note_contains(import, keyword, expected);
     import_free(import);
 }
 
-static void test_notes_name_the_difference(void **state)
+static void test_import_notes_explain_changed_behaviour(void **state)
 {
     assert_example_has_note("tracked-by-some.txt", "", "`vipctl settings set arbiter=gateway`");
     assert_example_has_note("routes-many.txt", "virtual_routes", "bytes together");
@@ -538,7 +574,7 @@ int main(void)
         cmocka_unit_test(test_empty_binary_and_oversized_files_are_rejected),
         cmocka_unit_test(test_import_fails_only_above_vip_limit),
         cmocka_unit_test(test_mail_relay_and_script_user_are_imported),
-        cmocka_unit_test(test_notes_name_the_difference),
+        cmocka_unit_test(test_import_notes_explain_changed_behaviour),
     };
 
     return cmocka_run_group_tests(tests, set_up_cluster_table, NULL);
