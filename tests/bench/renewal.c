@@ -34,7 +34,7 @@ static bool enter_new_namespace(void)
     return fd >= 0 && ioctl(fd, SIOCSIFFLAGS, &loopback) == 0;
 }
 
-static int compare_costs(const void *a, const void *b)
+static int compare_durations_ns(const void *a, const void *b)
 {
     uint64_t first = *(const uint64_t *)a;
     uint64_t second = *(const uint64_t *)b;
@@ -45,8 +45,9 @@ static int compare_costs(const void *a, const void *b)
     return first < second ? -1 : 1;
 }
 
-/* Returns 0, or a negative errno that fence_error() describes. */
-static int measure_renewals(struct nft_fence *fence, unsigned long seconds)
+/* Renews the lease at the heartbeat interval of the timing "fast" for `seconds`, and prints the median and
+ * mean processor time of a renewal. Returns 0, or a negative errno that fence_error() describes. */
+static int measure_lease_renewal_cpu_time(struct nft_fence *fence, unsigned long seconds)
 {
     static uint64_t costs_ns[RENEWALS_MAX];
     const struct timing *fast = timing_find_profile("fast");
@@ -58,7 +59,7 @@ static int measure_renewals(struct nft_fence *fence, unsigned long seconds)
         return err;
     }
     for (size_t i = 0; i < n; i++) {
-        (void)usleep(fast->interval_ms * 1000); /* The caches cool down as between two heartbeats. */
+        (void)usleep(fast->interval_ms * 1000); /* The CPU caches go cold, as between two heartbeats. */
         uint64_t end_ns = clock_ns(CLOCK_BOOTTIME) + (fast->promise_ms - fast->margin_ms) * NS_PER_MS;
         uint64_t before_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
         err = nft_fence_set_lease(fence, end_ns);
@@ -68,7 +69,7 @@ static int measure_renewals(struct nft_fence *fence, unsigned long seconds)
         costs_ns[i] = clock_ns(CLOCK_THREAD_CPUTIME_ID) - before_ns;
         total_ns += costs_ns[i];
     }
-    qsort(costs_ns, n, sizeof *costs_ns, compare_costs);
+    qsort(costs_ns, n, sizeof *costs_ns, compare_durations_ns);
     uint64_t median_ns = costs_ns[n / 2];
     printf("%.1f %.1f\n", (double)median_ns / 1000, (double)total_ns / (double)n / 1000);
     return 0;
@@ -88,11 +89,11 @@ int main(int argc, char **argv)
     struct nft_fence *fence = NULL;
     int err = nft_fence_open(&options, &fence);
     if (err == 0) {
-        err = measure_renewals(fence, strtoul(argv[1], NULL, 10));
+        err = measure_lease_renewal_cpu_time(fence, strtoul(argv[1], NULL, 10));
     }
     if (err < 0) {
         fprintf(stderr, "bench_renewal: %s\n", fence_error());
     }
-    (void)nft_fence_close(fence, false); /* The tables end with the namespace. */
+    (void)nft_fence_close(fence, false); /* The nftables tables vanish with the network namespace. */
     return err < 0 ? 1 : 0;
 }

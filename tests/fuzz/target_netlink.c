@@ -33,8 +33,8 @@ static void parse_nft_table(const struct nlmsghdr *message)
         return;
     }
     FUZZ_CHECK(strlen(table.name) < sizeof table.name);
-    if (nft_recognize_table(&table, &run, &copy)) {
-        const struct nft_table named = nft_name_table(table.family, run, copy);
+    if (nft_parse_fence_table_name(&table, &run, &copy)) {
+        const struct nft_table named = nft_make_table_name(table.family, run, copy);
         FUZZ_CHECK(streq(named.name, table.name));
     }
 }

@@ -13,7 +13,8 @@
 #define ERROR_SIZE 192
 #define KEPT_SOCKET_NAME "nftables"
 
-/* The transactions of a repair, which may wait for another program that changes the ruleset. */
+/* The worker job that repairs the nftables fence. It runs on a worker thread because its transactions may
+ * have to wait for another program that changes the ruleset. */
 struct repair_job
 {
     struct job job;
@@ -31,7 +32,7 @@ struct nftables
     struct nft_fence *fence;
     bool has_begun;
     bool is_active;
-    bool has_earlier_tables; /* Their closed gate would block this process's VIPs. */
+    bool has_earlier_tables; /* An earlier process's tables remain, and would block the VIPs. */
     void (*on_change)(void *ud);
     void *ud;
     struct timer check_timer;
@@ -63,25 +64,25 @@ static void set_last_error(struct nftables *nftables, const char *error)
     TEXT_COPY(nftables->last_error, error);
 }
 
-/* ---------------------------------------------------------------- Repairs */
+/* -------------------------------------------------------- Repairing the fence's tables on a worker thread */
 
-static void run_repair(void *data)
+static void run_fence_repair_job(void *data)
 {
     struct repair_job *repair = data;
 
     repair->earlier_err = 0;
     repair->spare_err = 0;
     if (repair->recreates_spare) {
-        repair->spare_err = nft_fence_recreate_spare(repair->fence);
+        repair->spare_err = nft_fence_recreate_spare_tables(repair->fence);
     }
     if (repair->deletes_earlier) {
-        repair->earlier_err = nft_fence_delete_earlier(repair->fence);
+        repair->earlier_err = nft_fence_delete_previous_daemon_tables(repair->fence);
     }
     bool has_failed = repair->earlier_err < 0 || repair->spare_err < 0;
     TEXT_COPY(repair->error, has_failed ? fence_error() : "");
 }
 
-static void on_repaired(void *ud)
+static void on_fence_repair_finished(void *ud)
 {
     struct nftables *nftables = ud;
     const struct repair_job *repair = &nftables->repair;
@@ -106,7 +107,7 @@ static void start_repair_if_needed(struct nftables *nftables)
     }
     repair->fence = nftables->fence;
     repair->deletes_earlier = nftables->has_earlier_tables;
-    repair->recreates_spare = nft_fence_is_spare_stale(nftables->fence);
+    repair->recreates_spare = nft_fence_is_spare_table_stale(nftables->fence);
     if (repair->deletes_earlier || repair->recreates_spare) {
         worker_queue(nftables->context->workers[WORKER_FENCE], &repair->job);
     }
@@ -116,14 +117,14 @@ static void on_check_timer(void *ud)
 {
     struct nftables *nftables = ud;
 
-    if (nft_fence_refresh(nftables->fence) < 0) {
+    if (nft_fence_refresh_lease(nftables->fence) < 0) {
         context_fail(nftables->context, fence_error());
         return;
     }
     start_repair_if_needed(nftables);
 }
 
-/* ---------------------------------------------------------------- The running fence */
+/* ------------------------------------------------------------ Activating the fence, and setting its lease */
 
 void nftables_begin(struct nftables *nftables, void (*on_change)(void *ud), void *ud)
 {
@@ -135,8 +136,9 @@ void nftables_begin(struct nftables *nftables, void (*on_change)(void *ud), void
         return;
     }
     nftables->is_active = true;
-    if (nft_fence_delete_earlier(nftables->fence) < 0) {
-        /* A child of the earlier process may still have the socket that owns them. */
+    if (nft_fence_delete_previous_daemon_tables(nftables->fence) < 0) {
+        /* The earlier process's tables cannot be deleted yet. A child of that process may still have the
+         * socket that owns them. */
         nftables->has_earlier_tables = true;
         set_last_error(nftables, fence_error());
     }
@@ -175,15 +177,17 @@ struct nft_fence *nftables_fence(const struct nftables *nftables)
     return nftables->fence;
 }
 
-/* ---------------------------------------------------------------- Begin and end */
+/* ---------------------------------------------------------------- Opening and closing the fence */
 
 struct nftables *nftables_new(const struct context *context)
 {
     struct nftables *nftables = daemon_alloc(sizeof *nftables);
 
     nftables->context = context;
-    nftables->repair.job =
-        (struct job){.work = run_repair, .data = &nftables->repair, .done = on_repaired, .ud = nftables};
+    nftables->repair.job = (struct job){.work = run_fence_repair_job,
+                                        .data = &nftables->repair,
+                                        .done = on_fence_repair_finished,
+                                        .ud = nftables};
     timer_init(&nftables->check_timer, context, nftables);
     return nftables;
 }

@@ -1,4 +1,9 @@
-/* The nftables fence: its start, its lease and its VIPs; see nft_fence.h. */
+/* The nftables fence: its start, its lease and its VIPs; see nft_fence.h.
+ *
+ * The packets of VIPs go through the chain `gate`, which is "open" (lets them pass) while two conditions
+ * hold. The current "slice", a short interval of the wall clock, must be in a set of the slices that end
+ * within the lease. And the "timer", a set element with a timeout, must not have expired. The daemon changes
+ * the sets by "commands", which are packets on `lo` (nft_channel.h). */
 
 #include "io/fence/nft_fence.h"
 
@@ -11,9 +16,8 @@
 #include "io/fence/programs.h"
 #include "io/process/clock.h"
 
-#define RENEWAL_CHECK_INTERVAL_NS (UINT64_C(200) * 1000000)
 #define SELF_TEST_LEASE_NS (UINT64_C(10) * 1000000000)
-#define SELF_TEST_TRIES 3 /* A test fails if the host pauses for longer than an acknowledgement lasts. */
+#define SELF_TEST_TRIES 3 /* The self-test fails if the host pauses until an acknowledgement expires. */
 
 static const uint8_t FAMILIES[] = {NFPROTO_INET, NFPROTO_ARP};
 
@@ -23,10 +27,10 @@ struct fenced_vip
     uint8_t here; /* enum fence_here */
 };
 
-/* Records what the tables have of the slices of one size. */
+/* Records which time slices of the lease, of one slice size, the nftables tables contain. */
 struct slice_record
 {
-    struct nft_slices sent; /* The tables have no later slice. */
+    struct nft_slices sent; /* The tables contain no slice after this range. */
     uint64_t confirmed_end; /* The tables have all slices from sent.first to this one, exclusive. */
 };
 
@@ -40,7 +44,6 @@ struct nft_fence
     struct nft_channel *channel;
     uint64_t lease_end_ns;
     bool is_timer_started;
-    uint64_t next_check_ns; /* The first renewal after this time is checked. */
     struct slice_record slices[NFT_SLICE_SIZES_N];
     struct fenced_vip *vips; /* sorted by address */
     size_t n_vips;
@@ -59,7 +62,7 @@ static int describe_command_error(int err)
     return fence_set_error_if_failed(err, "cannot change the nftables packet fence");
 }
 
-/* ------------------------------------------------------------------ commands with keys */
+/* ---------------------------------------------- Sending commands that add or delete the elements of a set */
 
 enum confirmation
 {
@@ -68,19 +71,20 @@ enum confirmation
     CONFIRMATION_NONE,    /* The writer only records whether each command was sent. */
 };
 
-/* Collects the keys for one operation on one set, and sends a command whenever it is full. */
+/* Collects the keys to add to or delete from one nftables set, and sends a command whenever enough keys for
+ * one have been collected. */
 struct key_writer
 {
     struct nft_channel *channel;
     struct nft_command command;
     size_t n_keys;
-    uint64_t timer_end_ns; /* as for nft_channel_execute() */
+    uint64_t timer_end_ns; /* as for nft_channel_execute_command() */
     enum confirmation confirmation;
     int err; /* the first error; -EAGAIN if a command that is not awaited has failed */
 };
 
-static struct key_writer begin_keys(const struct nft_fence *fence, enum nft_operation operation,
-                                    enum nft_set set)
+static struct key_writer make_key_writer(const struct nft_fence *fence, enum nft_operation operation,
+                                         enum nft_set set)
 {
     return (struct key_writer){.channel = fence->channel,
                                .command = {.operation = (uint8_t)operation, .target = (uint8_t)set}};
@@ -91,16 +95,18 @@ static void send_keys(struct key_writer *writer)
     switch (writer->confirmation) {
     case CONFIRMATION_AWAITED:
         if (writer->err == 0) {
-            writer->err = nft_channel_execute(writer->channel, &writer->command, writer->timer_end_ns);
+            writer->err =
+                nft_channel_execute_command(writer->channel, &writer->command, writer->timer_end_ns);
         }
         break;
     case CONFIRMATION_CHECKED:
-        if (!nft_channel_try(writer->channel, &writer->command, writer->timer_end_ns)) {
+        if (!nft_channel_try_command_without_waiting(writer->channel, &writer->command,
+                                                     writer->timer_end_ns)) {
             writer->err = -EAGAIN;
         }
         break;
     case CONFIRMATION_NONE:
-        if (!nft_channel_send(writer->channel, &writer->command, writer->timer_end_ns)) {
+        if (!nft_channel_send_command(writer->channel, &writer->command, writer->timer_end_ns)) {
             writer->err = -EAGAIN;
         }
         break;
@@ -113,7 +119,8 @@ static void write_key(struct key_writer *writer, const void *key)
     size_t size = nft_get_key_size(writer->command.target);
     size_t capacity = nft_count_keys_per_command(writer->command.target);
 
-    /* The rule reads all places of a command, so the key also fills those that may stay unused. */
+    /* The nftables rule reads every key field of a command, so this key is also copied to the later fields,
+     * which may stay unused. */
     for (size_t i = writer->n_keys; i < capacity; i++) {
         memcpy(writer->command.keys + i * size, key, size);
     }
@@ -124,7 +131,7 @@ static void write_key(struct key_writer *writer, const void *key)
 }
 
 /* Sends the remaining keys. Returns the writer's first error, or 0. */
-static int finish_keys(struct key_writer *writer)
+static int flush_key_writer(struct key_writer *writer)
 {
     if (writer->n_keys > 0) {
         send_keys(writer);
@@ -132,34 +139,37 @@ static int finish_keys(struct key_writer *writer)
     return writer->err;
 }
 
-/* Changes the key 0 of NFT_SET_TIMER or NFT_SET_READY. */
-static int write_flag(const struct nft_fence *fence, enum nft_operation operation, enum nft_set set)
+/* Adds or deletes the only element of NFT_SET_TIMER or NFT_SET_READY, whose key is 0. */
+static int write_timer_or_ready_element(const struct nft_fence *fence, enum nft_operation operation,
+                                        enum nft_set set)
 {
     const struct nft_command command = {.operation = (uint8_t)operation, .target = (uint8_t)set};
 
-    return nft_channel_execute(fence->channel, &command, 0);
+    return nft_channel_execute_command(fence->channel, &command, 0);
 }
 
-/* ------------------------------------------------------------------ the lease */
+/* ------------------------------------------------------------------ Writing the lease to the tables */
 
-static int write_slices(struct key_writer *writer, int size, uint64_t first, uint64_t end)
+static int write_lease_time_slices(struct key_writer *writer, int size, uint64_t first, uint64_t end)
 {
     for (uint64_t slice = first; slice < end; slice++) {
-        const uint64_t begin_ns = slice * nft_get_slice_ns(size);
+        const uint64_t begin_ns = slice * nft_get_time_slice_length_ns(size);
         write_key(writer, &begin_ns);
     }
-    return finish_keys(writer);
+    return flush_key_writer(writer);
 }
 
 /* Deletes the slices of one size that end after the lease. There are such slices if the lease has become
  * shorter, or if the wall clock has been set back. */
-static int delete_late_slices(struct nft_fence *fence, int size, uint64_t wall_ns, uint64_t remaining_ns)
+static int delete_time_slices_after_lease_end(struct nft_fence *fence, int size, uint64_t wall_ns,
+                                              uint64_t remaining_ns)
 {
     struct slice_record *record = &fence->slices[size];
-    const struct nft_slices permitted = nft_cover_with_slices(size, wall_ns, remaining_ns);
-    struct key_writer writer = begin_keys(fence, NFT_OPERATION_DELETE, NFT_SET_SLICES + size);
+    const struct nft_slices permitted = nft_convert_lease_to_time_slices(size, wall_ns, remaining_ns);
+    struct key_writer writer = make_key_writer(fence, NFT_OPERATION_DELETE, NFT_SET_SLICES + size);
 
-    int err = write_slices(&writer, size, MAX(record->sent.first, permitted.end), record->sent.end);
+    int err =
+        write_lease_time_slices(&writer, size, MAX(record->sent.first, permitted.end), record->sent.end);
     if (err < 0) {
         return err;
     }
@@ -172,34 +182,29 @@ static int delete_late_slices(struct nft_fence *fence, int size, uint64_t wall_n
     return 0;
 }
 
-/* A renewal that is lost only closes the gate for a moment, so frequent small ones are not all checked. */
-static enum confirmation choose_confirmation(struct nft_fence *fence, uint64_t now_ns, uint64_t n_slices)
-{
-    if (now_ns < fence->next_check_ns && n_slices <= nft_count_keys_per_command(NFT_SET_SLICES)) {
-        return CONFIRMATION_NONE;
-    }
-    fence->next_check_ns = now_ns + RENEWAL_CHECK_INTERVAL_NS;
-    return CONFIRMATION_CHECKED;
-}
-
-/* Adds the slices that the tables lack, and restarts the timer. */
+/* Adds the lease's time slices that the nftables tables lack, and restarts the lease timer. */
 static int extend_lease(struct nft_fence *fence, uint64_t wall_ns, uint64_t remaining_ns, bool waits)
 {
-    int size = nft_choose_slice_size(remaining_ns);
+    int size = nft_choose_time_slice_size(remaining_ns);
     struct slice_record *record = &fence->slices[size];
-    const struct nft_slices wanted = nft_cover_with_slices(size, wall_ns, remaining_ns);
-    struct key_writer writer = begin_keys(fence, NFT_OPERATION_ADD, NFT_SET_SLICES + size);
+    const struct nft_slices wanted = nft_convert_lease_to_time_slices(size, wall_ns, remaining_ns);
+    struct key_writer writer = make_key_writer(fence, NFT_OPERATION_ADD, NFT_SET_SLICES + size);
 
     writer.timer_end_ns = fence->lease_end_ns;
     fence->is_timer_started = true;
     record->sent.end = wanted.end;
     /* At least the last slice is sent, because its command restarts the timer. */
     uint64_t first = MAX(wanted.first, MIN(record->confirmed_end, wanted.end - 1));
-    if (!waits) {
-        writer.confirmation =
-            choose_confirmation(fence, fence->lease_end_ns - remaining_ns, wanted.end - first);
+    if (waits) {
+        writer.confirmation = CONFIRMATION_AWAITED;
+    } else if (wanted.end - first > NFT_SLICES_PER_RENEWAL) {
+        writer.confirmation = CONFIRMATION_CHECKED;
+    } else {
+        /* The loss of a small renewal only closes the gate for a moment. */
+        writer.confirmation = CONFIRMATION_NONE;
+        writer.command.operation = NFT_OPERATION_RENEW;
     }
-    int err = write_slices(&writer, size, first, wanted.end);
+    int err = write_lease_time_slices(&writer, size, first, wanted.end);
     if (err == 0) {
         record->confirmed_end = wanted.end;
     }
@@ -212,17 +217,17 @@ static int write_lease(struct nft_fence *fence, bool waits)
     uint64_t wall_ns = clock_ns(CLOCK_REALTIME);
     uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
     uint64_t remaining_ns = fence->lease_end_ns > now_ns ? fence->lease_end_ns - now_ns : 0;
-    bool is_open = nft_choose_timeout(remaining_ns) != 0;
+    bool is_open = nft_choose_lease_timeout(remaining_ns) != 0;
 
     if (!is_open && fence->is_timer_started) {
-        int err = write_flag(fence, NFT_OPERATION_DELETE, NFT_SET_TIMER);
+        int err = write_timer_or_ready_element(fence, NFT_OPERATION_DELETE, NFT_SET_TIMER);
         if (err < 0) {
             return err;
         }
         fence->is_timer_started = false;
     }
     for (int size = 0; size < NFT_SLICE_SIZES_N; size++) {
-        int err = delete_late_slices(fence, size, wall_ns, remaining_ns);
+        int err = delete_time_slices_after_lease_end(fence, size, wall_ns, remaining_ns);
         if (err < 0) {
             return err;
         }
@@ -244,7 +249,7 @@ int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns)
     return describe_command_error(write_lease(fence, fence->lease_end_ns < previous_end_ns));
 }
 
-int nft_fence_refresh(struct nft_fence *fence)
+int nft_fence_refresh_lease(struct nft_fence *fence)
 {
     const struct nft_command nothing = {.operation = NFT_OPERATION_NONE};
     int err = nft_fence_set_lease(fence, fence->lease_end_ns);
@@ -252,7 +257,7 @@ int nft_fence_refresh(struct nft_fence *fence)
     if (err < 0) {
         return err;
     }
-    return describe_command_error(nft_channel_execute(fence->channel, &nothing, 0));
+    return describe_command_error(nft_channel_execute_command(fence->channel, &nothing, 0));
 }
 
 int nft_fence_seal(struct nft_fence *fence)
@@ -261,9 +266,10 @@ int nft_fence_seal(struct nft_fence *fence)
     return nft_fence_set_lease(fence, 0);
 }
 
-/* ------------------------------------------------------------------ the VIPs */
+/* ------------------------------------------------------------------ Writing the VIPs to the tables */
 
-/* The sets in the order in which a VIP enters them. The last one of a VIP makes the rules apply to it. */
+/* A VIP is added to the nftables sets in this order. The sets of all VIPs come last, because they make the
+ * rules apply to the VIP. */
 static const enum nft_set VIP_SETS[] = {NFT_SET_VMAC4,           NFT_SET_HERE4, NFT_SET_HERE6,
                                         NFT_SET_HERE_LINK_LOCAL, NFT_SET_VIPS4, NFT_SET_VIPS6,
                                         NFT_SET_VIPS_LINK_LOCAL};
@@ -323,9 +329,10 @@ struct vip_change
     uint64_t deleted;
 };
 
-/* `before` is NULL for a new VIP, and `after` for one that is removed. */
-static struct vip_change describe_change(const struct addr *addr, const struct fenced_vip *before,
-                                         const struct fenced_vip *after)
+/* Returns the sets that a VIP enters and leaves. `before` is NULL for a new VIP, and `after` is NULL for one
+ * that is removed. */
+static struct vip_change compute_set_changes_of_vip(const struct addr *addr, const struct fenced_vip *before,
+                                                    const struct fenced_vip *after)
 {
     uint64_t old_sets = find_sets_of_vip(before);
     uint64_t new_sets = find_sets_of_vip(after);
@@ -336,7 +343,7 @@ static struct vip_change describe_change(const struct addr *addr, const struct f
 static int write_changes_of_set(const struct nft_fence *fence, enum nft_operation operation, enum nft_set set,
                                 const struct vip_change *changes, size_t n)
 {
-    struct key_writer writer = begin_keys(fence, operation, set);
+    struct key_writer writer = make_key_writer(fence, operation, set);
 
     FOR_FIRST(change, changes, n) {
         uint64_t sets = operation == NFT_OPERATION_ADD ? change->added : change->deleted;
@@ -350,10 +357,10 @@ static int write_changes_of_set(const struct nft_fence *fence, enum nft_operatio
         memcpy(key + sizeof bare.bytes, &ifindex, sizeof ifindex);
         write_key(&writer, key);
     }
-    return finish_keys(&writer);
+    return flush_key_writer(&writer);
 }
 
-static int write_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
+static int write_vip_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
 {
     if (!fence->is_active) {
         return 0;
@@ -391,13 +398,13 @@ int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, siz
             wanted[i].here = known->here;
             continue;
         }
-        changes[n_changes] = describe_change(&vips[i], NULL, &wanted[i]);
+        changes[n_changes] = compute_set_changes_of_vip(&vips[i], NULL, &wanted[i]);
         n_changes++;
     }
     qsort(wanted, n, sizeof *wanted, compare_vips);
     FOR_FIRST(known, fence->vips, fence->n_vips) {
         if (find_vip(wanted, n, &known->addr) == NULL) {
-            changes[n_changes] = describe_change(&known->addr, known, NULL);
+            changes[n_changes] = compute_set_changes_of_vip(&known->addr, known, NULL);
             n_changes++;
         }
     }
@@ -412,7 +419,7 @@ int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, siz
     free(fence->vips);
     fence->vips = wanted;
     wanted = NULL;
-    return write_changes(fence, changes, n_changes);
+    return write_vip_changes(fence, changes, n_changes);
 }
 
 int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n, enum fence_here here)
@@ -429,9 +436,9 @@ int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t 
         }
         const struct fenced_vip before = *vip;
         vip->here = (uint8_t)here;
-        changes[i] = describe_change(&vips[i], &before, vip);
+        changes[i] = compute_set_changes_of_vip(&vips[i], &before, vip);
     }
-    return write_changes(fence, changes, n);
+    return write_vip_changes(fence, changes, n);
 }
 
 int nft_fence_activate(struct nft_fence *fence)
@@ -442,27 +449,27 @@ int nft_fence_activate(struct nft_fence *fence)
         return describe_command_error(-ENOMEM);
     }
     for (size_t i = 0; i < fence->n_vips; i++) {
-        changes[i] = describe_change(&fence->vips[i].addr, NULL, &fence->vips[i]);
+        changes[i] = compute_set_changes_of_vip(&fence->vips[i].addr, NULL, &fence->vips[i]);
     }
     FOR_ALL(record, fence->slices) {
         record->confirmed_end = 0;
     }
     fence->is_active = true;
-    nft_channel_trust_spare(fence->channel);
+    nft_channel_mark_spare_tables_in_sync(fence->channel);
 
     /* The lease comes first, so that no packet of a VIP is dropped. */
     int err = write_lease(fence, true);
     if (err < 0) {
         return describe_command_error(err);
     }
-    err = write_changes(fence, changes, fence->n_vips);
+    err = write_vip_changes(fence, changes, fence->n_vips);
     if (err < 0) {
         return err;
     }
-    return describe_command_error(write_flag(fence, NFT_OPERATION_ADD, NFT_SET_READY));
+    return describe_command_error(write_timer_or_ready_element(fence, NFT_OPERATION_ADD, NFT_SET_READY));
 }
 
-/* ------------------------------------------------------------------ the tables */
+/* -------------------------------------------------------------- Creating and deleting the nftables tables */
 
 static int create_tables(const struct nft_fence *fence, enum nft_copy copy, uint32_t flags)
 {
@@ -478,7 +485,7 @@ static int create_tables(const struct nft_fence *fence, enum nft_copy copy, uint
 static int delete_tables(const struct nft_fence *fence, enum nft_copy copy)
 {
     FOR_ALL(family, FAMILIES) {
-        const struct nft_table table = nft_name_table(*family, fence->run, copy);
+        const struct nft_table table = nft_make_table_name(*family, fence->run, copy);
         int err = nft_tables_delete(fence->owner, &table);
         if (err < 0) {
             return err;
@@ -487,8 +494,9 @@ static int delete_tables(const struct nft_fence *fence, enum nft_copy copy)
     return 0;
 }
 
-/* A table with an owner survives `nft flush ruleset`, but ends with its socket unless it is persistent. A
- * table without an owner does the opposite, so a kernel without persistent tables gets both. */
+/* Creates the main tables, and the spare tables if they are needed. A table that a socket owns survives `nft
+ * flush ruleset`, but disappears with that socket unless it is persistent. A table without an owner outlives
+ * the socket, but not a flush. So a kernel without persistent tables gets both kinds. */
 static int create_all_tables(struct nft_fence *fence, bool uses_spare)
 {
     if (!uses_spare) {
@@ -505,12 +513,12 @@ static int create_all_tables(struct nft_fence *fence, bool uses_spare)
     return create_tables(fence, NFT_COPY_SPARE, 0);
 }
 
-bool nft_fence_is_spare_stale(const struct nft_fence *fence)
+bool nft_fence_is_spare_table_stale(const struct nft_fence *fence)
 {
-    return fence->is_active && nft_channel_is_spare_stale(fence->channel);
+    return fence->is_active && nft_channel_is_spare_table_stale(fence->channel);
 }
 
-int nft_fence_recreate_spare(const struct nft_fence *fence)
+int nft_fence_recreate_spare_tables(const struct nft_fence *fence)
 {
     int err = delete_tables(fence, NFT_COPY_SPARE);
 
@@ -522,12 +530,12 @@ int nft_fence_recreate_spare(const struct nft_fence *fence)
 
 bool nft_fence_has_earlier(const struct nft_fence *fence)
 {
-    return nft_tables_has_earlier_fence(fence->owner, fence->run);
+    return nft_tables_has_previous_daemon_fence(fence->owner, fence->run);
 }
 
-int nft_fence_delete_earlier(const struct nft_fence *fence)
+int nft_fence_delete_previous_daemon_tables(const struct nft_fence *fence)
 {
-    return fence_set_error_if_failed(nft_tables_delete_earlier(fence->owner, fence->run),
+    return fence_set_error_if_failed(nft_tables_delete_from_previous_daemons(fence->owner, fence->run),
                                      "cannot delete the nftables packet fence of the previous vipd process");
 }
 
@@ -536,11 +544,11 @@ int nft_fence_get_owner_fd(const struct nft_fence *fence)
     return nl_socket_get_fd(fence->owner);
 }
 
-/* ------------------------------------------------------------------ open and close */
+/* ------------------------------------------------------- The self-test, and opening and closing the fence */
 
-/* Sets a lease, and tests that `n_expected` gates of each copy are open. Returns 0, -EPROTO if they are not,
- * or another negative errno. */
-static int test_gates(struct nft_fence *fence, uint64_t end_ns, int n_expected)
+/* Sets a lease, and tests that `n_expected` of the main tables let packets pass, and as many of the spare
+ * tables if there are any. Returns 0, -EPROTO if the number differs, or another negative errno. */
+static int verify_tables_enforce_lease(struct nft_fence *fence, uint64_t end_ns, int n_expected)
 {
     enum nft_copy last_copy = fence->has_spare ? NFT_COPY_SPARE : NFT_COPY_MAIN;
 
@@ -550,7 +558,7 @@ static int test_gates(struct nft_fence *fence, uint64_t end_ns, int n_expected)
         return err;
     }
     for (enum nft_copy copy = NFT_COPY_MAIN; copy <= last_copy; copy++) {
-        int n_open = nft_channel_count_open_gates(fence->channel, copy);
+        int n_open = nft_channel_count_tables_passing_traffic(fence->channel, copy);
         if (n_open < 0) {
             return n_open;
         }
@@ -566,7 +574,8 @@ static int run_self_test(struct nft_fence *fence)
     int err = -EPROTO;
 
     for (int i = 0; i < SELF_TEST_TRIES && err == -EPROTO; i++) {
-        err = test_gates(fence, clock_ns(CLOCK_BOOTTIME) + SELF_TEST_LEASE_NS, LENGTH(FAMILIES));
+        err = verify_tables_enforce_lease(fence, clock_ns(CLOCK_BOOTTIME) + SELF_TEST_LEASE_NS,
+                                          LENGTH(FAMILIES));
     }
     if (err == -EPROTO) {
         return fence_set_error(err,
@@ -574,7 +583,7 @@ static int run_self_test(struct nft_fence *fence)
                                "lease (does this process see a different wall clock from the kernel?)");
     }
     if (err == 0) {
-        err = test_gates(fence, 0, 0);
+        err = verify_tables_enforce_lease(fence, 0, 0);
     }
     if (err == -EPROTO) {
         return fence_set_error(
@@ -598,7 +607,7 @@ static int describe_creation_error(int err)
                            strerror(-err));
 }
 
-static int create_and_test(struct nft_fence *fence, const struct nft_fence_options *options)
+static int create_and_test_tables(struct nft_fence *fence, const struct nft_fence_options *options)
 {
     while (fence->run == NFT_NO_RUN) {
         if (getrandom(&fence->run, sizeof fence->run, 0) < 0 && errno != EINTR) {
@@ -609,7 +618,8 @@ static int create_and_test(struct nft_fence *fence, const struct nft_fence_optio
     if (err < 0) {
         return describe_creation_error(err);
     }
-    /* This limits what a crash loop leaves. After an error, nft_fence_delete_earlier() tries again. */
+    /* Tables that were never filled are deleted, so that they do not pile up if the daemon crashes
+     * repeatedly. After an error, nft_fence_delete_previous_daemon_tables() tries again. */
     (void)!nft_tables_delete_unfilled(fence->owner);
     err = create_all_tables(fence, options->uses_spare);
     if (err < 0) {
@@ -629,7 +639,7 @@ int nft_fence_open(const struct nft_fence_options *options, struct nft_fence **r
     if (fence == NULL) {
         return describe_creation_error(-ENOMEM);
     }
-    int err = create_and_test(fence, options);
+    int err = create_and_test_tables(fence, options);
     if (err < 0) {
         (void)nft_fence_close(fence, false); /* Without `deletes_tables`, closing cannot fail. */
         return err == -ENOMEM || err == -EMFILE || err == -ENFILE ? err : -EOPNOTSUPP;
@@ -646,7 +656,7 @@ int nft_fence_close(struct nft_fence *fence, bool deletes_tables)
         return 0;
     }
     if (deletes_tables) {
-        err = fence_set_error_if_failed(nft_tables_delete_earlier(fence->owner, NFT_NO_RUN),
+        err = fence_set_error_if_failed(nft_tables_delete_from_previous_daemons(fence->owner, NFT_NO_RUN),
                                         "cannot delete the nftables packet fence");
     } else if (fence->owner != NULL && !fence->is_active) {
         /* Empty tables do no harm, and the next run deletes those that stay. */

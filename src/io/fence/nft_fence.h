@@ -26,15 +26,17 @@ struct nft_fence;
 struct nft_fence_options
 {
     int inherited_fd; /* the result of nft_fence_get_owner_fd() in an earlier process, or -1 */
-    bool uses_spare;  /* The fence uses spare tables, as before Linux 6.9, even if the kernel needs none. */
+    bool uses_spare;  /* Create spare tables even if the kernel (Linux 6.9 or later) needs none. */
 };
 
-/* Creates the tables, and tests that their gates open and close. The error is -EOPNOTSUPP if the host lacks
- * something. Slow. */
+/* Creates the nftables tables, and tests that they pass packets with a lease and drop them without one. The
+ * error is -EOPNOTSUPP if the host lacks something. The call is slow: it may wait for another program that
+ * changes the ruleset. */
 NODISCARD int nft_fence_open(const struct nft_fence_options *options, struct nft_fence **ret);
 
-/* Frees the fence, which may be NULL. With `deletes_tables`, it deletes the tables of all runs. Otherwise
- * they stay in force with the last lease. Slow. */
+/* Frees the fence, which may be NULL. With `deletes_tables`, it deletes the tables of this and all earlier
+ * daemon processes. Otherwise they stay in force with the last lease. The call is slow: it may wait for
+ * another program that changes the ruleset. */
 int nft_fence_close(struct nft_fence *fence, bool deletes_tables);
 
 /* Returns the socket that owns the tables. While any process has it open, `nft flush ruleset` spares them.
@@ -47,8 +49,9 @@ NODISCARD bool nft_fence_has_earlier(const struct nft_fence *fence);
 /* Writes the lease and the VIPs into the tables. It may be called again, to fill new spare tables. */
 NODISCARD int nft_fence_activate(struct nft_fence *fence);
 
-/* Deletes the tables of earlier runs. Slow. */
-NODISCARD int nft_fence_delete_earlier(const struct nft_fence *fence);
+/* Deletes the tables of earlier daemon processes. The call is slow: it may wait for another program that
+ * changes the ruleset. */
+NODISCARD int nft_fence_delete_previous_daemon_tables(const struct nft_fence *fence);
 
 /* Sets all VIPs of the cluster, at most FENCE_VIPS_MAX. The zone of a link-local address is the index of its
  * interface. A new VIP is FENCE_HERE_NOT. */
@@ -58,22 +61,24 @@ NODISCARD int nft_fence_replace_vips(struct nft_fence *fence, const struct addr 
 NODISCARD int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n,
                                  enum fence_here here);
 
-/* Sets the end of the lease; 0 closes the gate. The function confirms that a shorter lease is in force. It
- * does not wait for a longer one, because the loss of that can only close the gate early. */
+/* Sets the end of the lease; with 0 the fence drops all traffic of VIPs. If the lease becomes shorter, the
+ * function waits until that is in force. It does not wait for a longer lease, because a lost renewal can only
+ * make the fence drop packets early. */
 NODISCARD int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns);
 
 /* Writes the lease again, and confirms that the tables execute commands. Call it every second: the tables
  * hold at most four minutes of a lease. */
-NODISCARD int nft_fence_refresh(struct nft_fence *fence);
+NODISCARD int nft_fence_refresh_lease(struct nft_fence *fence);
 
-/* Closes the gate for good. Later leases are ignored. */
+/* Makes the fence drop all traffic of VIPs for good. Later leases are ignored. */
 NODISCARD int nft_fence_seal(struct nft_fence *fence);
 
 /* Returns whether a spare table has been deleted, or has missed a command. The caller then calls
- * nft_fence_recreate_spare() and nft_fence_activate(). */
-bool nft_fence_is_spare_stale(const struct nft_fence *fence);
+ * nft_fence_recreate_spare_tables() and nft_fence_activate(). */
+bool nft_fence_is_spare_table_stale(const struct nft_fence *fence);
 
-/* Replaces the spare tables by empty ones. Slow. */
-NODISCARD int nft_fence_recreate_spare(const struct nft_fence *fence);
+/* Replaces the spare tables by empty ones. The call is slow: it may wait for another program that changes the
+ * ruleset. */
+NODISCARD int nft_fence_recreate_spare_tables(const struct nft_fence *fence);
 
 #endif

@@ -6,11 +6,13 @@
 
 #include <stdint.h>
 
-/* A lease consists of at most NFT_SLICES_MAX slices of one size. The sizes are 4 ms, 67 ms and 1.1 s. */
-#define NFT_SLICE_SIZES_N 3
+/* A lease consists of at most NFT_SLICES_MAX slices of one size. The sizes are 8 ms, 4 ms, 67 ms and 1.1 s.
+ * The most common size is the first, because the rules try the sizes in this order. */
+#define NFT_SLICE_SIZES_N 4
 #define NFT_SLICES_MAX 512
 
-/* The timeouts are numbered from 1. Each is 9 % longer than the one before. */
+/* The lease timer uses one of this many fixed timeouts, which are numbered from 1. Each is 9 % longer than
+ * the one before. */
 #define NFT_TIMEOUTS_N 120
 
 /* The slices with the numbers from `first` to `end` - 1. Slice n begins n slices after the Unix epoch. */
@@ -21,19 +23,19 @@ struct nft_slices
 };
 
 /* Returns the length of a slice, which is a power of two. */
-uint64_t nft_get_slice_ns(int size);
+uint64_t nft_get_time_slice_length_ns(int size);
 
-/* Returns the smallest size whose slices can cover `remaining_ns`, or the largest size if none can. */
-int nft_choose_slice_size(uint64_t remaining_ns);
+/* Returns the size for a lease that ends after `remaining_ns`. */
+int nft_choose_time_slice_size(uint64_t remaining_ns);
 
 /* Returns the slices from the one that contains `wall_ns` to the last that ends within `remaining_ns`, but at
  * most NFT_SLICES_MAX. */
-struct nft_slices nft_cover_with_slices(int size, uint64_t wall_ns, uint64_t remaining_ns);
+struct nft_slices nft_convert_lease_to_time_slices(int size, uint64_t wall_ns, uint64_t remaining_ns);
 
 /* Returns the duration of the timeout with a number from 1 to NFT_TIMEOUTS_N. */
 uint64_t nft_get_timeout_ms(int number);
 
 /* Returns the number of the longest timeout that does not exceed `remaining_ns`, or 0 if there is none. */
-int nft_choose_timeout(uint64_t remaining_ns);
+int nft_choose_lease_timeout(uint64_t remaining_ns);
 
 #endif

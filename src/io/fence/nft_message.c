@@ -53,7 +53,7 @@ static int receive_errors(struct nl_sock *sock)
     for (;;) {
         int err = nlsock_receive(sock, keep_first_error, &first_err);
         if (err == -ENOBUFS && overrun_err == 0) {
-            overrun_err = err; /* The errors that did fit into the queue follow. */
+            overrun_err = err; /* The queue overflowed, but the errors that fit are still read. */
             continue;
         }
         if (err == -EAGAIN) {
@@ -101,7 +101,7 @@ struct table_listing
     void *ud;
 };
 
-static bool report_table(void *ud, const struct nlmsghdr *message)
+static bool pass_table_to_callback(void *ud, const struct nlmsghdr *message)
 {
     const struct table_listing *listing = ud;
     struct nft_table table;
@@ -117,7 +117,7 @@ int nft_list_tables(struct nl_sock *sock, void (*each)(void *ud, const struct nf
     AUTO_NLMSG struct nl_msg *request = new_message(NFT_MSG_GETTABLE, NLM_F_DUMP, NFPROTO_UNSPEC);
     struct table_listing listing = {.each = each, .ud = ud};
 
-    return nlsock_send_request(sock, request, report_table, &listing);
+    return nlsock_send_request(sock, request, pass_table_to_callback, &listing);
 }
 
 static bool ignore_reply(void *ud, const struct nlmsghdr *message)
@@ -151,7 +151,7 @@ int nft_find_element(struct nl_sock *sock, const struct nft_table *table, const 
     return nlsock_send_request(sock, request, ignore_reply, NULL);
 }
 
-/* ------------------------------------------------------------------ the bytes of a transaction */
+/* ----------------------------------------------------- Appending messages and attributes to a transaction */
 
 static void append_bytes(struct nft_batch *batch, const void *bytes, size_t size)
 {
@@ -163,8 +163,9 @@ static void append_bytes(struct nft_batch *batch, const void *bytes, size_t size
     batch->n_bytes += size;
 }
 
-/* `type` is NFNL_MSG_BATCH_BEGIN or NFNL_MSG_BATCH_END. */
-static void append_delimiter(struct nft_batch *batch, uint16_t type)
+/* Appends the message that begins or ends a transaction. `type` is NFNL_MSG_BATCH_BEGIN or
+ * NFNL_MSG_BATCH_END. */
+static void append_batch_begin_or_end(struct nft_batch *batch, uint16_t type)
 {
     const struct nfgenmsg payload = {.version = NFNETLINK_V0, .res_id = htobe16(NFNL_SUBSYS_NFTABLES)};
     const struct nlmsghdr header = {
@@ -236,7 +237,8 @@ static void end_message(struct nft_batch *batch)
     nlsock_free_message(&batch->message);
 }
 
-/* `table_attribute` is the type under which this kind of message has the table's name. */
+/* Ends the current message of the transaction, and begins a new one. `table_attribute` is the attribute type
+ * in which this kind of message carries the table's name. */
 static void begin_message(struct nft_batch *batch, int type, int flags, int table_attribute)
 {
     end_message(batch);
@@ -247,7 +249,7 @@ static void begin_message(struct nft_batch *batch, int type, int flags, int tabl
     put_string(batch, table_attribute, batch->table.name);
 }
 
-struct nft_batch *nft_begin(const struct nft_table *table)
+struct nft_batch *nft_begin_transaction(const struct nft_table *table)
 {
     struct nft_batch *batch = calloc(1, sizeof *batch);
 
@@ -255,16 +257,16 @@ struct nft_batch *nft_begin(const struct nft_table *table)
         return NULL;
     }
     batch->table = *table;
-    append_delimiter(batch, NFNL_MSG_BATCH_BEGIN);
+    append_batch_begin_or_end(batch, NFNL_MSG_BATCH_BEGIN);
     return batch;
 }
 
-int nft_commit(struct nft_batch *batch, struct nl_sock *sock)
+int nft_commit_transaction(struct nft_batch *batch, struct nl_sock *sock)
 {
     AUTO_FREE struct nft_batch *finished = batch;
 
     end_message(finished);
-    append_delimiter(finished, NFNL_MSG_BATCH_END);
+    append_batch_begin_or_end(finished, NFNL_MSG_BATCH_END);
     if (finished->err != 0) {
         return finished->err;
     }
@@ -331,15 +333,16 @@ static void begin_expression(struct nft_batch *batch, const char *name)
     begin_nest(batch, NFTA_EXPR_DATA);
 }
 
-static void put_meta(struct nft_batch *batch, enum nft_registers destination, enum nft_meta_keys key)
+static void put_meta_expression(struct nft_batch *batch, enum nft_registers destination,
+                                enum nft_meta_keys key)
 {
     begin_expression(batch, "meta");
     put_be32(batch, NFTA_META_DREG, destination);
     put_be32(batch, NFTA_META_KEY, key);
 }
 
-static void put_payload(struct nft_batch *batch, enum nft_registers destination, enum nft_payload_bases base,
-                        uint32_t offset, uint32_t size)
+static void put_payload_expression(struct nft_batch *batch, enum nft_registers destination,
+                                   enum nft_payload_bases base, uint32_t offset, uint32_t size)
 {
     begin_expression(batch, "payload");
     put_be32(batch, NFTA_PAYLOAD_DREG, destination);
@@ -350,12 +353,12 @@ static void put_payload(struct nft_batch *batch, enum nft_registers destination,
 
 void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key)
 {
-    put_meta(batch, NFT_REG_1, key);
+    put_meta_expression(batch, NFT_REG_1, key);
 }
 
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size)
 {
-    put_payload(batch, NFT_REG_1, base, offset, size);
+    put_payload_expression(batch, NFT_REG_1, base, offset, size);
 }
 
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
@@ -366,17 +369,17 @@ void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
     put_be32(batch, NFTA_FIB_FLAGS, fib_flags);
 }
 
-void nft_append_meta(struct nft_batch *batch, enum nft_meta_keys key)
+void nft_concatenate_meta_to_key(struct nft_batch *batch, enum nft_meta_keys key)
 {
-    put_meta(batch, NFT_REG_2, key);
+    put_meta_expression(batch, NFT_REG_2, key);
 }
 
-void nft_append_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset)
+void nft_concatenate_payload_to_key(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset)
 {
-    put_payload(batch, NFT_REG_2, base, offset, sizeof(uint32_t));
+    put_payload_expression(batch, NFT_REG_2, base, offset, sizeof(uint32_t));
 }
 
-void nft_mask(struct nft_batch *batch, const void *mask, uint32_t size)
+void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size)
 {
     static const uint8_t ZEROS[VALUE_BYTES_MAX];
 
@@ -388,7 +391,8 @@ void nft_mask(struct nft_batch *batch, const void *mask, uint32_t size)
     put_value(batch, NFTA_BITWISE_XOR, ZEROS, MIN(size, VALUE_BYTES_MAX));
 }
 
-void nft_compare(struct nft_batch *batch, enum nft_cmp_ops op, const void *value, uint32_t size)
+void nft_append_compare_expression(struct nft_batch *batch, enum nft_cmp_ops op, const void *value,
+                                   uint32_t size)
 {
     begin_expression(batch, "cmp");
     put_be32(batch, NFTA_CMP_SREG, NFT_REG_1);
@@ -409,7 +413,8 @@ void nft_match_not_in_set(struct nft_batch *batch, const char *set)
     put_be32(batch, NFTA_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
 }
 
-void nft_change_set(struct nft_batch *batch, const char *set, enum nft_dynset_ops op, uint64_t timeout_ms)
+void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum nft_dynset_ops op,
+                                  uint64_t timeout_ms)
 {
     const uint64_t big_endian_ms = htobe64(timeout_ms);
 
@@ -422,7 +427,7 @@ void nft_change_set(struct nft_batch *batch, const char *set, enum nft_dynset_op
     }
 }
 
-void nft_verdict(struct nft_batch *batch, int32_t verdict)
+void nft_append_verdict(struct nft_batch *batch, int32_t verdict)
 {
     begin_expression(batch, "immediate");
     put_be32(batch, NFTA_IMMEDIATE_DREG, NFT_REG_VERDICT);
@@ -431,8 +436,14 @@ void nft_verdict(struct nft_batch *batch, int32_t verdict)
     put_be32(batch, NFTA_VERDICT_CODE, (uint32_t)verdict);
 }
 
-void nft_jump(struct nft_batch *batch, const char *chain)
+void nft_append_jump_verdict(struct nft_batch *batch, const char *chain)
 {
-    nft_verdict(batch, NFT_JUMP);
+    nft_append_verdict(batch, NFT_JUMP);
+    put_string(batch, NFTA_VERDICT_CHAIN, chain);
+}
+
+void nft_goto(struct nft_batch *batch, const char *chain)
+{
+    nft_append_verdict(batch, NFT_GOTO);
     put_string(batch, NFTA_VERDICT_CHAIN, chain);
 }

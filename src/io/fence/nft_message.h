@@ -34,15 +34,15 @@ NODISCARD int nft_find_element(struct nl_sock *sock, const struct nft_table *tab
 
 /* ------------------------------------------------------------------ a transaction on one table */
 
-/* The functions that append to a transaction return nothing. The first error is kept, and nft_commit()
- * returns it. */
+/* The functions that append to a transaction return nothing. The first error is kept, and
+ * nft_commit_transaction() returns it. */
 struct nft_batch;
 
-/* Returns an empty transaction, or NULL if memory runs out. nft_commit() frees it. */
-struct nft_batch *nft_begin(const struct nft_table *table);
+/* Returns an empty transaction, or NULL if memory runs out. nft_commit_transaction() frees it. */
+struct nft_batch *nft_begin_transaction(const struct nft_table *table);
 
 /* Executes the transaction, completely or not at all, and frees it. Returns 0 or a negative errno. */
-NODISCARD int nft_commit(struct nft_batch *batch, struct nl_sock *sock);
+NODISCARD int nft_commit_transaction(struct nft_batch *batch, struct nl_sock *sock);
 
 void nft_add_table(struct nft_batch *batch, uint32_t flags);
 void nft_delete_table(struct nft_batch *batch);
@@ -62,22 +62,27 @@ void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
 
 /* These expressions load four bytes after the 16 bytes of the first register, for a concatenated key. */
-void nft_append_meta(struct nft_batch *batch, enum nft_meta_keys key);
-void nft_append_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset);
+void nft_concatenate_meta_to_key(struct nft_batch *batch, enum nft_meta_keys key);
+void nft_concatenate_payload_to_key(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset);
 
-void nft_mask(struct nft_batch *batch, const void *mask, uint32_t size);
+void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size);
 
 /* These expressions end the rule unless the loaded value matches. */
-void nft_compare(struct nft_batch *batch, enum nft_cmp_ops op, const void *value, uint32_t size);
+void nft_append_compare_expression(struct nft_batch *batch, enum nft_cmp_ops op, const void *value,
+                                   uint32_t size);
 void nft_match_in_set(struct nft_batch *batch, const char *set);
 void nft_match_not_in_set(struct nft_batch *batch, const char *set);
 
 /* Adds the loaded value to a set, or deletes it. A timeout of 0 means that the element does not expire. The
  * rule ends if the kernel cannot add the element. */
-void nft_change_set(struct nft_batch *batch, const char *set, enum nft_dynset_ops op, uint64_t timeout_ms);
+void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum nft_dynset_ops op,
+                                  uint64_t timeout_ms);
 
-/* `verdict` is NF_ACCEPT, NF_DROP or NFT_RETURN. */
-void nft_verdict(struct nft_batch *batch, int32_t verdict);
-void nft_jump(struct nft_batch *batch, const char *chain);
+/* Appends a verdict to the rule: NF_ACCEPT, NF_DROP or NFT_RETURN. */
+void nft_append_verdict(struct nft_batch *batch, int32_t verdict);
+
+/* After a jump, the packet returns to the next rule. After a goto, it returns to the calling chain. */
+void nft_append_jump_verdict(struct nft_batch *batch, const char *chain);
+void nft_goto(struct nft_batch *batch, const char *chain);
 
 #endif

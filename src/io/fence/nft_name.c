@@ -12,7 +12,7 @@
 
 #define TABLE_PREFIX "vipd_fence_"
 
-struct nft_table nft_name_table(uint8_t family, uint32_t run, enum nft_copy copy)
+struct nft_table nft_make_table_name(uint8_t family, uint32_t run, enum nft_copy copy)
 {
     struct nft_table table = {.family = family};
 
@@ -20,7 +20,7 @@ struct nft_table nft_name_table(uint8_t family, uint32_t run, enum nft_copy copy
     return table;
 }
 
-bool nft_recognize_table(const struct nft_table *table, uint32_t *ret_run, enum nft_copy *ret_copy)
+bool nft_parse_fence_table_name(const struct nft_table *table, uint32_t *ret_run, enum nft_copy *ret_copy)
 {
     if (table->family != NFPROTO_INET && table->family != NFPROTO_ARP) {
         return false;
@@ -30,7 +30,7 @@ bool nft_recognize_table(const struct nft_table *table, uint32_t *ret_run, enum 
     }
     uint32_t run = (uint32_t)strtoul(table->name + strlen(TABLE_PREFIX), NULL, 16);
     for (enum nft_copy copy = NFT_COPY_MAIN; copy <= NFT_COPY_SPARE; copy++) {
-        const struct nft_table expected = nft_name_table(table->family, run, copy);
+        const struct nft_table expected = nft_make_table_name(table->family, run, copy);
         if (streq(table->name, expected.name)) {
             *ret_run = run;
             *ret_copy = copy;

@@ -9,9 +9,11 @@
 
 #include <linux/netfilter_arp.h>
 
+#include "table/timing.h"
+
 #define LOOPBACK_IFINDEX 1
 #define KEYS_PER_COMMAND_MAX 16
-#define SLICES_PER_COMMAND 8 /* A renewal with the timing "fast" needs five, and pays for all. */
+#define SLICES_PER_COMMAND 8
 #define ACK_TIMEOUT_MS 2000
 #define NS_PER_MS 1000000u
 
@@ -56,7 +58,8 @@ static const struct set_definition SETS[] = {
     [NFT_SET_HERE6] = {"here6", TYPE_IPV6, IPV6_SIZE, IN_INET},
     [NFT_SET_HERE_LINK_LOCAL] = {"here_link_local", TYPE_LINK_LOCAL, NFT_KEY_BYTES_MAX, IN_INET},
     [NFT_SET_VMAC4] = {"vmac4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
-    [NFT_SET_SLICES] = {"slices_4ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
+    [NFT_SET_SLICES] = {"slices_8ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
+    [NFT_SET_SLICES_SMALL] = {"slices_4ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_MEDIUM] = {"slices_67ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_LARGE] = {"slices_1s", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_TIMER] = {"timer", TYPE_MARK, sizeof(uint32_t), IN_INET | IN_ARP},
@@ -65,6 +68,7 @@ static const struct set_definition SETS[] = {
 };
 _Static_assert(LENGTH(SETS) == NFT_SETS_N, "every set has a definition");
 _Static_assert(NFT_SET_TIMER - NFT_SET_SLICES == NFT_SLICE_SIZES_N, "every size of slices has a set");
+_Static_assert(NFT_SLICES_PER_RENEWAL <= SLICES_PER_COMMAND, "a renewal is one command");
 _Static_assert(NFT_COMMAND_OFFSET + sizeof(struct nft_command) <= UINT8_MAX, "every key can be loaded");
 
 /* Describes where a packet has the addresses that are looked up in a set of VIPs. */
@@ -84,7 +88,7 @@ static const struct address_kind ADDRESS_KINDS[] = {
      IPV6_DESTINATION_OFFSET},
 };
 
-/* ------------------------------------------------------------------ names */
+/* ------------------------------------------------------------------ The names and key sizes of the sets */
 
 const char *nft_get_set_name(enum nft_set set)
 {
@@ -114,59 +118,60 @@ bool nft_family_has_set(uint8_t family, enum nft_set set)
     return (SETS[set].families & bit) != 0;
 }
 
-/* ------------------------------------------------------------------ parts of rules */
+/* ------------------------------------------------------------------ Expressions that several rules share */
 
 static void match_meta_u8(struct nft_batch *batch, enum nft_meta_keys key, uint8_t value)
 {
     nft_load_meta(batch, key);
-    nft_compare(batch, NFT_CMP_EQ, &value, sizeof value);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, &value, sizeof value);
 }
 
 static void match_meta_u32(struct nft_batch *batch, enum nft_meta_keys key, uint32_t value)
 {
     nft_load_meta(batch, key);
-    nft_compare(batch, NFT_CMP_EQ, &value, sizeof value);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, &value, sizeof value);
 }
 
-/* Loads the key of the timer. nft cannot print a rule that looks up a constant, so it is `meta mark & 0`. */
-static void load_zero(struct nft_batch *batch)
+/* Loads 0, the key of the lease timer's set element. nft cannot print a rule that looks up a constant, so the
+ * key is computed as `meta mark & 0`. */
+static void load_timer_key(struct nft_batch *batch)
 {
     const uint32_t zero = 0;
 
     nft_load_meta(batch, NFT_META_MARK);
-    nft_mask(batch, &zero, sizeof zero);
+    nft_append_mask_expression(batch, &zero, sizeof zero);
 }
 
-/* ------------------------------------------------------------------ the gate */
+/* ---------------------------------------- The chain `gate`, which drops packets unless the lease is valid */
 
 /*
  * The chain returns while the lease lasts, and drops the packet afterwards.
  *
  *     0 != @timer drop
- *     meta time & ~(4 ms - 1) @slices_4ms return      and the same for the other sizes
+ *     meta time & ~(8 ms - 1) @slices_8ms return      and the same for the other sizes
  *     drop
  */
-static void add_gate_chain(struct nft_batch *batch)
+static void add_lease_check_chain(struct nft_batch *batch)
 {
     nft_add_chain(batch, "gate");
     nft_add_rule(batch, "gate");
-    load_zero(batch);
+    load_timer_key(batch);
     nft_match_not_in_set(batch, SETS[NFT_SET_TIMER].name);
-    nft_verdict(batch, NF_DROP);
+    nft_append_verdict(batch, NF_DROP);
 
     for (int size = 0; size < NFT_SLICE_SIZES_N; size++) {
-        const uint64_t mask = ~(nft_get_slice_ns(size) - 1);
+        const uint64_t mask = ~(nft_get_time_slice_length_ns(size) - 1);
         nft_add_rule(batch, "gate");
         nft_load_meta(batch, NFT_META_TIME_NS);
-        nft_mask(batch, &mask, sizeof mask);
+        nft_append_mask_expression(batch, &mask, sizeof mask);
         nft_match_in_set(batch, SETS[NFT_SET_SLICES + size].name);
-        nft_verdict(batch, NFT_RETURN);
+        nft_append_verdict(batch, NFT_RETURN);
     }
     nft_add_rule(batch, "gate");
-    nft_verdict(batch, NF_DROP);
+    nft_append_verdict(batch, NF_DROP);
 }
 
-/* ------------------------------------------------------------------ commands */
+/* ---------------------------------------------------- The rules that execute the daemon's command packets */
 
 static void load_command_field(struct nft_batch *batch, size_t offset, size_t size)
 {
@@ -174,15 +179,15 @@ static void load_command_field(struct nft_batch *batch, size_t offset, size_t si
                      (uint32_t)size);
 }
 
-static void load_sequence(struct nft_batch *batch)
+static void load_command_sequence_number(struct nft_batch *batch)
 {
     load_command_field(batch, offsetof(struct nft_command, sequence), sizeof(uint32_t));
 }
 
-static void match_timeout(struct nft_batch *batch, enum nft_cmp_ops op, uint8_t number)
+static void match_command_timeout_number(struct nft_batch *batch, enum nft_cmp_ops op, uint8_t number)
 {
     load_command_field(batch, offsetof(struct nft_command, timeout), sizeof number);
-    nft_compare(batch, op, &number, sizeof number);
+    nft_append_compare_expression(batch, op, &number, sizeof number);
 }
 
 static void begin_command_rule(struct nft_batch *batch, enum nft_operation operation, unsigned target)
@@ -191,87 +196,122 @@ static void begin_command_rule(struct nft_batch *batch, enum nft_operation opera
 
     nft_add_rule(batch, "commands");
     load_command_field(batch, offsetof(struct nft_command, operation), sizeof fields);
-    nft_compare(batch, NFT_CMP_EQ, fields, sizeof fields);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, fields, sizeof fields);
 }
 
-/* A rule ends at the first change that fails, so an acknowledgement proves all changes before it. */
-static void acknowledge_command(struct nft_batch *batch)
+/* Ends a command's rule by adding the command's sequence number to the set of acknowledgements. A rule stops
+ * at the first change that fails, so an acknowledgement proves that all changes before it were made. */
+static void append_command_acknowledgement(struct nft_batch *batch)
 {
-    load_sequence(batch);
-    nft_change_set(batch, SETS[NFT_SET_ACKS].name, NFT_DYNSET_OP_ADD, ACK_TIMEOUT_MS);
-    nft_verdict(batch, NFT_RETURN);
+    load_command_sequence_number(batch);
+    nft_append_dynset_expression(batch, SETS[NFT_SET_ACKS].name, NFT_DYNSET_OP_ADD, ACK_TIMEOUT_MS);
+    nft_append_verdict(batch, NFT_RETURN);
+}
+
+/* command.timeout 1 update @timer { 0 timeout 10ms } return */
+static void add_timeout_rule(struct nft_batch *batch, int number)
+{
+    nft_add_rule(batch, "timeouts");
+    match_command_timeout_number(batch, NFT_CMP_EQ, (uint8_t)number);
+    load_timer_key(batch);
+    nft_append_dynset_expression(batch, SETS[NFT_SET_TIMER].name, NFT_DYNSET_OP_UPDATE,
+                                 nft_get_timeout_ms(number));
+    nft_append_verdict(batch, NFT_RETURN);
 }
 
 /*
- * The timeout of an element is a constant of the rule that adds it, so each timeout has a rule.
- *
- *     command.timeout 1 update @timer { 0 timeout 10ms } return
+ * The timeout of an element is a constant of the rule that adds it, so each timeout has a rule. The caches
+ * are cold when a renewal arrives, so each rule that it passes costs a cache miss. The chain therefore begins
+ * with the timeout of the fastest profile, and has the longer timeouts, which are needed less often, at its
+ * end.
  */
 static void add_timeouts_chain(struct nft_batch *batch)
 {
+    const struct timing *fast = timing_find_profile("fast");
+    int first = nft_choose_lease_timeout((uint64_t)(fast->promise_ms - fast->margin_ms) * NS_PER_MS);
+
     nft_add_chain(batch, "timeouts");
-    for (int number = 1; number <= NFT_TIMEOUTS_N; number++) {
-        nft_add_rule(batch, "timeouts");
-        match_timeout(batch, NFT_CMP_EQ, (uint8_t)number);
-        load_zero(batch);
-        nft_change_set(batch, SETS[NFT_SET_TIMER].name, NFT_DYNSET_OP_UPDATE, nft_get_timeout_ms(number));
-        nft_verdict(batch, NFT_RETURN);
+    for (int number = first; number >= 1; number--) {
+        add_timeout_rule(batch, number);
+    }
+    for (int number = first + 1; number <= NFT_TIMEOUTS_N; number++) {
+        add_timeout_rule(batch, number);
     }
 }
 
-/* command.operation OPERATION command.target SET update @SET { command.keys[0] } ... add @acks { ... } */
-static void add_set_command(struct nft_batch *batch, enum nft_operation operation, enum nft_set set,
-                            uint64_t timeout_ms)
+/* command.operation OPERATION command.target SET update @SET { command.keys[0] } ... */
+static void begin_set_command(struct nft_batch *batch, enum nft_operation operation, enum nft_set set,
+                              uint64_t timeout_ms)
 {
     size_t key_size = SETS[set].key_size;
-    enum nft_dynset_ops op = operation == NFT_OPERATION_ADD ? NFT_DYNSET_OP_UPDATE : NFT_DYNSET_OP_DELETE;
+    size_t n_keys =
+        operation == NFT_OPERATION_RENEW ? NFT_SLICES_PER_RENEWAL : nft_count_keys_per_command(set);
+    enum nft_dynset_ops op = operation == NFT_OPERATION_DELETE ? NFT_DYNSET_OP_DELETE : NFT_DYNSET_OP_UPDATE;
 
     begin_command_rule(batch, operation, set);
-    for (size_t i = 0; i < nft_count_keys_per_command(set); i++) {
+    for (size_t i = 0; i < n_keys; i++) {
         size_t offset = offsetof(struct nft_command, keys) + i * key_size;
         load_command_field(batch, offset, MIN(key_size, IPV6_SIZE));
         if (key_size > IPV6_SIZE) {
-            nft_append_payload(batch, NFT_PAYLOAD_NETWORK_HEADER,
-                               (uint32_t)(NFT_COMMAND_OFFSET + offset + IPV6_SIZE));
+            nft_concatenate_payload_to_key(batch, NFT_PAYLOAD_NETWORK_HEADER,
+                                           (uint32_t)(NFT_COMMAND_OFFSET + offset + IPV6_SIZE));
         }
-        nft_change_set(batch, SETS[set].name, op, timeout_ms);
+        nft_append_dynset_expression(batch, SETS[set].name, op, timeout_ms);
     }
-    acknowledge_command(batch);
+}
+
+static void add_rule_for_set_update_command(struct nft_batch *batch, enum nft_operation operation,
+                                            enum nft_set set, uint64_t timeout_ms)
+{
+    begin_set_command(batch, operation, set, timeout_ms);
+    append_command_acknowledgement(batch);
+}
+
+/* This timeout only frees the memory of a slice, well after the slice has passed. */
+static uint64_t get_slice_timeout_ms(int size)
+{
+    return nft_get_time_slice_length_ns(size) * NFT_SLICES_MAX * 2 / NS_PER_MS;
 }
 
 static void add_commands_chain(struct nft_batch *batch, uint8_t family, enum nft_copy copy)
 {
     nft_add_chain(batch, "commands");
-    nft_add_rule(batch, "commands");
-    load_sequence(batch);
-    nft_match_in_set(batch, SETS[NFT_SET_ACKS].name);
-    nft_verdict(batch, NFT_RETURN);
+
+    /* Nearly all commands are renewals, so their rules come first. */
+    for (int size = 0; size < NFT_SLICE_SIZES_N; size++) {
+        begin_set_command(batch, NFT_OPERATION_RENEW, NFT_SET_SLICES + size, get_slice_timeout_ms(size));
+        nft_goto(batch, "timeouts");
+    }
 
     nft_add_rule(batch, "commands");
-    match_timeout(batch, NFT_CMP_NEQ, 0);
-    nft_jump(batch, "timeouts");
+    load_command_sequence_number(batch);
+    nft_match_in_set(batch, SETS[NFT_SET_ACKS].name);
+    nft_append_verdict(batch, NFT_RETURN);
+
+    nft_add_rule(batch, "commands");
+    match_command_timeout_number(batch, NFT_CMP_NEQ, 0);
+    nft_append_jump_verdict(batch, "timeouts");
 
     for (int size = 0; size < NFT_SLICE_SIZES_N; size++) {
-        /* This timeout only frees the memory of a slice, well after the slice has passed. */
-        uint64_t timeout_ms = nft_get_slice_ns(size) * NFT_SLICES_MAX * 2 / NS_PER_MS;
-        add_set_command(batch, NFT_OPERATION_ADD, NFT_SET_SLICES + size, timeout_ms);
-        add_set_command(batch, NFT_OPERATION_DELETE, NFT_SET_SLICES + size, 0);
+        add_rule_for_set_update_command(batch, NFT_OPERATION_ADD, NFT_SET_SLICES + size,
+                                        get_slice_timeout_ms(size));
+        add_rule_for_set_update_command(batch, NFT_OPERATION_DELETE, NFT_SET_SLICES + size, 0);
     }
     for (enum nft_set set = NFT_SET_VIPS4; set <= NFT_SET_VMAC4; set++) {
         if (nft_family_has_set(family, set)) {
-            add_set_command(batch, NFT_OPERATION_ADD, set, 0);
-            add_set_command(batch, NFT_OPERATION_DELETE, set, 0);
+            add_rule_for_set_update_command(batch, NFT_OPERATION_ADD, set, 0);
+            add_rule_for_set_update_command(batch, NFT_OPERATION_DELETE, set, 0);
         }
     }
-    add_set_command(batch, NFT_OPERATION_DELETE, NFT_SET_TIMER, 0);
-    add_set_command(batch, NFT_OPERATION_ADD, NFT_SET_READY, 0);
+    add_rule_for_set_update_command(batch, NFT_OPERATION_DELETE, NFT_SET_TIMER, 0);
+    add_rule_for_set_update_command(batch, NFT_OPERATION_ADD, NFT_SET_READY, 0);
 
     begin_command_rule(batch, NFT_OPERATION_NONE, 0);
-    acknowledge_command(batch);
+    append_command_acknowledgement(batch);
     begin_command_rule(batch, NFT_OPERATION_TEST_GATE, copy);
-    nft_jump(batch, "gate");
+    nft_append_jump_verdict(batch, "gate");
     begin_command_rule(batch, NFT_OPERATION_TEST_GATE, copy);
-    acknowledge_command(batch);
+    append_command_acknowledgement(batch);
 }
 
 static void begin_rule_for_commands(struct nft_batch *batch, const char *chain, enum nft_meta_keys interface,
@@ -281,32 +321,44 @@ static void begin_rule_for_commands(struct nft_batch *batch, const char *chain, 
     match_meta_u32(batch, interface, LOOPBACK_IFINDEX);
     match_meta_u32(batch, NFT_META_MARK, NFT_COMMAND_MARK);
     load_command_field(batch, offsetof(struct nft_command, run), sizeof run);
-    nft_compare(batch, NFT_CMP_EQ, &run, sizeof run);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, &run, sizeof run);
 }
 
 /*
- * The spare table gets a command first, and passes it on to the main table.
- *
  *     iif lo meta mark MARK command.run RUN jump commands
- *     iif lo meta mark MARK command.run RUN drop           in the main table
+ *     iif lo meta mark MARK command.run RUN drop           in the last table that gets the command
  */
 static void add_rules_for_commands(struct nft_batch *batch, const char *chain, enum nft_meta_keys interface,
-                                   uint32_t run, enum nft_copy copy)
+                                   uint32_t run, bool is_last)
 {
     begin_rule_for_commands(batch, chain, interface, run);
-    nft_jump(batch, "commands");
-    if (copy == NFT_COPY_MAIN) {
+    nft_append_jump_verdict(batch, "commands");
+    if (is_last) {
         begin_rule_for_commands(batch, chain, interface, run);
-        nft_verdict(batch, NF_DROP);
+        nft_append_verdict(batch, NF_DROP);
     }
 }
 
-static int32_t get_early_priority(enum nft_copy copy)
+/*
+ * Returns whether a table is the last of its family to get a packet. In the family arp, the main table
+ * follows the spare table, so its acknowledgement shows that both have had the command. In the family inet,
+ * the spare table is the last, so the sender notices when it is gone (nft_channel.c).
+ */
+static bool is_last_table(uint8_t family, enum nft_copy copy, uint32_t flags)
 {
-    return copy == NFT_COPY_SPARE ? PRIORITY_EARLY - 1 : PRIORITY_EARLY;
+    if (family == NFPROTO_ARP) {
+        return copy == NFT_COPY_MAIN;
+    }
+    bool has_no_spare = (flags & NFT_TABLE_PERSIST) != 0;
+    return copy == NFT_COPY_SPARE || has_no_spare;
 }
 
-/* ------------------------------------------------------------------ ARP */
+static int32_t get_early_chain_priority(bool is_last)
+{
+    return is_last ? PRIORITY_EARLY : PRIORITY_EARLY - 1;
+}
+
+/* ------------------------------------------------------------------ The chains that filter ARP */
 
 static void begin_rule_for_arp_sender(struct nft_batch *batch, enum nft_set set)
 {
@@ -323,32 +375,32 @@ static void begin_rule_for_arp_sender(struct nft_batch *batch, enum nft_set set)
  *     arp saddr ip @vmac4 arp operation != request arp saddr ether != 00:00:5e:00:*:* drop
  *     arp saddr ip @vips4 jump gate
  */
-static void add_arp_chains(struct nft_batch *batch, uint32_t run, enum nft_copy copy)
+static void add_arp_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 {
     static const uint8_t VMAC_PREFIX[] = {0x00, 0x00, 0x5e, 0x00};
     const uint16_t request = htobe16(ARPOP_REQUEST);
 
-    nft_add_base_chain(batch, "input", NF_ARP_IN, get_early_priority(copy));
-    add_rules_for_commands(batch, "input", NFT_META_IIF, run, copy);
+    nft_add_base_chain(batch, "input", NF_ARP_IN, get_early_chain_priority(is_last));
+    add_rules_for_commands(batch, "input", NFT_META_IIF, run, is_last);
 
-    nft_add_base_chain(batch, "output", NF_ARP_OUT, get_early_priority(copy));
+    nft_add_base_chain(batch, "output", NF_ARP_OUT, get_early_chain_priority(is_last));
     begin_rule_for_arp_sender(batch, NFT_SET_VIPS4);
     nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_OFFSET, IPV4_SIZE);
     nft_match_not_in_set(batch, SETS[NFT_SET_HERE4].name);
-    nft_verdict(batch, NF_DROP);
+    nft_append_verdict(batch, NF_DROP);
 
     begin_rule_for_arp_sender(batch, NFT_SET_VMAC4);
     nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_OPERATION_OFFSET, sizeof request);
-    nft_compare(batch, NFT_CMP_NEQ, &request, sizeof request);
+    nft_append_compare_expression(batch, NFT_CMP_NEQ, &request, sizeof request);
     nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_MAC_OFFSET, sizeof VMAC_PREFIX);
-    nft_compare(batch, NFT_CMP_NEQ, VMAC_PREFIX, sizeof VMAC_PREFIX);
-    nft_verdict(batch, NF_DROP);
+    nft_append_compare_expression(batch, NFT_CMP_NEQ, VMAC_PREFIX, sizeof VMAC_PREFIX);
+    nft_append_verdict(batch, NF_DROP);
 
     begin_rule_for_arp_sender(batch, NFT_SET_VIPS4);
-    nft_jump(batch, "gate");
+    nft_append_jump_verdict(batch, "gate");
 }
 
-/* ------------------------------------------------------------------ IPv4 and IPv6 */
+/* ------------------------------------------------------------------ The chains that filter IPv4 and IPv6 */
 
 /* Loads an address of the packet as the key of kind->vips. A link-local key includes the interface. */
 static void load_address(struct nft_batch *batch, const struct address_kind *kind,
@@ -358,7 +410,7 @@ static void load_address(struct nft_batch *batch, const struct address_kind *kin
 
     nft_load_payload(batch, base, offset, MIN(key_size, IPV6_SIZE));
     if (key_size > IPV6_SIZE) {
-        nft_append_meta(batch, interface);
+        nft_concatenate_meta_to_key(batch, interface);
     }
 }
 
@@ -378,11 +430,11 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
 
     nft_add_rule(batch, chain);
     match_meta_u32(batch, interface, LOOPBACK_IFINDEX);
-    nft_verdict(batch, NF_ACCEPT);
+    nft_append_verdict(batch, NF_ACCEPT);
 
     FOR_ALL(kind, ADDRESS_KINDS) {
         if (sees_forwarded && kind->vips == NFT_SET_VIPS_LINK_LOCAL) {
-            continue; /* Such packets are never forwarded. */
+            continue; /* Link-local packets are never forwarded. */
         }
         uint32_t offset = is_incoming ? kind->destination_offset : kind->source_offset;
         nft_add_rule(batch, chain);
@@ -391,9 +443,9 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
         nft_match_in_set(batch, SETS[kind->vips].name);
         if (sees_forwarded) {
             nft_load_address_type(batch, is_incoming ? NFTA_FIB_F_DADDR : NFTA_FIB_F_SADDR);
-            nft_compare(batch, NFT_CMP_EQ, &local, sizeof local);
+            nft_append_compare_expression(batch, NFT_CMP_EQ, &local, sizeof local);
         }
-        nft_jump(batch, "gate");
+        nft_append_jump_verdict(batch, "gate");
     }
 }
 
@@ -411,7 +463,7 @@ static void begin_rule_for_advertisements(struct nft_batch *batch, const struct 
     match_meta_u8(batch, NFT_META_NFPROTO, NFPROTO_IPV6);
     match_meta_u8(batch, NFT_META_L4PROTO, IPPROTO_ICMPV6);
     nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof type);
-    nft_compare(batch, NFT_CMP_EQ, &type, sizeof type);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, &type, sizeof type);
     load_advertised_address(batch, kind);
     nft_match_in_set(batch, SETS[kind->vips].name);
 }
@@ -429,25 +481,26 @@ static void add_rules_for_advertisements(struct nft_batch *batch)
         begin_rule_for_advertisements(batch, kind);
         load_advertised_address(batch, kind);
         nft_match_not_in_set(batch, SETS[kind->here].name);
-        nft_verdict(batch, NF_DROP);
+        nft_append_verdict(batch, NF_DROP);
 
         begin_rule_for_advertisements(batch, kind);
-        nft_jump(batch, "gate");
+        nft_append_jump_verdict(batch, "gate");
     }
 }
 
-/* The chains input and output fence the host's own sockets. The other two fence what NAT forwards in the name
- * of a VIP, such as the published ports of containers. */
-static void add_inet_chains(struct nft_batch *batch, uint32_t run, enum nft_copy copy)
+/* Adds the chains of the inet table. The chains input and output fence the host's own sockets. The chains
+ * prerouting and postrouting fence what NAT forwards with a VIP's address, such as the published ports of
+ * containers. */
+static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 {
-    nft_add_base_chain(batch, "prerouting", NF_INET_PRE_ROUTING, get_early_priority(copy));
+    nft_add_base_chain(batch, "prerouting", NF_INET_PRE_ROUTING, get_early_chain_priority(is_last));
     add_rules_for_packets(batch, "prerouting", NFT_META_IIF, true);
 
-    nft_add_base_chain(batch, "input", NF_INET_LOCAL_IN, get_early_priority(copy));
+    nft_add_base_chain(batch, "input", NF_INET_LOCAL_IN, get_early_chain_priority(is_last));
     add_rules_for_packets(batch, "input", NFT_META_IIF, false);
 
-    nft_add_base_chain(batch, "output", NF_INET_LOCAL_OUT, get_early_priority(copy));
-    add_rules_for_commands(batch, "output", NFT_META_OIF, run, copy);
+    nft_add_base_chain(batch, "output", NF_INET_LOCAL_OUT, get_early_chain_priority(is_last));
+    add_rules_for_commands(batch, "output", NFT_META_OIF, run, is_last);
     add_rules_for_packets(batch, "output", NFT_META_OIF, false);
     add_rules_for_advertisements(batch);
 
@@ -457,8 +510,8 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, enum nft_copy
 
 int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nft_copy copy, uint32_t flags)
 {
-    const struct nft_table table = nft_name_table(family, run, copy);
-    struct nft_batch *batch = nft_begin(&table);
+    const struct nft_table table = nft_make_table_name(family, run, copy);
+    struct nft_batch *batch = nft_begin_transaction(&table);
 
     if (batch == NULL) {
         return -ENOMEM;
@@ -469,13 +522,13 @@ int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nf
             nft_add_dynamic_set(batch, SETS[set].name, SETS[set].key_type, SETS[set].key_size);
         }
     }
-    add_gate_chain(batch);
+    add_lease_check_chain(batch);
     add_timeouts_chain(batch);
     add_commands_chain(batch, family, copy);
     if (family == NFPROTO_ARP) {
-        add_arp_chains(batch, run, copy);
+        add_arp_chains(batch, run, is_last_table(family, copy, flags));
     } else {
-        add_inet_chains(batch, run, copy);
+        add_inet_chains(batch, run, is_last_table(family, copy, flags));
     }
-    return nft_commit(batch, sock);
+    return nft_commit_transaction(batch, sock);
 }

@@ -17,6 +17,9 @@
 /* Older kernels permit no offset in a packet above 255, which limits the keys of a command. */
 #define NFT_COMMAND_KEY_BYTES 208
 
+/* NFT_OPERATION_RENEW reads only this many keys. A renewal with the timing "fast" needs two or three. */
+#define NFT_SLICES_PER_RENEWAL 4
+
 #define NFT_KEY_BYTES_MAX 20 /* an IPv6 address and the index of an interface */
 
 enum nft_set
@@ -30,11 +33,12 @@ enum nft_set
     NFT_SET_HERE6,
     NFT_SET_HERE_LINK_LOCAL,
     NFT_SET_VMAC4,  /* the VIPs for which only a virtual MAC address may answer */
-    NFT_SET_SLICES, /* the first of NFT_SLICE_SIZES_N sets with the slices of the lease */
+    NFT_SET_SLICES, /* the first of NFT_SLICE_SIZES_N sets with the lease's time slices */
+    NFT_SET_SLICES_SMALL,
     NFT_SET_SLICES_MEDIUM,
     NFT_SET_SLICES_LARGE,
-    NFT_SET_TIMER, /* The key 0 expires before the lease ends. */
-    NFT_SET_READY, /* The key 0 says that the table has been filled. */
+    NFT_SET_TIMER, /* the lease timer: one element, which expires before the lease ends */
+    NFT_SET_READY, /* has one element once the table has been filled */
     NFT_SET_ACKS,  /* the sequence numbers of the commands that were executed lately */
     NFT_SETS_N,
 };
@@ -44,16 +48,17 @@ enum nft_operation
     NFT_OPERATION_NONE,
     NFT_OPERATION_ADD,
     NFT_OPERATION_DELETE,
-    NFT_OPERATION_TEST_GATE, /* The command is acknowledged only if the gate is open. */
+    NFT_OPERATION_RENEW,     /* The command adds slices, but is not acknowledged. It must not be repeated. */
+    NFT_OPERATION_TEST_GATE, /* acknowledged only if the table lets packets pass */
 };
 
 struct nft_command
 {
-    uint32_t run;      /* Only the tables of this run execute the command. */
+    uint32_t run;      /* the daemon's random number; only its own tables execute the command */
     uint32_t sequence; /* The tables execute a repeated command only once. */
     uint8_t operation; /* enum nft_operation */
     uint8_t target;    /* enum nft_set; for NFT_OPERATION_TEST_GATE, enum nft_copy */
-    uint8_t timeout;   /* If this is not 0, the timer restarts with the timeout of that number. */
+    uint8_t timeout;   /* If not 0, the number of the timeout with which the lease timer restarts. */
     uint8_t padding;
     uint8_t keys[NFT_COMMAND_KEY_BYTES]; /* A command with fewer keys than it has space for repeats one. */
 };
@@ -64,7 +69,8 @@ size_t nft_count_keys_per_command(enum nft_set set);
 bool nft_family_has_set(uint8_t family, enum nft_set set);
 
 /* Creates a table with all its rules. Its sets are empty, so it lets every packet pass. `flags` are those of
- * NFTA_TABLE_FLAGS. Returns 0 or a negative errno. */
+ * NFTA_TABLE_FLAGS. A main table without NFT_TABLE_PERSIST needs a spare table. Returns 0 or a negative
+ * errno. */
 NODISCARD int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nft_copy copy,
                                uint32_t flags);
 

@@ -6,8 +6,8 @@
 
 #include "io/fence/programs.h"
 
-/* A run has at most four tables, and the next run deletes them. A listing ignores tables beyond this limit.
- */
+/* A daemon process has at most four tables, and the next process deletes them. A listing ignores tables
+ * beyond this limit. */
 #define TABLES_MAX 64
 #define LISTING_TRIES_MAX 8 /* A transaction of another program interrupts a listing. */
 
@@ -31,7 +31,7 @@ static void collect_table(void *ud, const struct nft_table *table)
     uint32_t run;
     enum nft_copy copy;
 
-    if (!nft_recognize_table(table, &run, &copy) || run == tables->own_run) {
+    if (!nft_parse_fence_table_name(table, &run, &copy) || run == tables->own_run) {
         return;
     }
     if (tables->n == TABLES_MAX) {
@@ -42,7 +42,7 @@ static void collect_table(void *ud, const struct nft_table *table)
     tables->n++;
 }
 
-static int list_earlier_tables(struct nl_sock *sock, uint32_t own_run, struct earlier_tables *tables)
+static int list_previous_daemon_tables(struct nl_sock *sock, uint32_t own_run, struct earlier_tables *tables)
 {
     for (int i = 0; i < LISTING_TRIES_MAX; i++) {
         *tables = (struct earlier_tables){.own_run = own_run};
@@ -60,11 +60,11 @@ static int find_ready_element(struct nl_sock *sock, const struct nft_table *tabl
     return nft_find_element(sock, table, nft_get_set_name(NFT_SET_READY), 0);
 }
 
-bool nft_tables_has_earlier_fence(struct nl_sock *sock, uint32_t own_run)
+bool nft_tables_has_previous_daemon_fence(struct nl_sock *sock, uint32_t own_run)
 {
     struct earlier_tables tables;
 
-    if (list_earlier_tables(sock, own_run, &tables) < 0) {
+    if (list_previous_daemon_tables(sock, own_run, &tables) < 0) {
         return false;
     }
     FOR_FIRST(item, tables.items, tables.n) {
@@ -80,22 +80,22 @@ bool nft_tables_has_earlier_fence(struct nl_sock *sock, uint32_t own_run)
 
 int nft_tables_delete(struct nl_sock *sock, const struct nft_table *table)
 {
-    struct nft_batch *batch = nft_begin(table);
+    struct nft_batch *batch = nft_begin_transaction(table);
 
     if (batch == NULL) {
         return -ENOMEM;
     }
     nft_delete_table(batch);
-    int err = nft_commit(batch, sock);
+    int err = nft_commit_transaction(batch, sock);
     return err == -ENOENT ? 0 : err;
 }
 
-int nft_tables_delete_earlier(struct nl_sock *sock, uint32_t own_run)
+int nft_tables_delete_from_previous_daemons(struct nl_sock *sock, uint32_t own_run)
 {
     struct earlier_tables tables;
 
     do {
-        int err = list_earlier_tables(sock, own_run, &tables);
+        int err = list_previous_daemon_tables(sock, own_run, &tables);
         if (err < 0) {
             return err;
         }
@@ -112,7 +112,7 @@ int nft_tables_delete_earlier(struct nl_sock *sock, uint32_t own_run)
 int nft_tables_delete_unfilled(struct nl_sock *sock)
 {
     struct earlier_tables tables;
-    int err = list_earlier_tables(sock, NFT_NO_RUN, &tables);
+    int err = list_previous_daemon_tables(sock, NFT_NO_RUN, &tables);
 
     if (err < 0) {
         return err;
@@ -135,7 +135,7 @@ int nft_tables_delete_all(int inherited_fd)
     int err = nft_open_socket(inherited_fd, &sock);
 
     if (err == 0) {
-        err = nft_tables_delete_earlier(sock, NFT_NO_RUN);
+        err = nft_tables_delete_from_previous_daemons(sock, NFT_NO_RUN);
     }
     /* These are the errors of a kernel without netfilter's netlink interface, or without nftables. */
     if (err == -EPROTONOSUPPORT || err == -EINVAL || err == -EOPNOTSUPP) {

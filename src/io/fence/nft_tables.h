@@ -8,17 +8,18 @@
 
 #include "io/fence/nft_ruleset.h"
 
-#define NFT_NO_RUN 0 /* No run has this number. */
+#define NFT_NO_RUN 0 /* the random number that no daemon process uses */
 
-/* Returns whether a run other than `own_run` has an inet and an arp table that have been filled. Returns
- * false after an error. */
-NODISCARD bool nft_tables_has_earlier_fence(struct nl_sock *sock, uint32_t own_run);
+/* Returns whether a daemon process other than the one with the number `own_run` has left an inet and an arp
+ * table that have been filled. Returns false after an error. */
+NODISCARD bool nft_tables_has_previous_daemon_fence(struct nl_sock *sock, uint32_t own_run);
 
 /* Deletes one table. Returns 0, even if the table does not exist, or a negative errno. */
 NODISCARD int nft_tables_delete(struct nl_sock *sock, const struct nft_table *table);
 
-/* Deletes the tables of all runs except `own_run`. Returns 0 or a negative errno. */
-NODISCARD int nft_tables_delete_earlier(struct nl_sock *sock, uint32_t own_run);
+/* Deletes the tables of all daemon processes except the one with the number `own_run`. Returns 0 or a
+ * negative errno. */
+NODISCARD int nft_tables_delete_from_previous_daemons(struct nl_sock *sock, uint32_t own_run);
 
 /* Deletes the tables that have never been filled. Returns 0 or a negative errno. */
 NODISCARD int nft_tables_delete_unfilled(struct nl_sock *sock);
