@@ -12,7 +12,7 @@
 #define UTF8_BOM "\xef\xbb\xbf"
 #define UTF8_BOM_SIZE (sizeof UTF8_BOM - 1)
 
-char *file_text(const char *path, size_t max_size, bool *ret_unchanged, int *ret_error)
+char *file_read_as_utf8(const char *path, size_t max_size, bool *ret_unchanged, int *ret_error)
 {
     /* One extra byte detects a file that is too long, and another holds the NUL. */
     char *text = calloc(1, max_size + 2);

@@ -11,6 +11,6 @@
  *
  * Returns a NUL-terminated string that the caller frees. On failure it returns NULL and sets *ret_error to
  * -EFBIG, -ENOMEM or the error of file_read(). */
-char *file_text(const char *path, size_t max_size, bool *ret_unchanged, int *ret_error);
+char *file_read_as_utf8(const char *path, size_t max_size, bool *ret_unchanged, int *ret_error);
 
 #endif

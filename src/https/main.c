@@ -43,7 +43,7 @@ static long get_final_status(CURL *curl)
 
 /* Ends the transfer at the final status line, because the rest of a response may be long or slow. This is the
  * CURLOPT_HEADERFUNCTION. */
-static size_t stop_at_final_status(char *line, size_t size, size_t n, void *user_data)
+static size_t end_transfer_at_final_http_status(char *line, size_t size, size_t n, void *user_data)
 {
     if (get_final_status(user_data) != 0) {
         return 0;
@@ -60,7 +60,8 @@ static void configure_verification(CURL *curl, const char *ca_path)
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     } else if (ca_path != NULL) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, ca_path);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL); /* The host's own certificates are not trusted then. */
+        /* With VIPD_CA, the host's own certificates are not trusted. */
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
 }
 
@@ -78,7 +79,7 @@ static bool request_url(CURL *curl, const char *url, const char *ca_path)
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
     curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, get_inherited_socket);
     curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, declare_socket_connected);
-    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, stop_at_final_status);
+    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, end_transfer_at_final_http_status);
     curl_easy_setopt(curl, CURLOPT_HEADERDATA, curl);
     configure_verification(curl, ca_path);
 

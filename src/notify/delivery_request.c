@@ -12,9 +12,8 @@
 #define SCHEME_SEPARATOR "://"
 #define HOST_TEXT_SIZE 64
 #define REDACTED "***"
-#define REDACTED_MATCH_MIN_BYTES                                                                             \
-    8 /* A shorter match between a response and the URL may be a coincidence.                                \
-       */
+/* A shorter match between a response and the URL may be a coincidence. */
+#define REDACTED_MATCH_MIN_BYTES 8
 
 static bool starts_with_ignoring_case(const char *text, const char *prefix)
 {

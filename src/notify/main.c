@@ -82,7 +82,7 @@ static const char *prepare_credentials_file(const char *path, char copy_path[FD_
 {
     bool is_plain_utf8 = true;
     int err = 0;
-    char *text = file_text(path, CREDENTIALS_BYTES_MAX, &is_plain_utf8, &err);
+    char *text = file_read_as_utf8(path, CREDENTIALS_BYTES_MAX, &is_plain_utf8, &err);
 
     if (text == NULL) {
         *ret_error = file_error(-err);
@@ -181,7 +181,7 @@ static size_t record_smtp_error_reply(char *bytes, size_t size, size_t n, void *
  * because a DNS failure may be the very event that the mail reports. Returns NULL on failure or timeout. */
 static const char *resolve_canonical_name(const char *name)
 {
-    /* These are static because the resolver's thread may still use them after the timeout. */
+    /* These variables are static because the resolver's thread may still use them after the timeout. */
     static const struct addrinfo hints = {.ai_flags = AI_CANONNAME, .ai_socktype = SOCK_STREAM};
     static struct gaicb query = {.ar_request = &hints};
     const struct gaicb *const queries[] = {&query};

@@ -36,7 +36,7 @@ struct command_thread
     struct command_result result;
 };
 
-uint64_t command_now_us(void)
+uint64_t command_get_monotonic_time_us(void)
 {
     struct timespec now = {.tv_sec = 0};
 
@@ -113,7 +113,7 @@ static int run_route_command(struct cli *cli, const struct route *route)
 
 static struct command_result run_command_and_capture_output(struct cli *cli, const struct route *route)
 {
-    struct command_result result = {.started_us = command_now_us()};
+    struct command_result result = {.started_us = command_get_monotonic_time_us()};
     FILE *out = open_memstream(&result.output, &result.output_len);
 
     if (out == NULL) {
@@ -135,7 +135,7 @@ static struct command_result run_command_and_capture_output(struct cli *cli, con
         vipd_client_close(cli->client);
         cli->client = NULL;
     }
-    result.finished_us = command_now_us();
+    result.finished_us = command_get_monotonic_time_us();
     return result;
 }
 

@@ -20,8 +20,8 @@ struct command_result
     size_t output_len;
     int exit_code;
     bool is_error;        /* The output is empty, or is the JSON object {"error": ...}. */
-    uint64_t started_us;  /* start time of the command, from command_now_us() */
-    uint64_t finished_us; /* end time of the command, from command_now_us() */
+    uint64_t started_us;  /* start time of the command, from command_get_monotonic_time_us() */
+    uint64_t finished_us; /* end time of the command, from command_get_monotonic_time_us() */
 };
 
 /* Starts the command thread, which runs until the process exits. `socket` is the path of the daemon's control
@@ -41,6 +41,6 @@ void command_thread_submit_command(struct command_thread *thread, const struct r
 bool command_thread_collect_result(struct command_thread *thread, struct command_result *ret);
 
 /* Returns the time of CLOCK_MONOTONIC in microseconds. Any thread may call this function. */
-uint64_t command_now_us(void);
+uint64_t command_get_monotonic_time_us(void);
 
 #endif

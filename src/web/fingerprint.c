@@ -18,7 +18,7 @@
 #define COUNTERS_KEY "\"counters\": "
 #define TIME_KEY_SUFFIX "_ms\": "
 
-void fingerprint_compute(const char *status, char ret[FINGERPRINT_SIZE])
+void fingerprint_compute_for_status(const char *status, char ret[FINGERPRINT_SIZE])
 {
     uint64_t hash = FNV64_OFFSET_BASIS;
     bool in_string = false;

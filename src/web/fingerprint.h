@@ -8,6 +8,6 @@
 
 /* Computes the fingerprint of `status`, which is the JSON output of `vipctl status`. Times, and the counters
  * at the end of the output, do not affect the fingerprint. */
-void fingerprint_compute(const char *status, char ret[FINGERPRINT_SIZE]);
+void fingerprint_compute_for_status(const char *status, char ret[FINGERPRINT_SIZE]);
 
 #endif

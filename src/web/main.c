@@ -42,7 +42,7 @@ static void report_unusable_file(const char *path, const char *reason)
 static char *read_nonempty_file(const char *path, size_t max_bytes)
 {
     int err = 0;
-    char *text = file_text(path, max_bytes, NULL, &err);
+    char *text = file_read_as_utf8(path, max_bytes, NULL, &err);
 
     if (text == NULL) {
         report_unusable_file(path, err == -EFBIG ? "it is too long" : file_error(-err));

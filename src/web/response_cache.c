@@ -137,8 +137,8 @@ static void schedule_entry_refresh(struct cache_entry *entry, uint64_t now_us)
     }
 }
 
-bool response_cache_attach(struct response_cache *cache, struct http_request *request,
-                           const struct route *route)
+bool response_cache_attach_request(struct response_cache *cache, struct http_request *request,
+                                   const struct route *route)
 {
     struct cache_entry *entry = find_or_allocate_cache_entry(cache, route);
 
@@ -147,7 +147,7 @@ bool response_cache_attach(struct response_cache *cache, struct http_request *re
     }
     request->entry = entry;
     entry->n_requests++;
-    entry->last_used_us = command_now_us();
+    entry->last_used_us = command_get_monotonic_time_us();
     if (entry->response == NULL || entry->command_started_us < request->not_before_us) {
         schedule_entry_refresh(entry, entry->last_used_us);
         request->next_waiter = entry->waiters;
@@ -166,7 +166,7 @@ enum MHD_Result response_cache_queue_response(struct http_request *request)
     return MHD_queue_response(request->connection, request->entry->http_status, request->entry->response);
 }
 
-void response_cache_detach(struct http_request *request)
+void response_cache_detach_request(struct http_request *request)
 {
     if (request->entry != NULL) {
         request->entry->n_requests--;
@@ -174,7 +174,7 @@ void response_cache_detach(struct http_request *request)
     }
 }
 
-void response_cache_refresh_watched(struct response_cache *cache, const struct route *route)
+void response_cache_watch_and_refresh_route(struct response_cache *cache, const struct route *route)
 {
     struct cache_entry *entry = find_or_allocate_cache_entry(cache, route);
 
@@ -182,7 +182,7 @@ void response_cache_refresh_watched(struct response_cache *cache, const struct r
         return;
     }
     entry->is_watched = true;
-    entry->last_used_us = command_now_us();
+    entry->last_used_us = command_get_monotonic_time_us();
     schedule_entry_refresh(entry, entry->last_used_us);
 }
 
@@ -339,7 +339,7 @@ static struct cache_entry *find_longest_waiting_entry(struct response_cache *cac
 
 int response_cache_start_next_command(struct response_cache *cache)
 {
-    uint64_t now_us = command_now_us();
+    uint64_t now_us = command_get_monotonic_time_us();
 
     if (cache->running != NULL) {
         return -1;

@@ -20,7 +20,7 @@ struct response_cache;
 struct http_request
 {
     struct MHD_Connection *connection;
-    struct cache_entry *entry; /* NULL until response_cache_attach() succeeds */
+    struct cache_entry *entry; /* NULL until response_cache_attach_request() succeeds */
     /* The request accepts the output of a command that started at this time or later. */
     uint64_t not_before_us;
     bool is_suspended; /* The connection is suspended until a fresh response is ready. */
@@ -29,7 +29,8 @@ struct http_request
 
 /*
  * This callback receives each command result for a route that was passed to
- * response_cache_refresh_watched(). It is called before the requests that wait for the result are resumed.
+ * response_cache_watch_and_refresh_route(). It is called before the requests that wait for the result are
+ * resumed.
  */
 typedef void (*response_cache_watcher)(void *context, const struct command_result *result);
 
@@ -43,21 +44,21 @@ int response_cache_get_fd(const struct response_cache *cache);
 
 /* Attaches a request to the cache entry for its route. If the entry has no fresh response, this schedules the
  * command and suspends the connection. Returns false if all entries are in use for other routes. */
-bool response_cache_attach(struct response_cache *cache, struct http_request *request,
-                           const struct route *route);
+bool response_cache_attach_request(struct response_cache *cache, struct http_request *request,
+                                   const struct route *route);
 
 /* Queues the cached response on the connection of an attached request that is not suspended. Returns MHD_NO
  * if there is no response, or if it cannot be queued. */
 enum MHD_Result response_cache_queue_response(struct http_request *request);
 
 /* Detaches a finished request from its cache entry, if it has one. */
-void response_cache_detach(struct http_request *request);
+void response_cache_detach_request(struct http_request *request);
 
 /*
  * Schedules the command for `route`, and marks the route so that its results go to the watcher callback.
  * Does nothing if that command is already running.
  */
-void response_cache_refresh_watched(struct response_cache *cache, const struct route *route);
+void response_cache_watch_and_refresh_route(struct response_cache *cache, const struct route *route);
 
 /* Stores the result of the command thread, if one is ready, and resumes the connections that wait for it. The
  * caller must call MHD_run() before it sleeps, so that those connections are served. */

@@ -93,7 +93,7 @@ bool route_find(const char *path, struct route *ret)
     return false;
 }
 
-static bool route_accepts_option(const struct route *route, const char *name)
+static bool route_accepts_query_parameter(const struct route *route, const char *name)
 {
     if (name[0] == '\0' || strchr(name, ' ') != NULL) {
         return false;
@@ -108,9 +108,9 @@ static bool route_accepts_option(const struct route *route, const char *name)
     return starts_word && ends_word;
 }
 
-bool route_add_option(struct route *route, const char *name, const char *value)
+bool route_add_query_parameter(struct route *route, const char *name, const char *value)
 {
-    if (!route_accepts_option(route, name)) {
+    if (!route_accepts_query_parameter(route, name)) {
         return false;
     }
     if (route->n_options == ROUTE_OPTIONS_MAX) {
@@ -147,7 +147,7 @@ bool route_equal(const struct route *a, const struct route *b)
     return true;
 }
 
-const char *route_get_table_entry(unsigned index, const char **ret_command, const char **ret_options)
+const char *route_get_api_path_at_index(unsigned index, const char **ret_command, const char **ret_options)
 {
     if (index >= LENGTH(API_PATHS)) {
         return NULL;

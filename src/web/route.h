@@ -40,7 +40,7 @@ bool route_find(const char *path, struct route *ret);
 
 /* Adds the query parameter NAME=VALUE to a route. Returns false if the route does not accept the parameter,
  * if the value is too long, or if there are too many parameters. */
-bool route_add_option(struct route *route, const char *name, const char *value);
+bool route_add_query_parameter(struct route *route, const char *name, const char *value);
 
 /* Returns whether two routes have the same command, arguments and options, and can therefore share a
  * response. */
@@ -48,6 +48,6 @@ bool route_equal(const struct route *a, const struct route *b);
 
 /* Gets the entry at `index` of the table of paths. Returns its path pattern, and stores its command and the
  * names of its options. Returns NULL after the last entry. */
-const char *route_get_table_entry(unsigned index, const char **ret_command, const char **ret_options);
+const char *route_get_api_path_at_index(unsigned index, const char **ret_command, const char **ret_options);
 
 #endif

@@ -131,7 +131,7 @@ static enum MHD_Result send_api_path_list(struct MHD_Connection *connection)
     for (unsigned i = 0;; i++) {
         const char *command;
         const char *options;
-        const char *path = route_get_table_entry(i, &command, &options);
+        const char *path = route_get_api_path_at_index(i, &command, &options);
         if (path == NULL) {
             break;
         }
@@ -158,8 +158,8 @@ static enum MHD_Result start_event_stream(struct http_server *server, struct MHD
         .header_name = "Retry-After",
         .header_value = "10",
     };
-    bool is_first_stream = streams_count(server->streams) == 0;
-    struct MHD_Response *response = streams_subscribe(server->streams, connection);
+    bool is_first_stream = streams_get_subscriber_count(server->streams) == 0;
+    struct MHD_Response *response = streams_subscribe_connection(server->streams, connection);
 
     if (response == NULL) {
         return send_error_response(connection, &TOO_MANY_STREAMS);
@@ -188,7 +188,7 @@ static enum MHD_Result on_query_parameter(void *context, enum MHD_ValueKind kind
 {
     struct query_parser *parser = context;
 
-    if (route_add_option(parser->route, name, value != NULL ? value : "")) {
+    if (route_add_query_parameter(parser->route, name, value != NULL ? value : "")) {
         return MHD_YES;
     }
     /*
@@ -246,8 +246,8 @@ static enum MHD_Result respond_with_command_output(struct http_server *server, s
     };
 
     request->not_before_us =
-        compute_oldest_acceptable_cache_time(server, request->connection, command_now_us());
-    if (!response_cache_attach(server->cache, request, route)) {
+        compute_oldest_acceptable_cache_time(server, request->connection, command_get_monotonic_time_us());
+    if (!response_cache_attach_request(server->cache, request, route)) {
         return send_error_response(request->connection, &CACHE_FULL);
     }
     if (request->is_suspended) {
@@ -325,7 +325,7 @@ static enum access_result check_basic_authentication(struct users *users, struct
     char *name = MHD_basic_auth_get_username_password(connection, &password);
     const char *header = get_request_header(connection, MHD_HTTP_HEADER_AUTHORIZATION);
     enum access_result result = users_authenticate(users, get_client_lockout_id(connection), header, name,
-                                                   password, command_now_us());
+                                                   password, command_get_monotonic_time_us());
 
     MHD_free(name);
     MHD_free(password);
@@ -361,7 +361,7 @@ static const struct http_error *authorize_request(const struct server_resources 
         .header_value = "Basic realm=\"vipd\", charset=\"UTF-8\"",
     };
     const struct web_settings *settings = resources->settings;
-    bool checks_host = settings_is_loopback(&settings->listen) && !settings->behind_proxy &&
+    bool checks_host = settings_is_loopback_address(&settings->listen) && !settings->behind_proxy &&
                        resources->certificate_pem == NULL;
 
     if (checks_host && !access_allows_host_header(get_request_header(connection, MHD_HTTP_HEADER_HOST))) {
@@ -399,7 +399,7 @@ static enum MHD_Result handle_request_headers(struct http_server *server, struct
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 
     client->is_responding = true;
-    client->phase_started_us = command_now_us();
+    client->phase_started_us = command_get_monotonic_time_us();
     const struct http_error *rejection = authorize_request(server->resources, connection);
     if (rejection != NULL) {
         return send_error_response(connection, rejection);
@@ -451,10 +451,10 @@ static void on_http_request_completed(void *context, struct MHD_Connection *conn
     if (client != NULL) {
         client->is_responding = false;
         client->is_event_stream = false;
-        client->phase_started_us = command_now_us();
+        client->phase_started_us = command_get_monotonic_time_us();
     }
     if (request != NULL) {
-        response_cache_detach(request);
+        response_cache_detach_request(request);
         free(request);
         *request_context = NULL;
     }
@@ -468,7 +468,7 @@ static struct http_client *add_http_client(struct http_server *server, struct MH
         abort();
     }
     client->fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    client->phase_started_us = command_now_us();
+    client->phase_started_us = command_get_monotonic_time_us();
     client->next = server->clients;
     server->clients = client;
     return client;
@@ -525,12 +525,12 @@ static void broadcast_status_to_event_streams(void *context, const struct comman
     size_t len = strcspn(status, "\n");
     char fingerprint[FINGERPRINT_SIZE];
 
-    fingerprint_compute(status, fingerprint);
+    fingerprint_compute_for_status(status, fingerprint);
     if (!streq(fingerprint, server->fingerprint)) {
         memcpy(server->fingerprint, fingerprint, sizeof fingerprint);
         server->last_change_us = result->started_us;
     }
-    if (streams_count(server->streams) > 0 && len > 0) {
+    if (streams_get_subscriber_count(server->streams) > 0 && len > 0) {
         streams_broadcast_event(server->streams, result->is_error ? "away" : "status", fingerprint, status,
                                 len);
     }
@@ -542,13 +542,13 @@ static void broadcast_status_to_event_streams(void *context, const struct comman
  */
 static int request_status_if_due(struct http_server *server, uint64_t now_us)
 {
-    if (streams_count(server->streams) == 0) {
+    if (streams_get_subscriber_count(server->streams) == 0) {
         server->last_change_us = 0;
         return NO_TIMEOUT;
     }
     if (now_us >= server->last_status_request_us + STATUS_INTERVAL_US) {
         server->last_status_request_us = now_us;
-        response_cache_refresh_watched(server->cache, &server->status_route);
+        response_cache_watch_and_refresh_route(server->cache, &server->status_route);
     }
     return (int)((server->last_status_request_us + STATUS_INTERVAL_US - now_us) / 1000) + 1;
 }
@@ -578,7 +578,7 @@ static int run_server_loop(struct http_server *server)
         if (MHD_run(server->daemon) != MHD_YES) {
             return -EIO;
         }
-        uint64_t now_us = command_now_us();
+        uint64_t now_us = command_get_monotonic_time_us();
         if (now_us > server->last_slow_client_scan_us + SLOW_CLIENT_SCAN_INTERVAL_US) {
             server->last_slow_client_scan_us = now_us;
             disconnect_slow_clients(server, now_us);
@@ -633,12 +633,13 @@ static struct MHD_Daemon *start_libmicrohttpd(struct http_server *server)
 
 int server_run(const struct server_resources *resources)
 {
-    struct http_server server = {.resources = resources, .streams = streams_open()};
+    struct http_server server = {.resources = resources, .streams = streams_create_empty_list()};
 
     if (server.streams == NULL) {
         return -ENOMEM;
     }
-    (void)route_find("/api/status", &server.status_route); /* The table of paths always has this path. */
+    /* route_find() cannot fail, because /api/status is a built-in path. */
+    (void)route_find("/api/status", &server.status_route);
     int err = response_cache_open(resources->settings->socket, broadcast_status_to_event_streams, &server,
                                   &server.cache);
     if (err < 0) {

@@ -89,7 +89,7 @@ bool settings_parse_listen_address(const char *text, struct endpoint *ret)
     return true;
 }
 
-bool settings_is_loopback(const struct endpoint *listen)
+bool settings_is_loopback_address(const struct endpoint *listen)
 {
     if (listen->addr.family == 4) {
         return listen->addr.bytes[0] == 127;
@@ -131,7 +131,7 @@ bool settings_validate(const struct web_settings *settings, struct settings_erro
         set_settings_error(ret, "--key needs its certificate", "add --certificate FILE");
         return false;
     }
-    if (settings_is_loopback(&settings->listen) || settings->behind_proxy) {
+    if (settings_is_loopback_address(&settings->listen) || settings->behind_proxy) {
         return true;
     }
     const char *missing = describe_missing_protection(settings);
@@ -142,7 +142,7 @@ bool settings_validate(const struct web_settings *settings, struct settings_erro
                        FORMAT_TEMP("%s is reachable from other hosts, so the page needs %s",
                                    ENDPOINT_TEXT(&settings->listen), missing),
                        "add --certificate FILE --key FILE --passwords FILE; or --behind-proxy when a proxy "
-                       "encrypts and asks "
-                       "for the password; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");
+                       "provides TLS and "
+                       "authentication; or listen on 127.0.0.1 and use ssh -L 7480:127.0.0.1:7480");
     return false;
 }

@@ -34,7 +34,7 @@ bool settings_parse_listen_address(const char *text, struct endpoint *ret);
 
 /* Returns whether the endpoint has a loopback address, so that only programs on this host can connect to it.
  */
-bool settings_is_loopback(const struct endpoint *listen);
+bool settings_is_loopback_address(const struct endpoint *listen);
 
 /* Checks that the options are complete and safe together. Returns true if they are; otherwise it fills in
  * *ret. */

@@ -52,12 +52,12 @@ static void release_event_reference(struct stream_event *event)
     }
 }
 
-struct streams *streams_open(void)
+struct streams *streams_create_empty_list(void)
 {
     return calloc(1, sizeof(struct streams));
 }
 
-int streams_count(const struct streams *streams)
+int streams_get_subscriber_count(const struct streams *streams)
 {
     return streams->count;
 }
@@ -105,7 +105,7 @@ static void free_event_stream(void *context)
     free(stream);
 }
 
-struct MHD_Response *streams_subscribe(struct streams *streams, struct MHD_Connection *connection)
+struct MHD_Response *streams_subscribe_connection(struct streams *streams, struct MHD_Connection *connection)
 {
     if (streams->count == STREAMS_MAX) {
         return NULL;

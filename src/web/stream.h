@@ -18,14 +18,14 @@ struct streams;
 
 /* Creates an empty set of event streams, which lives until the process exits. Returns NULL if there is no
  * memory. */
-struct streams *streams_open(void);
+struct streams *streams_create_empty_list(void);
 
 /* Returns the number of open event streams. */
-int streams_count(const struct streams *streams);
+int streams_get_subscriber_count(const struct streams *streams);
 
 /* Opens an event stream for a connection. Returns the HTTP response, which the caller queues and releases, or
  * NULL if there are already STREAMS_MAX streams or there is no memory. */
-struct MHD_Response *streams_subscribe(struct streams *streams, struct MHD_Connection *connection);
+struct MHD_Response *streams_subscribe_connection(struct streams *streams, struct MHD_Connection *connection);
 
 /* Sends an event to all streams. `data` has `len` bytes, and must not contain a newline. The event is dropped
  * if there is no memory. */

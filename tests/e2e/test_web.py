@@ -352,7 +352,7 @@ def test_page_shows_events_of_an_hour_a_day_or_a_week(chrome):
     scene = scenes.Scene()
     for hours, name in ((0.5, "shop"), (5, "api"), (50, "mail")):
         scene.move(next(vip for vip in scene.vips if vip["name"] == name), "web3", "crash", hours)
-        scene.add_event(hours, "vip-set", name, f"VIP {name} was changed", who="alice on web1")
+        scene.add_event(hours, "vip-set", name, f"VIP {name} was changed", who="uid 0 on web1")
     scene.add_event(60, "outage", "prod", "no majority", **{"from": scene.now - 61 * scenes.HOUR, "until": scene.now - 60 * scenes.HOUR})
     scene.nodes[0]["address"] = "127.0.0.1:7400"
     with scenes.Server(VIPCTL, scene) as url:

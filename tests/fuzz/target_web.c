@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         same = route;
         FUZZ_CHECK(route_equal(&route, &same));
         for (int i = 0; i < 2 * ROUTE_OPTIONS_MAX; i++) {
-            (void)route_add_option(&route, i % 2 == 0 ? "vip" : text, text);
+            (void)route_add_query_parameter(&route, i % 2 == 0 ? "vip" : text, text);
         }
         FUZZ_CHECK(route.n_options <= ROUTE_OPTIONS_MAX);
     }
@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (users_parse_file(text, &users) == 0) {
         FUZZ_CHECK(users.n > 0 && users.n <= USERS_MAX);
     }
-    fingerprint_compute(text, fingerprint);
+    fingerprint_compute_for_status(text, fingerprint);
     free(text);
     return 0;
 }

@@ -100,15 +100,15 @@ static void test_text_file_in_any_supported_encoding_becomes_utf8(void **state)
         assert_non_null(to);
         assert_int_equal(fwrite(cases[i].bytes, 1, cases[i].size, to), cases[i].size);
         assert_int_equal(fclose(to), 0);
-        char *text = file_text(path, 8, &is_unchanged, &error);
+        char *text = file_read_as_utf8(path, 8, &is_unchanged, &error);
         assert_non_null(text);
         assert_string_equal(text, "a\n");
         assert_int_equal(is_unchanged, cases[i].is_unchanged);
         free(text);
     }
-    assert_null(file_text("/dev/zero", 8, NULL, &error));
+    assert_null(file_read_as_utf8("/dev/zero", 8, NULL, &error));
     assert_int_equal(error, -EFBIG);
-    assert_null(file_text("/nonexistent", 8, NULL, &error));
+    assert_null(file_read_as_utf8("/nonexistent", 8, NULL, &error));
     assert_int_equal(error, -ENOENT);
     assert_int_equal(unlink(path), 0);
 }

@@ -62,7 +62,7 @@ static void test_listen_addresses_are_parsed(void **state)
             (is_valid && strcmp(endpoint_format(&endpoint, buf), cases[i].expected) != 0)) {
             fail_msg("%s: %s", cases[i].text, is_valid ? buf : "refused");
         }
-        assert_true(!is_valid || settings_is_loopback(&endpoint) == cases[i].loopback);
+        assert_true(!is_valid || settings_is_loopback_address(&endpoint) == cases[i].loopback);
     }
 }
 
@@ -99,13 +99,13 @@ static void test_api_paths_map_to_commands(void **state)
 
     assert_true(route_find("/api/vips", &route));
     assert_string_equal(route.command, "vip list");
-    assert_true(route_add_option(&route, "state", "held"));
-    assert_false(route_add_option(&route, "stat", "held"));
-    assert_false(route_add_option(&route, "state group", "held"));
-    assert_false(route_add_option(&route, "", "held"));
+    assert_true(route_add_query_parameter(&route, "state", "held"));
+    assert_false(route_add_query_parameter(&route, "stat", "held"));
+    assert_false(route_add_query_parameter(&route, "state group", "held"));
+    assert_false(route_add_query_parameter(&route, "", "held"));
     assert_true(route_find("/api/vips", &other));
     assert_false(route_equal(&route, &other));
-    assert_true(route_add_option(&other, "state", "held"));
+    assert_true(route_add_query_parameter(&other, "state", "held"));
     assert_true(route_equal(&route, &other));
     assert_true(route_find("/api/metrics", &route));
     other = (struct route){.command = "metrics", .options = ROUTE_PLAIN_TEXT};
@@ -146,7 +146,7 @@ static void test_api_paths_are_read_only(void **state)
     for (unsigned i = 0;; i++) {
         const char *command;
         const char *options;
-        const char *path = route_get_table_entry(i, &command, &options);
+        const char *path = route_get_api_path_at_index(i, &command, &options);
         if (path == NULL) {
             break;
         }
@@ -259,21 +259,24 @@ static void test_status_fingerprint_ignores_times_and_counters(void **state)
     char one[FINGERPRINT_SIZE], other[FINGERPRINT_SIZE];
     (void)state;
 
-    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 10, \"vips\": 1}], \"counters\": {\"a\": 1}}", one);
-    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 1}], \"counters\": {\"a\": 2}}", other);
+    fingerprint_compute_for_status("{\"nodes\": [{\"lease_ms\": 10, \"vips\": 1}], \"counters\": {\"a\": 1}}",
+                                   one);
+    fingerprint_compute_for_status("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 1}], \"counters\": {\"a\": 2}}",
+                                   other);
     assert_string_equal(one, other);
-    fingerprint_compute("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 2}], \"counters\": {\"a\": 2}}", other);
+    fingerprint_compute_for_status("{\"nodes\": [{\"lease_ms\": 2, \"vips\": 2}], \"counters\": {\"a\": 2}}",
+                                   other);
     assert_string_not_equal(one, other);
-    fingerprint_compute("{\"text\": \"node b2 is down since 08:04:50 (not heard for 3s)\", \"since_ms\": 17}",
-                        one);
-    fingerprint_compute(
+    fingerprint_compute_for_status(
+        "{\"text\": \"node b2 is down since 08:04:50 (not heard for 3s)\", \"since_ms\": 17}", one);
+    fingerprint_compute_for_status(
         "{\"text\": \"node b2 is down since 08:04:50 (not heard for 12s)\", \"since_ms\": 18}", other);
     assert_string_equal(one, other);
-    fingerprint_compute("{\"owner\": \"b2\"}", one);
-    fingerprint_compute("{\"owner\": \"b3\"}", other);
+    fingerprint_compute_for_status("{\"owner\": \"b2\"}", one);
+    fingerprint_compute_for_status("{\"owner\": \"b3\"}", other);
     assert_string_not_equal(one, other);
-    fingerprint_compute("{\"lease_ms\": ", one);
-    fingerprint_compute("", one);
+    fingerprint_compute_for_status("{\"lease_ms\": ", one);
+    fingerprint_compute_for_status("", one);
 }
 
 static void test_page_is_self_contained_and_has_a_security_policy(void **state)

@@ -250,13 +250,13 @@ def add_history_of_a_day(scene):
     for vip in [vip for vip in scene.vips if vip["owner"] == b]:
         scene.move(vip, a if scene.rng.random() < 0.5 else c, "crash", 14.2, held_ms=7, silent_ms=503)
     scene.add_event(14.1, "admit", b, f"node {b} is back", "warning", over=True)
-    scene.add_event(6.5, "drain", c, f"node {c} is drained", who="alice on web1")
+    scene.add_event(6.5, "drain", c, f"node {c} is drained", who="uid 0 on web1")
     for i, vip in enumerate([vip for vip in scene.vips if vip["owner"] == c]):
         scene.move(vip, (a, b)[i % 2], "drain", 6.499 - i / 3600, held_ms=3)
-    scene.add_event(6.3, "undrain", c, f"node {c} is no longer drained", who="alice on web1")
+    scene.add_event(6.3, "undrain", c, f"node {c} is no longer drained", who="uid 0 on web1")
     for vip in scene.vips[:2]:
         scene.move(vip, c, "manual", 2.2, held_ms=4)
-    scene.add_event(1.1, "vip-set", scene.vips[3]["name"], f"VIP {scene.vips[3]['name']}: prefer changed", who="bob on web2")
+    scene.add_event(1.1, "vip-set", scene.vips[3]["name"], f"VIP {scene.vips[3]['name']}: prefer changed", who="uid 1000 on web2")
     until = int(scene.now - 9.7 * HOUR)
     scene.add_event(9.7, "outage", "", "no quorum from 03:12:08 to 03:12:21; 8 VIPs were not held by any node", "critical",
                     **{"from": until - 12900}, until=until, vips=8, took_ms=12900)  # fmt: skip
@@ -302,7 +302,7 @@ def make_troubled_scene():
     for vip in [vip for vip in scene.vips if vip["owner"] == b["name"]]:
         scene.move(vip, a["name"], "crash", 0.0699, held_ms=6, silent_ms=498)
     c["status"] = "draining"
-    scene.add_event(0.001, "drain", c["name"], f"node {c['name']} is drained", who="alice on web1")
+    scene.add_event(0.001, "drain", c["name"], f"node {c['name']} is drained", who="uid 0 on web1")
     leaving = [vip for vip in scene.vips if vip["owner"] == c["name"]]
     for vip in leaving[:1]:
         scene.move(vip, "web4", "drain", 0.0008, held_ms=3)

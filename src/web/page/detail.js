@@ -70,7 +70,7 @@ async function loadVipDetails(name) {
           ? createElement("a", { href: buildDetailUrl("node", vip.owner) }, vip.owner)
           : describeMissingOwner(vip),
       ],
-      ["Why", vip.why || vip.reason],
+      ["Why", vip.why || describeMoveReason(vip)],
       [
         "Pinned",
         vip.pinned

@@ -154,7 +154,7 @@ function formatEventGroupMessage({ row, moves }) {
     return row.text;
   }
   const what = summarizeMoves(moves);
-  return row === moves[0] ? `${what}: ${row.why || row.reason}` : `${row.text}; ${what}`;
+  return row === moves[0] ? `${what}: ${row.why || describeMoveReason(row)}` : `${row.text}; ${what}`;
 }
 
 /* Returns the name of the one VIP that a group of events is about, or null if there is no such VIP. */

@@ -109,6 +109,19 @@ setInterval(() => {
   }
 }, 5000);
 
+/* vipctl has the same phrases in cli/phrases.c. Codes that are plain words need no entry. */
+const MOVE_REASONS = {
+  crash: "node failed",
+  drain: "node drained or stopped",
+  manual: "moved manually",
+  rebalance: "rebalanced",
+  health: "check or link failed",
+  prefer: "placement rule",
+  return: "returned",
+};
+
+const describeMoveReason = ({ reason }) => MOVE_REASONS[reason] || reason;
+
 /* This table maps each state of a VIP, node, backend or check to the value of data-is, which selects its
  * colour in the style sheet. */
 const STATE_TONES = {

@@ -91,7 +91,7 @@ function createVipRow(vip) {
       isUnreachable ? createBadge("unreachable", "bad") : createBadge(vip.state),
     ),
     createElement("td", { "data-of": "since" }, createAgeElement(vip.state_since_ms)),
-    createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || vip.why || vip.reason),
+    createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || vip.why || describeMoveReason(vip)),
   );
 }
 
