@@ -9,7 +9,7 @@ size_t unit_message_get_size(const struct unit_message *message)
     return offsetof(struct unit_message, items) + message->n_items * sizeof message->items[0];
 }
 
-static bool is_item_valid(const struct unit_item *item)
+static bool is_unit_item_valid(const struct unit_item *item)
 {
     if (memchr(item->name, '\0', sizeof item->name) == NULL) {
         return false;
@@ -38,7 +38,7 @@ bool unit_message_is_valid(const struct unit_message *message, size_t size)
         return false;
     }
     for (uint32_t i = 0; i < message->n_items; i++) {
-        if (!is_item_valid(&message->items[i])) {
+        if (!is_unit_item_valid(&message->items[i])) {
             return false;
         }
     }

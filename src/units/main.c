@@ -1,9 +1,10 @@
 /*
  * vipd-units starts and stops systemd units for the daemon, and stops them when the daemon's lease ends
- * (docs/design/units.md). It is the only part of vipd that runs as root. It trusts the daemon with nothing
- * but the units that have a file in UNITS_PERMIT_DIR.
+ * (docs/design/units.md). It is the only part of vipd that runs as root, and lets the daemon control only the
+ * units that have a file in UNITS_PERMIT_DIR.
  *
- * systemd starts it with the listening socket. It ends when it has no client and no unit to stop.
+ * systemd starts vipd-units by socket activation. The process exits when no daemon is connected and no unit
+ * is left to stop.
  */
 
 #include <fcntl.h>
@@ -22,8 +23,10 @@
 #define STARTED_DIR "/run/vipd-units"
 
 #define NS_PER_MS UINT64_C(1000000)
-#define REFRESH_NS (2000 * NS_PER_MS) /* No signal tells of a permit or of `systemctl enable`. */
-#define RETRY_NS (100 * NS_PER_MS)    /* while a unit starts or stops, and after an error */
+/* Units are polled, because no signal reports a new permit file or `systemctl enable`. */
+#define REFRESH_NS (2000 * NS_PER_MS)
+/* the polling interval while a unit starts or stops, and after an error */
+#define RETRY_NS (100 * NS_PER_MS)
 #define WATCHDOG_INTERVAL_NS (1000 * NS_PER_MS)
 
 /* Units that the daemon no longer lists stay in the table until they have stopped. */
@@ -36,7 +39,7 @@ struct unit
     enum unit_state state;
     uint64_t lease_end_ns;
     uint64_t refresh_ns; /* when reconcile_unit() is due */
-    bool is_listed;      /* The daemon's last message has the unit. */
+    bool is_listed;      /* The daemon's last message lists this unit. */
     bool is_enabled;
     bool is_recorded; /* The unit has a file in STARTED_DIR. */
     bool is_start_queued;
@@ -47,7 +50,7 @@ struct server
 {
     int client; /* the daemon's connection, or -1 */
     struct sd_bus *bus;
-    uint64_t generation;  /* of the daemon's last message */
+    uint64_t generation;  /* the generation number in the daemon's last message */
     uint64_t watchdog_ns; /* when systemd's watchdog is notified next */
     struct unit_message last_reply;
     unsigned n_units;
@@ -72,9 +75,9 @@ static struct unit *find_unit(struct server *server, const char *name)
     return NULL;
 }
 
-/* ---------------------------------------------------------------- Files */
+/* ---------------------------------------------- Files that permit a unit, and files that record its start */
 
-static bool is_controlled_by_root(const char *path)
+static bool is_writable_only_by_root(const char *path)
 {
     struct stat file;
 
@@ -83,11 +86,11 @@ static bool is_controlled_by_root(const char *path)
 
 static bool is_unit_permitted(const char *name)
 {
-    return is_controlled_by_root(UNITS_PERMIT_DIR) &&
-           is_controlled_by_root(FORMAT_TEMP(UNITS_PERMIT_DIR "/%s", name));
+    return is_writable_only_by_root(UNITS_PERMIT_DIR) &&
+           is_writable_only_by_root(FORMAT_TEMP(UNITS_PERMIT_DIR "/%s", name));
 }
 
-static int record_start(struct unit *unit)
+static int create_unit_started_file(struct unit *unit)
 {
     if (mknod(FORMAT_TEMP(STARTED_DIR "/%s", unit->name), S_IFREG | S_IRUSR, 0) < 0 && errno != EEXIST) {
         return -errno;
@@ -96,23 +99,23 @@ static int record_start(struct unit *unit)
     return 0;
 }
 
-static void remove_start_record(struct unit *unit)
+static void remove_unit_started_file(struct unit *unit)
 {
     if (unit->is_recorded) {
-        /* A file that remains causes only a needless stop. */
+        /* If unlink() fails, the leftover file causes only a needless stop of the unit. */
         (void)unlink(FORMAT_TEMP(STARTED_DIR "/%s", unit->name));
         unit->is_recorded = false;
     }
 }
 
-/* ---------------------------------------------------------------- The daemon's connection */
+/* ---------------------------------------------------------------- Exchanging messages with the daemon */
 
-static void store_order(struct server *server, const struct unit_item *item, uint64_t lease_end_ns)
+static void store_unit_request(struct server *server, const struct unit_item *item, uint64_t lease_end_ns)
 {
     struct unit *unit = find_unit(server, item->name);
 
     if (unit == NULL && server->n_units == TABLE_SIZE) {
-        return; /* The unit is added by a later message, when others have stopped. */
+        return; /* The table is full. A later message adds the unit, once others have stopped. */
     }
     if (unit == NULL) {
         unit = &server->units[server->n_units];
@@ -138,15 +141,16 @@ static void store_order(struct server *server, const struct unit_item *item, uin
     }
 }
 
-static void unlist_all_units(struct server *server)
+static void mark_all_units_unrequested(struct server *server)
 {
     for (unsigned i = 0; i < server->n_units; i++) {
         server->units[i].is_listed = false;
     }
 }
 
-/* Closes the daemon's connection. Its units run until their lease ends, unless another daemon renews it. */
-static void close_client(struct server *server)
+/* Closes the connection to the daemon. The started units keep running until the daemon's lease ends, or
+ * longer if a restarted daemon renews the lease. */
+static void close_daemon_connection(struct server *server)
 {
     if (server->client >= 0) {
         close(server->client);
@@ -154,11 +158,11 @@ static void close_client(struct server *server)
     server->client = -1;
     server->generation = 0;
     server->last_reply.version = 0;
-    unlist_all_units(server);
+    mark_all_units_unrequested(server);
 }
 
 /* Reads all messages that wait in the daemon's connection. */
-static void receive_from_client(struct server *server)
+static void receive_daemon_messages(struct server *server)
 {
     static struct unit_message message;
 
@@ -168,31 +172,31 @@ static void receive_from_client(struct server *server)
             return;
         }
         if (size <= 0 || !unit_message_is_valid(&message, (size_t)size)) {
-            close_client(server);
+            close_daemon_connection(server);
             return;
         }
         server->generation = message.generation;
-        unlist_all_units(server);
+        mark_all_units_unrequested(server);
         for (uint32_t i = 0; i < message.n_items; i++) {
-            store_order(server, &message.items[i], message.lease_end_ns);
+            store_unit_request(server, &message.items[i], message.lease_end_ns);
         }
     }
 }
 
 /* Reads the daemon's messages. A new connection is that of a restarted daemon, and replaces the old one. */
-static void receive_orders(struct server *server)
+static void accept_daemon_and_receive_requests(struct server *server)
 {
-    receive_from_client(server);
+    receive_daemon_messages(server);
 
     int client = accept4(SD_LISTEN_FDS_START, NULL, NULL, SOCK_CLOEXEC);
     if (client >= 0) {
-        close_client(server);
+        close_daemon_connection(server);
         server->client = client;
-        receive_from_client(server);
+        receive_daemon_messages(server);
     }
 }
 
-static void send_states_if_changed(struct server *server)
+static void send_unit_states_if_changed(struct server *server)
 {
     struct unit_message reply = {.version = UNIT_MESSAGE_VERSION, .generation = server->generation};
 
@@ -211,13 +215,13 @@ static void send_states_if_changed(struct server *server)
     if (reply.n_items == 0 || memcmp(&reply, &server->last_reply, size) == 0) {
         return;
     }
-    /* If the daemon does not read, the reply is sent again in the next round. */
+    /* If the socket is full, the reply is sent again in the next iteration of the main loop. */
     if (send(server->client, &reply, size, MSG_DONTWAIT | MSG_NOSIGNAL) > 0) {
         server->last_reply = reply;
     }
 }
 
-/* ---------------------------------------------------------------- Units */
+/* ------------------------------------------------------------ Starting and stopping units through systemd */
 
 static int connect_to_systemd(struct server *server)
 {
@@ -227,7 +231,8 @@ static int connect_to_systemd(struct server *server)
     return systemd_open(&server->bus);
 }
 
-static bool is_at_rest(const struct systemd_unit_status *status, enum systemd_activity activity)
+static bool is_in_state_without_pending_job(const struct systemd_unit_status *status,
+                                            enum systemd_activity activity)
 {
     return status->activity == activity && !status->has_job;
 }
@@ -237,7 +242,7 @@ static int start_unit_once(struct server *server, struct unit *unit)
     if (unit->is_start_queued) {
         return 0;
     }
-    int err = record_start(unit);
+    int err = create_unit_started_file(unit);
     if (err < 0) {
         return err;
     }
@@ -270,7 +275,8 @@ static int stop_unit(struct server *server, struct unit *unit, const struct syst
     return 0;
 }
 
-/* Starts or stops the unit as its lease requires, and updates its state. Returns 0 or -errno. */
+/* Starts or stops the unit, depending on whether the daemon's lease for it is valid, and updates the unit's
+ * state. Returns 0 or -errno. */
 static int reconcile_unit(struct server *server, struct unit *unit, bool has_lease)
 {
     struct systemd_unit_status status;
@@ -294,27 +300,29 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
         return err;
     }
     unit->is_enabled = status.is_enabled;
-    if (is_at_rest(&status, SYSTEMD_INACTIVE)) {
+    if (is_in_state_without_pending_job(&status, SYSTEMD_INACTIVE)) {
         enum unit_state state = has_lease ? UNIT_STATE_FAILED : UNIT_STATE_STOPPED;
         unit->state = status.is_loaded ? state : UNIT_STATE_MISSING;
         unit->is_stop_queued = false;
         if (!has_lease) {
-            remove_start_record(unit);
+            remove_unit_started_file(unit);
         }
         return 0;
     }
     if (!has_lease && (unit->is_recorded || unit->order == UNIT_ORDER_STOP)) {
         return stop_unit(server, unit, &status);
     }
-    unit->state = is_at_rest(&status, SYSTEMD_ACTIVE) ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
+    unit->state =
+        is_in_state_without_pending_job(&status, SYSTEMD_ACTIVE) ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
     return 0;
 }
 
 static void reconcile_unit_if_due(struct server *server, struct unit *unit)
 {
-    /* The calls for other units may have taken long. A renewal that waits in the socket must count. */
+    /* The calls to systemd for other units may have taken long. So the daemon's messages are read again, in
+     * case one of them renews the lease. */
     uint64_t now_ns = get_now_ns();
-    receive_orders(server);
+    accept_daemon_and_receive_requests(server);
 
     bool has_lease = now_ns < unit->lease_end_ns;
     bool has_lease_ended = unit->is_start_queued && !has_lease;
@@ -348,7 +356,7 @@ static void forget_finished_units(struct server *server)
     server->n_units = n_kept;
 }
 
-/* ---------------------------------------------------------------- The loop */
+/* ----------------------------------- The main loop: waiting for messages, systemd's signals and deadlines */
 
 static void on_unit_changed(void *ud, const char *name)
 {
@@ -364,16 +372,16 @@ static void notify_watchdog_if_due(struct server *server)
     uint64_t now_ns = get_now_ns();
 
     if (now_ns >= server->watchdog_ns) {
-        (void)sd_notify(0, "WATCHDOG=1"); /* If that keeps failing, systemd ends this process. */
+        (void)sd_notify(0, "WATCHDOG=1"); /* If this call keeps failing, systemd kills this process. */
         server->watchdog_ns = now_ns + WATCHDOG_INTERVAL_NS;
     }
 }
 
-/* Waits for a message, for a signal of systemd, or until a unit is due. */
-static void wait_for_work(struct server *server)
+/* Waits until the daemon sends a message, systemd sends a D-Bus signal, or a unit must be checked again. */
+static void wait_for_message_or_deadline(struct server *server)
 {
     if (server->bus != NULL && systemd_read_signals(server->bus, on_unit_changed, server) < 0) {
-        systemd_close(server->bus); /* systemd closes its connections when it executes itself again. */
+        systemd_close(server->bus); /* systemd closes its connections on daemon-reexec. */
         server->bus = NULL;
     }
     uint64_t now_ns = get_now_ns();
@@ -391,7 +399,7 @@ static void wait_for_work(struct server *server)
         {.fd = server->bus != NULL ? systemd_get_fd(server->bus) : -1, .events = POLLIN},
     };
     uint64_t delay_ns = MAX(due_ns, now_ns) - now_ns;
-    /* An error only makes the next round begin early. */
+    /* If poll() fails, the next iteration of the main loop only begins early. */
     (void)poll(sources, LENGTH(sources), (int)((delay_ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
@@ -404,18 +412,19 @@ int main(void)
         return 2;
     }
     for (;;) {
-        receive_orders(&server);
-        /* A VIP's units are in the order of their start, so they are stopped in reverse. */
+        accept_daemon_and_receive_requests(&server);
+        /* The daemon lists a VIP's units in the order in which they start. The loop runs backwards, so that
+         * they stop in the reverse order. */
         for (unsigned i = server.n_units; i > 0; i--) {
             reconcile_unit_if_due(&server, &server.units[i - 1]);
             notify_watchdog_if_due(&server);
         }
         notify_watchdog_if_due(&server);
-        send_states_if_changed(&server);
+        send_unit_states_if_changed(&server);
         forget_finished_units(&server);
         if (server.client < 0 && server.n_units == 0) {
             return 0;
         }
-        wait_for_work(&server);
+        wait_for_message_or_deadline(&server);
     }
 }

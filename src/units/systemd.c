@@ -105,8 +105,9 @@ static enum systemd_activity parse_active_state(const char *state)
     return SYSTEMD_ACTIVE;
 }
 
-/* Reads all properties in separate calls, between which the unit may change. */
-static int read_status(sd_bus *bus, const char *path, struct systemd_unit_status *ret)
+/* Reads the status of the unit at the D-Bus object `path`. Each property needs its own call, so the unit may
+ * change between the calls. Returns 0 or -errno. */
+static int read_unit_status(sd_bus *bus, const char *path, struct systemd_unit_status *ret)
 {
     uint32_t job_before = 0;
     uint32_t job_after = 0;
@@ -114,7 +115,10 @@ static int read_status(sd_bus *bus, const char *path, struct systemd_unit_status
     char load_state[STATE_SIZE];
     char file_state[STATE_SIZE];
 
-    /* A restart makes the unit inactive for a moment. One of the two queries of the job then sees it. */
+    /*
+     * A unit that restarts is inactive for a moment, and must not be mistaken for a stopped one. Its job id
+     * is therefore read both before and after ActiveState, so that one of these reads finds the restart job.
+     */
     int err = get_job_id(bus, path, &job_before);
     if (err < 0) {
         return err;
@@ -150,10 +154,10 @@ int systemd_get_status(sd_bus *bus, const char *name, struct systemd_unit_status
     if (err < 0) {
         return err;
     }
-    return read_status(bus, path, ret);
+    return read_unit_status(bus, path, ret);
 }
 
-static int queue_job(sd_bus *bus, const char *method, const char *name)
+static int queue_unit_job(sd_bus *bus, const char *method, const char *name)
 {
     CLEANUP(sd_bus_error_free) sd_bus_error error = SD_BUS_ERROR_NULL;
 
@@ -172,10 +176,10 @@ static int queue_job(sd_bus *bus, const char *method, const char *name)
 
 int systemd_start_unit(sd_bus *bus, const char *name)
 {
-    return queue_job(bus, "StartUnit", name);
+    return queue_unit_job(bus, "StartUnit", name);
 }
 
 int systemd_stop_unit(sd_bus *bus, const char *name)
 {
-    return queue_job(bus, "StopUnit", name);
+    return queue_unit_job(bus, "StopUnit", name);
 }

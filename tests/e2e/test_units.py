@@ -294,6 +294,17 @@ def test_a_running_unit_is_adopted_without_a_restart(scene):
     scene.wait_runs_only_on()
 
 
+def test_the_supervisor_may_start_more_often_than_systemd_permits_by_default(scene):
+    """vipd-units ends whenever no VIP has a unit. By default, systemd refuses a sixth start within ten seconds, and closes the socket."""
+    for _ in range(7):
+        scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "app", "--no-probe")
+        wait_until(lambda: scene.a.systemctl("show", "-P", "SubState", "vipd-units.socket") != "listening", PATIENCE_S, "vipd connects")
+        assert scene.a.systemctl("show", "-P", "Result", "vipd-units.socket") == "success"
+        scene.wait_runs_only_on("a")
+        scene.c.vipctl("vip", "del", "web", "--wait")
+        wait_until(lambda: scene.a.systemctl("show", "-P", "ActiveState", "vipd-units") == "inactive", PATIENCE_S, "vipd-units ends")
+
+
 def test_a_unit_that_root_has_not_permitted_is_neither_started_nor_stopped(scene):
     scene.b.systemctl("start", "foreign")
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "foreign")
