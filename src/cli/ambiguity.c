@@ -10,8 +10,9 @@
 
 #define ITEM_SIZE 128
 
-/* An option whose empty list lifts a restriction. Only `keyword` may ask for that, because an empty value is
- * usually an unset shell variable. If the keyword is "all", "none" reads as its opposite, and is rejected. */
+/* Each row describes an option for which an empty list would lift a restriction. The user must type `keyword`
+ * to lift it, because an empty value is usually an unset shell variable. Where the keyword is "all", the
+ * value "none" is rejected too: it could mean either an empty list or no restriction. */
 static const struct restriction
 {
     const char *command;
@@ -37,7 +38,8 @@ static const struct restriction
     {"notify set", "node", "all", "reports on every node"},
 };
 
-/* Returns whether the option has a list as its value, which may be given in parts. */
+/* Returns whether the option's value is a list. Such an option may be repeated, with a part of the list each
+ * time. */
 static bool is_list_option(const struct option_spec *option)
 {
     struct vipd_attribute attribute;
@@ -68,7 +70,7 @@ static bool is_empty_list(const char *value)
 }
 
 /* Returns whether every occurrence of the option has an empty list. */
-static bool is_always_empty(const struct cli *cli, const struct option_spec *option)
+static bool is_option_always_empty(const struct cli *cli, const struct option_spec *option)
 {
     FOR_FIRST(given, cli->given, cli->n_given) {
         if (given->option == option && !is_empty_list(given->value)) {
@@ -97,7 +99,7 @@ static int check_restriction_is_not_lifted_by_mistake(struct cli *cli, const str
     }
     const char *name = restriction->option;
     const char *hint = FORMAT_TEMP("--%s %s %s", name, restriction->keyword, restriction->effect);
-    if (is_always_empty(cli, given->option)) {
+    if (is_option_always_empty(cli, given->option)) {
         return complain(cli, ERROR_INVALID_ARGUMENT, hint, "--%s has an empty value", name);
     }
     if (streq(restriction->keyword, "all") && is_keyword(given->value, "none")) {
@@ -107,9 +109,9 @@ static int check_restriction_is_not_lifted_by_mistake(struct cli *cli, const str
     return 0;
 }
 
-/* Returns whether two parts of a list contradict each other. "none" before further items does not: the
- * result is these items, whether the parts add up or the last one counts. */
-static bool are_contradicting_parts(const char *earlier, const char *later)
+/* Returns whether two values of a repeated list option contradict each other, such as "all" and a name.
+ * "none" followed by items is no contradiction, because it can only mean those items. */
+static bool do_list_values_contradict(const char *earlier, const char *later)
 {
     if (is_keyword(earlier, later)) {
         return false;
@@ -131,14 +133,15 @@ static int check_repeated_option(struct cli *cli, const struct given *earlier, c
         return complain(cli, ERROR_CONFLICTING_OPTIONS, hint, "--%s takes one value, but is given twice",
                         name);
     }
-    if (are_contradicting_parts(earlier->value, later->value)) {
+    if (do_list_values_contradict(earlier->value, later->value)) {
         return complain(cli, ERROR_CONFLICTING_OPTIONS, "omit one of them", "--%s %s contradicts --%s %s",
                         name, later->value, name, earlier->value);
     }
     return 0;
 }
 
-/* Rejects a network like 10.0.0.1/0, which looks like a restriction and is none. */
+/* Rejects a network like 10.0.0.1/0 in the list of --allow. It looks like a restriction, but matches every
+ * address. */
 static int check_allowed_networks(struct cli *cli, const char *list)
 {
     char item[ITEM_SIZE];
@@ -170,7 +173,7 @@ static bool list_has_key(const char *list, const char *key)
 }
 
 /* Rejects "--add X --remove X". The daemon removes first, so X would stay. */
-static int check_removed_backends(struct cli *cli, const struct given *removal)
+static int check_no_backend_is_added_and_removed(struct cli *cli, const struct given *removal)
 {
     const char *list = removal->value;
     char backend[ITEM_SIZE];
@@ -186,8 +189,9 @@ static int check_removed_backends(struct cli *cli, const struct given *removal)
     return 0;
 }
 
-/* Rejects a second program for one hook, and a second timeout, of which only the last one would count. */
-static int check_hooks(struct cli *cli, const struct given *given)
+/* Rejects --hook options that give one hook two programs or two timeouts. Only the last of the two would take
+ * effect. */
+static int check_no_hook_is_defined_twice(struct cli *cli, const struct given *given)
 {
     const char *list = given->value;
     char item[ITEM_SIZE];
@@ -221,15 +225,15 @@ static int check_list_items(struct cli *cli, const struct given *given)
         return check_allowed_networks(cli, given->value);
     }
     if (streq(given->option->name, "remove")) {
-        return check_removed_backends(cli, given);
+        return check_no_backend_is_added_and_removed(cli, given);
     }
     if (streq(given->option->name, "hook")) {
-        return check_hooks(cli, given);
+        return check_no_hook_is_defined_twice(cli, given);
     }
     return 0;
 }
 
-static int check_option(struct cli *cli, const struct given *given)
+static int check_option_is_unambiguous(struct cli *cli, const struct given *given)
 {
     int err = check_restriction_is_not_lifted_by_mistake(cli, given);
 
@@ -273,7 +277,7 @@ int ambiguity_check_options(struct cli *cli)
         if (given->value == NULL) {
             continue;
         }
-        int err = check_option(cli, given);
+        int err = check_option_is_unambiguous(cli, given);
         if (err != 0) {
             return err;
         }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 #define BUSY_MS 20 /* from one try to connect to the next */
 
@@ -207,10 +208,15 @@ void tell_warnings(struct cli *cli, const struct vipd_value *result)
     }
 }
 
+static const char *format_planned_move_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+{
+    return streq(key, "reason") ? phrase_for_move_reason(row) : NULL;
+}
+
 void show_planned_moves(struct cli *cli, const struct vipd_value *rows)
 {
     if (vipd_count(rows) > 0) {
-        table_show(cli, "VIP:vip ADDRESS:address FROM:from:nobody TO:to:nobody REASON:reason", rows, NULL);
+        table_show(cli, "VIP:vip ADDRESS:address FROM:from:none TO:to:none REASON:reason", rows, format_planned_move_cell);
     }
 }
 

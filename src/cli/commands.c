@@ -197,7 +197,7 @@ static const struct option_spec help_options[] = {
 };
 
 static const struct option_spec new_member_options[] = {
-    { "credential", 'c', "DIGITS", "the output of vipd --credential on the new host; with it, no other host can join under this name" },
+    { "credential", 'c', "DIGITS", "the public key that vipd --credential prints on the new host; with it, no other host can join under this name" },
     { 0 },
 };
 
@@ -303,7 +303,8 @@ static const struct command table[] = {
     },
     {
         "group list", "", OBSERVE, "List the groups and their nodes",
-        "The VIPs of a group are always on the same node. To put a VIP in a group, use vip set --group.",
+        "The VIPs of a group share a node, unless no node can hold them all. To put a VIP in a group, use\n"
+        "vip set --group.",
         "  vipctl group list\n", NULL, 0, 0, false, run_group_list,
     },
     {
@@ -438,7 +439,7 @@ static const struct command table[] = {
     {
         "drain", "NODE", NODES, "Move all VIPs off a node for maintenance",
         "The node's VIPs move to other nodes, and if it is the leader, another node becomes the leader.\n"
-        "Nothing moves back until you run undrain. The command is refused (exit code 3) if one of the VIPs\n"
+        "It gets no VIP until you run undrain. The command is refused (exit code 3) if one of the VIPs\n"
         "has no other node that can hold it. With --force, that VIP stays on the node until another node can\n"
         "hold it, and only then is the drain complete.",
         "  vipctl drain a --wait && reboot\n  vipctl drain a --dry-run\n", NULL, 1, 1, true, run_drain,
@@ -647,8 +648,8 @@ static const struct command table[] = {
         "come back instead.\n"
         "The maintenance stops at the first node that fails, and that node stays drained. It is refused (exit\n"
         "code 3) if a node is down, if a VIP would be left without a node, or if the quorum would be lost,\n"
-        "unless you give --force. The cluster stores the progress, so the maintenance continues if the\n"
-        "leader, this node or this terminal fails. Ctrl-C pauses it.",
+        "unless you give --force. The maintenance continues if the leader fails or this terminal closes. If\n"
+        "this host fails, it pauses until you run maintenance resume on any node. Ctrl-C pauses it too.",
         "  vipctl maintenance run -- ssh {address} sudo apt-get -y upgrade\n"
         "  vipctl maintenance run --restart --settle 30s -- ssh {address} sudo reboot\n"
         "  vipctl maintenance run --nodes b,c --dry-run -- ./patch.sh\n",
@@ -730,7 +731,7 @@ static const struct command table[] = {
         "                   hosts and the network, or the profile fast, default or wan\n"
         "timing.fastest     the fastest timing that auto may choose (default: fast)\n"
         "timing.slowest     the slowest timing that auto may choose (default: wan)\n"
-        "timing.interval    time between heartbeats, like 50ms; docs/timing.md explains\n"
+        "timing.interval    heartbeat interval; turns auto off. docs/timing.md explains\n"
         "                   it, and timing.suspect, .promise, .margin and .election\n"
         "voters.count       the number of voters: 3, 5 or 7\n"
         "voters.replace     time after which a standby replaces a lost voter, 1s..24h",
@@ -814,8 +815,8 @@ static const struct command table[] = {
     {
         "complete", "-- [WORD...]", SETUP, "Print completions for a shell",
         "The last WORD is the partial word to complete. -o wide adds descriptions. The package installs\n"
-        "completion for bash, zsh and fish. To enable it for bash from the source tree, run: .\n"
-        "src/cli/vipctl.bash",
+        "completion for bash, zsh and fish. To enable it for bash from the source tree, run:\n"
+        "source src/cli/vipctl.bash",
         "  vipctl complete -- vip move we\n", NULL, 0, CLI_WORDS_MAX, false, run_complete,
     },
     {

@@ -17,8 +17,8 @@
 /* The data directory belongs to the user vipd, so root follows no symbolic link in it. */
 #define SUBDIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
-/* Everything that vipd creates in its data directory. The database goes before its write-ahead log, because
- * without the log it would open as an older state. */
+/* This table lists everything that vipd creates in its data directory, in the order of deletion. The database
+ * is deleted before its write-ahead log, because without the log it would open with an older state. */
 static const struct earlier_file DATA_FILES[] = {
     {"vipd.db", false},    {"vipd.db-wal", false}, {"vipd.db-shm", false},
     {"alive", false},      {"credential", false},  {"voters", false},
@@ -29,7 +29,7 @@ _Static_assert(LENGTH(DATA_FILES) + 2 <= EARLIER_NODE_FILES_MAX, "the configurat
 /* The files that `vipd --join` creates. */
 static const char *const JOIN_FILES[] = {"credential", "voters"};
 
-static int refuse_running_daemon(struct cli *cli, const struct host *host)
+static int report_daemon_is_running(struct cli *cli, const struct host *host)
 {
     const char *hint = FORMAT_TEMP("check with vipctl status that this is the right host, then %s",
                                    host->uses_systemd ? "systemctl stop vipd" : "stop vipd");
@@ -37,7 +37,8 @@ static int refuse_running_daemon(struct cli *cli, const struct host *host)
     return complain(cli, ERROR_DAEMON_RUNNING, hint, "vipd is running on this host, so nothing was deleted");
 }
 
-/* The lock does not show a daemon whose configuration names another data directory. */
+/* Returns whether a daemon listens on the control socket. This detects a daemon that uses another data
+ * directory, and so does not hold the lock of the one that is to be deleted. */
 static bool is_daemon_listening(const struct host *host)
 {
     struct vipd_client *client = NULL;
@@ -64,12 +65,12 @@ static int lock_data_directory(struct cli *cli, struct earlier_node *node)
         return 0;
     }
     if (errno == EWOULDBLOCK) {
-        return refuse_running_daemon(cli, node->host);
+        return report_daemon_is_running(cli, node->host);
     }
     return complain(cli, ERROR_FILE_ERROR, NULL, "%s cannot be locked: %s", data, strerror(errno));
 }
 
-static void list_if_present(struct earlier_node *node, const struct earlier_file *file)
+static void add_file_to_list_if_present(struct earlier_node *node, const struct earlier_file *file)
 {
     struct stat status;
 
@@ -81,7 +82,7 @@ static void list_if_present(struct earlier_node *node, const struct earlier_file
     }
 }
 
-int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_node *ret)
+int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, struct earlier_node *ret)
 {
     *ret = (struct earlier_node){.host = host, .data_fd = -1, .lock_fd = -1};
     if (has_option(cli, "config") != has_option(cli, "data")) {
@@ -90,23 +91,24 @@ int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_n
             "with only one of --config and --data, the files of two different nodes could be deleted");
     }
     if (is_daemon_listening(host)) {
-        return refuse_running_daemon(cli, host);
+        return report_daemon_is_running(cli, host);
     }
     int err = lock_data_directory(cli, ret);
     if (err != 0) {
         return err;
     }
 
-    /* The configuration goes first: without it, systemd does not start vipd on what is left. */
-    list_if_present(ret, &(struct earlier_file){.name = host->config});
-    list_if_present(ret, &(struct earlier_file){.name = host->key_file});
+    /* The configuration file is deleted first, so that systemd does not start vipd on a partly deleted data
+     * directory. */
+    add_file_to_list_if_present(ret, &(struct earlier_file){.name = host->config});
+    add_file_to_list_if_present(ret, &(struct earlier_file){.name = host->key_file});
     FOR_ALL(file, DATA_FILES) {
-        list_if_present(ret, file);
+        add_file_to_list_if_present(ret, file);
     }
     return 0;
 }
 
-void earlier_node_close(struct earlier_node *node)
+void earlier_node_unlock_data_directory(struct earlier_node *node)
 {
     fd_close(&node->lock_fd);
     fd_close(&node->data_fd);
@@ -134,7 +136,7 @@ static int delete_subdirectory(int parent_fd, const char *name)
         return -1;
     }
     for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
-        (void)unlinkat(fd, entry->d_name, 0); /* A file that stays makes the next step fail. */
+        (void)unlinkat(fd, entry->d_name, 0); /* If a file stays, removing the directory fails. */
     }
     closedir(dir);
     return unlinkat(parent_fd, name, AT_REMOVEDIR);
@@ -146,7 +148,8 @@ static int delete_file(struct cli *cli, const struct earlier_node *node, const s
     char path[PATH_MAX];
 
     if (node->host->uses_systemd && streq(file->name, BGP_DIRECTORY)) {
-        /* BIRD would go on with the earlier cluster's sessions. This fails if its unit is not installed. */
+        /* BIRD is stopped, because it would keep the old cluster's BGP sessions. An error is ignored: BIRD's
+         * unit may not be installed. */
         (void)host_run_program(STOP_BIRD_ARGV, NULL, NULL, 0);
     }
     int result = file->is_directory ? delete_subdirectory(node->data_fd, file->name)
@@ -159,7 +162,7 @@ static int delete_file(struct cli *cli, const struct earlier_node *node, const s
     return 0;
 }
 
-int earlier_node_delete(struct cli *cli, const struct earlier_node *node)
+int earlier_node_delete_files(struct cli *cli, const struct earlier_node *node)
 {
     FOR_FIRST(file, node->files, node->n_files) {
         int err = delete_file(cli, node, file);
@@ -170,8 +173,9 @@ int earlier_node_delete(struct cli *cli, const struct earlier_node *node)
     return 0;
 }
 
-/* `vipd --join` gives its files the owner of their directory, so that must be the data directory's owner.
- * Returns 0, or -1 with errno set. */
+/* Creates the subdirectory in which `vipd --join` writes the new node's files. It gets the owner of the data
+ * directory, because `vipd --join` gives each file the owner of the file's directory. Returns 0, or -1 with
+ * errno set. */
 static int make_join_directory(const struct earlier_node *node)
 {
     struct stat data;
@@ -190,7 +194,7 @@ static int make_join_directory(const struct earlier_node *node)
 int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node *node, char ret[PATH_MAX])
 {
     if (node->data_fd < 0) {
-        text_format(ret, PATH_MAX, "%s", node->host->data); /* `vipd --join` creates it. */
+        text_format(ret, PATH_MAX, "%s", node->host->data); /* `vipd --join` creates the data directory. */
         return 0;
     }
     text_format(ret, PATH_MAX, "%s/" JOIN_DIRECTORY, node->host->data);
@@ -218,7 +222,7 @@ static int move_join_files(const struct earlier_node *node)
     return fsync(node->data_fd);
 }
 
-int earlier_node_replace(struct cli *cli, const struct earlier_node *node)
+int earlier_node_replace_files(struct cli *cli, const struct earlier_node *node)
 {
     FOR_FIRST(file, node->files, node->n_files) {
         if (streq(file->name, JOIN_DIRECTORY)) {

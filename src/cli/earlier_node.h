@@ -11,7 +11,7 @@
 
 #define EARLIER_NODE_FILES_MAX 16
 
-/* One existing file or directory of the earlier node. */
+/* A file or directory that is left from the time when this host was a node. */
 struct earlier_file
 {
     const char *name; /* an absolute path, or a name in the data directory */
@@ -28,24 +28,24 @@ struct earlier_node
 };
 
 /* Lists the files and locks the data directory. Returns 0, or an exit code if vipd is running. In both cases
- * the caller calls earlier_node_close(). */
-int earlier_node_open(struct cli *cli, const struct host *host, struct earlier_node *ret);
+ * the caller calls earlier_node_unlock_data_directory(). */
+int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, struct earlier_node *ret);
 
-void earlier_node_close(struct earlier_node *node);
+void earlier_node_unlock_data_directory(struct earlier_node *node);
 
 /* Writes the absolute path of one of the listed files to `ret`, and returns `ret`. */
 const char *earlier_node_format_path(const struct earlier_node *node, const struct earlier_file *file,
                                      char ret[PATH_MAX]);
 
 /* Deletes the listed files. Returns 0 or an exit code. */
-int earlier_node_delete(struct cli *cli, const struct earlier_node *node);
+int earlier_node_delete_files(struct cli *cli, const struct earlier_node *node);
 
 /* Makes a subdirectory of the data directory, in which `vipd --join` can create the new node's credential
  * while the earlier node's files still exist. Writes its path to `ret`. Returns 0 or an exit code. */
 int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node *node, char ret[PATH_MAX]);
 
-/* Deletes the listed files, and moves the new node's files from that subdirectory into the data directory.
- * Returns 0 or an exit code. */
-int earlier_node_replace(struct cli *cli, const struct earlier_node *node);
+/* Deletes the old node's files, and moves the new node's files into the data directory from the subdirectory
+ * that earlier_node_make_join_directory() has made. Returns 0 or an exit code. */
+int earlier_node_replace_files(struct cli *cli, const struct earlier_node *node);
 
 #endif

@@ -30,8 +30,10 @@ static const char *format_session_cell(const struct vipd_value *row, const char 
     return NULL;
 }
 
-/* Prints each piece of advice once. */
-static void print_advice(struct cli *cli, const struct vipd_value *rows)
+/*
+ * Prints the advice from the rows of BGP sessions. Advice that several sessions share is printed only once.
+ */
+static void print_session_advice(struct cli *cli, const struct vipd_value *rows)
 {
     FOR_EACH(row, rows) {
         const char *advice = get_text(row, "advice");
@@ -68,7 +70,7 @@ static void print_bgp_sessions(struct cli *cli, const struct vipd_value *result)
                    "NODE:node ROUTER:neighbor ?>AS:router_as DEV:dev STATE:state ?SINCE:since_ms ?BFD:bfd "
                    ">VIPS:vips WHY:why",
                    rows, format_session_cell);
-        print_advice(cli, rows);
+        print_session_advice(cli, rows);
     }
 }
 
@@ -79,7 +81,7 @@ int run_bgp(struct cli *cli)
 
 /* ---------------------------------------------------------------- vipctl bgp router */
 
-/* One router of the local node, for which lines are printed. */
+/* A router of the local node, for which `vipctl bgp router` prints a configuration. */
 struct router
 {
     struct cli *cli;
@@ -101,17 +103,17 @@ static unsigned get_transport_family(const struct vipd_value *session)
     return strchr(get_text(session, "neighbor"), ':') != NULL ? 6 : 4;
 }
 
-static bool is_internal_session(const struct vipd_value *session)
+static bool is_ibgp_session(const struct vipd_value *session)
 {
     return get_uint(session, "router_as") != 0 && get_uint(session, "router_as") == get_uint(session, "as");
 }
 
-static bool carries_family(const struct vipd_value *session, unsigned family)
+static bool session_carries_family(const struct vipd_value *session, unsigned family)
 {
     const struct vipd_value *families = vipd_get(session, "families");
 
     if (families == NULL) {
-        return get_transport_family(session) == family; /* The leader has an earlier version. */
+        return get_transport_family(session) == family; /* An older leader sends no `families`. */
     }
     FOR_EACH(word, families) {
         if (streq(vipd_text(word, ""), family == 6 ? "ipv6" : "ipv4")) {
@@ -121,7 +123,8 @@ static bool carries_family(const struct vipd_value *session, unsigned family)
     return false;
 }
 
-/* Returns whether vipd has the session with the router, and knows the node's address in it. */
+/* Returns whether `session` belongs in the configuration of `router`: it is a session with that router, it is
+ * run by vipd's BIRD rather than by the host's own routing daemon, and the node's address in it is known. */
 static bool is_session_with_router(const struct vipd_value *session, const struct router *router)
 {
     if (!has_text(session, "neighbor", get_text(router->own_session, "neighbor"))) {
@@ -136,7 +139,7 @@ static bool is_session_with_router(const struct vipd_value *session, const struc
 static bool router_has_family(const struct router *router, unsigned family)
 {
     FOR_EACH(session, router->sessions) {
-        if (is_session_with_router(session, router) && carries_family(session, family)) {
+        if (is_session_with_router(session, router) && session_carries_family(session, family)) {
             return true;
         }
     }
@@ -156,7 +159,7 @@ static bool nodes_differ_in_as(const struct router *router)
 
 static const char *format_router_as(const struct router *router, char ret[TEXT_SIZE])
 {
-    if (is_internal_session(router->own_session)) {
+    if (is_ibgp_session(router->own_session)) {
         return text_format(ret, TEXT_SIZE, "%ju", get_uint(router->own_session, "as"));
     }
     return "ROUTER-AS";
@@ -212,10 +215,10 @@ static void print_frr_neighbor(const struct router *router, const struct vipd_va
     if (is_link_local_session(session)) {
         say(cli, " neighbor %s interface ROUTER-IF\n", address);
     }
-    if (get_uint(session, "multihop") != 0 && !is_internal_session(session)) {
+    if (get_uint(session, "multihop") != 0 && !is_ibgp_session(session)) {
         say(cli, " neighbor %s ebgp-multihop %ju\n", address, get_uint(session, "multihop"));
     }
-    if (get_transport_family(session) == 6 && carries_family(session, 4)) {
+    if (get_transport_family(session) == 6 && session_carries_family(session, 4)) {
         say(cli, " neighbor %s capability extended-nexthop\n", address);
     }
     if (get_bool(session, "password")) {
@@ -234,13 +237,13 @@ static void print_frr_address_family(const struct router *router, unsigned famil
     say(router->cli, " address-family ipv%u unicast\n", family);
     FOR_EACH(session, router->sessions) {
         const char *address = get_text(session, "address");
-        if (is_session_with_router(session, router) && carries_family(session, family)) {
+        if (is_session_with_router(session, router) && session_carries_family(session, family)) {
             say(router->cli, "  neighbor %s activate\n  neighbor %s route-map vips%u in\n", address, address,
                 family);
         }
     }
     if (router->has_anycast_vips) {
-        say(router->cli, "  maximum-paths%s 64\n", is_internal_session(router->own_session) ? " ibgp" : "");
+        say(router->cli, "  maximum-paths%s 64\n", is_ibgp_session(router->own_session) ? " ibgp" : "");
     }
     say(router->cli, " exit-address-family\n");
 }
@@ -252,7 +255,7 @@ static void print_frr_config(const struct router *router)
     char router_as[TEXT_SIZE];
 
     say(cli, "! For router %s. FRR%s:\n", get_text(own, "neighbor"),
-        is_internal_session(own) ? "" : ", with the router's own AS number in place of ROUTER-AS");
+        is_ibgp_session(own) ? "" : ", with the router's own AS number in place of ROUTER-AS");
     if (is_link_local_session(own)) {
         say(cli, "! ROUTER-IF is the router's interface to the nodes.\n");
     }
@@ -280,7 +283,7 @@ static void print_bird_channel(struct cli *cli, const struct vipd_value *session
     struct prefix prefixes[BGP_ROUTER_PREFIXES_MAX + 1];
     int n_prefixes = list_accepted_prefixes(cli, family, prefixes);
 
-    if (!carries_family(session, family)) {
+    if (!session_carries_family(session, family)) {
         return;
     }
     say(cli, "ipv%u { import where net ~ [", family);
@@ -310,7 +313,7 @@ static void print_bird_session(const struct router *router, const struct vipd_va
     }
     if (is_multihop) {
         say(cli, "multihop %ju; ", get_uint(session, "multihop"));
-    } else if (is_internal_session(session)) {
+    } else if (is_ibgp_session(session)) {
         say(cli, "direct; ");
     }
     say(cli, "passive on; %s%s", get_bool(session, "password") ? "password \"PASSWORD\"; " : "",
@@ -336,7 +339,7 @@ static void print_bird_config(const struct router *router, bool defines_bfd_prot
     }
 }
 
-static void print_general_advice(struct cli *cli)
+static void print_router_config_advice(struct cli *cli)
 {
     say(cli,
         "! Disable ICMP redirects towards the nodes, or hosts in their subnet lose a VIP for minutes\n"
@@ -363,14 +366,15 @@ static void print_router_configs(struct cli *cli, const struct vipd_value *resul
         }
         if (first_family == 0) {
             first_family = get_transport_family(session);
-            print_general_advice(cli);
+            print_router_config_advice(cli);
         }
         router.own_session = session;
         say(cli, "\n");
         print_frr_config(&router);
         say(cli, "\n");
 
-        /* An address of the other family is taken to be the same router, whose BIRD needs BFD only once. */
+        /* An IPv4 and an IPv6 neighbor are assumed to be the same router. BIRD's configuration needs BFD only
+         * once, so BFD is printed only for the first address family. */
         print_bird_config(&router, get_transport_family(session) == first_family);
     }
     if (first_family == 0) {

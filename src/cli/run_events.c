@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 #define NEWEST 20     /* events, when nothing else is said */
 #define PAGE_MAX 1000 /* that following begins with */
@@ -63,7 +64,7 @@ static void show_line(struct cli *cli, struct lines *lines, const struct vipd_va
 
 static void show_event(struct cli *cli, struct lines *lines, const struct vipd_value *row)
 {
-    show_line(cli, lines, row, get_text_or(row, "text", FORMAT_TEMP("%.100s %.100s", get_text(row, "kind"), get_text(row, "subject")))); /* an older daemon sends no sentence */
+    show_line(cli, lines, row, get_text_or(row, "text", FORMAT_TEMP("%.100s %.100s", phrase_for_event_kind(row), get_text(row, "subject")))); /* an older daemon sends no sentence */
 }
 
 static void show_events(struct cli *cli, struct lines *lines, const struct vipd_value *rows)
@@ -151,7 +152,7 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
         buffer_print(buffer_append_separator(&line, "; "), "%u %s%s no owner", nowhere, nodes == 0 ? "VIPs " : "", nowhere == 1 ? "has" : "have");
     }
     if (row == move) {
-        buffer_print(&line, ": %.200s", get_text_or(row, "why", get_text(row, "reason"))); /* An older daemon sends no `why`. */
+        buffer_print(&line, ": %.200s", get_text_or(row, "why", phrase_for_move_reason(row))); /* An older daemon sends no `why`. */
     }
     show_line(cli, lines, row, line.bytes);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 #define LIMIT 1000
 
@@ -41,7 +42,7 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
     static const struct
     {
         const char *key, *before, *after;
-    } stages[] = { { "released_ms", "released ", "" }, { "held_ms", "held ", "" }, { "silent_ms", "silent ", "" },
+    } stages[] = { { "released_ms", "released ", "" }, { "held_ms", "held ", "" }, { "silent_ms", "no heartbeat for ", "" },
                    { "fenced_ms", "", " after fencing" } };
     struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
@@ -59,6 +60,12 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     int64_t at_ms = get_int(row, "at_ms");
     char time[TEXT_SIZE];
 
+    if (streq(key, "kind")) {
+        return phrase_for_event_kind(row);
+    }
+    if (streq(key, "reason")) {
+        return phrase_for_move_reason(row);
+    }
     if (streq(key, "change")) {
         return change_of(row, buf);
     }
@@ -79,10 +86,10 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
 
 void show_history(struct cli *cli, const struct vipd_value *rows, bool of_one)
 {
-    const char *columns = "TIME:at_s EVENT:kind OF:subject CHANGE:change REASON:reason BY:who";
+    const char *columns = "TIME:at_s EVENT:kind SUBJECT:subject CHANGE:change REASON:reason BY:who";
 
     if (cli->format == FORMAT_WIDE) {
-        columns = "TIME:at_ms >INDEX:index EVENT:kind OF:subject CHANGE:change REASON:reason TOOK:took BY:who";
+        columns = "TIME:at_ms >INDEX:index EVENT:kind SUBJECT:subject CHANGE:change REASON:reason TOOK:took BY:who";
     } else if (of_one) {
         columns = "TIME:at_day EVENT:kind CHANGE:change REASON:reason TOOK:took BY:who";
     }

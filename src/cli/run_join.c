@@ -17,9 +17,8 @@
 #include "cli/host.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
-#define FIREWALL_HINT_DELAY_MS                                                                               \
-    3000 /* vipctl prints a hint about firewalls if the node is not up by then.                              \
-          */
+/* vipctl prints a hint about firewalls if the node is not up by then. */
+#define FIREWALL_HINT_DELAY_MS 3000
 /* time to wait until the cluster has promoted enough nodes to have three voters */
 #define PROMOTION_TIMEOUT_MS 15000
 #define STATUS_REQUEST_TIMEOUT_MS 1000
@@ -380,8 +379,8 @@ static int join_as_new_host(struct cli *cli, const struct host *host, const char
 
 /* Has the cluster add this host, and only then deletes the earlier node's files, so that a refused invitation
  * loses nothing. Returns 0 or an exit code. */
-static int join_in_place_of(struct cli *cli, const struct earlier_node *earlier, const char *token,
-                            struct join_reply *reply)
+static int join_and_replace_earlier_node(struct cli *cli, const struct earlier_node *earlier,
+                                         const char *token, struct join_reply *reply)
 {
     char credential_dir[PATH_MAX];
 
@@ -397,7 +396,7 @@ static int join_in_place_of(struct cli *cli, const struct earlier_node *earlier,
     if (err != 0) {
         return err;
     }
-    return earlier_node_replace(cli, earlier);
+    return earlier_node_replace_files(cli, earlier);
 }
 
 static int join_as_replacement(struct cli *cli, const struct host *host, const char *token,
@@ -405,14 +404,14 @@ static int join_as_replacement(struct cli *cli, const struct host *host, const c
 {
     struct earlier_node earlier;
 
-    int err = earlier_node_open(cli, host, &earlier);
+    int err = earlier_node_lock_and_list_files(cli, host, &earlier);
     if (err == 0) {
-        err = join_in_place_of(cli, &earlier, token, reply);
+        err = join_and_replace_earlier_node(cli, &earlier, token, reply);
     }
     if (err == 0 && earlier.n_files > 0 && !is_json(cli)) {
         say(cli, "The files of this host's previous node were deleted.\n");
     }
-    earlier_node_close(&earlier);
+    earlier_node_unlock_data_directory(&earlier);
     return err;
 }
 

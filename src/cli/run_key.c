@@ -182,7 +182,7 @@ static void show_holders(struct cli *cli, const struct holders *holders, const b
         }
         vipd_push(args, rows, row);
     }
-    show_rows(cli, rows, "there are no nodes", "NODE:name USES:uses ACCEPTS_TOO:keys IN_ITS_FILE:file CONNECTIONS:connections ?TROUBLE:trouble", cell);
+    show_rows(cli, rows, "there are no nodes", "NODE:name USES:uses ALSO_ACCEPTS:keys IN_KEY_FILE:file CONNECTIONS:connections ?ERROR:trouble", cell);
     vipd_args_free(args);
 }
 

@@ -1,4 +1,5 @@
-/* `vipctl reset` deletes the files of the node that this host was, so that it can found or join a cluster. */
+/* `vipctl reset` deletes the files that made this host a node, so that the host can bootstrap a new cluster
+ * or join one. */
 
 #include <stdio.h>
 
@@ -19,7 +20,7 @@ static void print_files_as_json(struct cli *cli, const struct earlier_node *node
     print_close(cli);
 }
 
-static void print_files(struct cli *cli, const struct earlier_node *node)
+static void print_files_to_delete(struct cli *cli, const struct earlier_node *node)
 {
     char path[PATH_MAX];
 
@@ -29,10 +30,10 @@ static void print_files(struct cli *cli, const struct earlier_node *node)
     }
 }
 
-static int reset_for_program(struct cli *cli, const struct earlier_node *node)
+static int reset_with_json_output(struct cli *cli, const struct earlier_node *node)
 {
     if (!cli->options.dry_run) {
-        int err = earlier_node_delete(cli, node);
+        int err = earlier_node_delete_files(cli, node);
         if (err != 0) {
             return err;
         }
@@ -46,7 +47,7 @@ static int delete_files_if_confirmed(struct cli *cli, const struct earlier_node 
     if (!confirm(cli, "Delete them? If no other node is left, the cluster's configuration is lost.")) {
         return complain(cli, ERROR_NOT_CONFIRMED, NULL, "nothing was deleted");
     }
-    int err = earlier_node_delete(cli, node);
+    int err = earlier_node_delete_files(cli, node);
     if (err != 0) {
         return err;
     }
@@ -55,7 +56,7 @@ static int delete_files_if_confirmed(struct cli *cli, const struct earlier_node 
     return 0;
 }
 
-static int reset_for_person(struct cli *cli, const struct earlier_node *node)
+static int reset_with_confirmation(struct cli *cli, const struct earlier_node *node)
 {
     const struct host *host = node->host;
 
@@ -63,11 +64,11 @@ static int reset_for_person(struct cli *cli, const struct earlier_node *node)
         say(cli, "There is nothing to delete: %s does not exist, and %s contains no vipd files.\n",
             host->config, host->data);
     } else if (cli->options.dry_run) {
-        print_files(cli, node);
+        print_files_to_delete(cli, node);
         say(cli, "Nothing was deleted (--dry-run).\n");
         return 0;
     } else {
-        print_files(cli, node);
+        print_files_to_delete(cli, node);
         int err = delete_files_if_confirmed(cli, node);
         if (err != 0) {
             return err;
@@ -89,10 +90,10 @@ int run_reset(struct cli *cli)
     if (err != 0) {
         return err;
     }
-    err = earlier_node_open(cli, &host, &node);
+    err = earlier_node_lock_and_list_files(cli, &host, &node);
     if (err == 0) {
-        err = is_json(cli) ? reset_for_program(cli, &node) : reset_for_person(cli, &node);
+        err = is_json(cli) ? reset_with_json_output(cli, &node) : reset_with_confirmation(cli, &node);
     }
-    earlier_node_close(&node);
+    earlier_node_unlock_data_directory(&node);
     return err;
 }

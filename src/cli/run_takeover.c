@@ -1,4 +1,5 @@
-/* `vipctl takeover NODE` lets the cluster go on without NODE, on a person's word that NODE is off. */
+/* `vipctl takeover NODE` lets the cluster continue without NODE, after the user has confirmed that NODE is
+ * powered off. */
 
 #include "cli/cli.h"
 
@@ -11,7 +12,7 @@ static bool confirm_that_node_is_off(struct cli *cli, const char *node)
     return confirm(cli, question);
 }
 
-static void print_result(struct cli *cli, const struct vipd_value *result)
+static void print_takeover_result(struct cli *cli, const struct vipd_value *result)
 {
     const char *self = get_text(result, "node");
     const char *peer = get_text(result, "peer");
@@ -44,7 +45,7 @@ int run_takeover(struct cli *cli)
     if (is_json(cli)) {
         print_map(cli, vipd_reply_result(reply), NULL);
     } else {
-        print_result(cli, vipd_reply_result(reply));
+        print_takeover_result(cli, vipd_reply_result(reply));
     }
     return 0;
 }

@@ -1,6 +1,7 @@
 /* vipctl vip list, vipctl vip show: what VIPs are, and where. */
 
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 static const char *cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
 {
@@ -9,6 +10,9 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     *ret = (streq(key, "require") && vipd_get(row, "failing") != NULL) || (streq(key, "reached") && !get_bool(row, key)) ? COLOUR_BAD : COLOUR_NONE;
     if (streq(key, "state_since_ms") && vipd_get(row, key) == NULL) { /* an older daemon */
         return text_ago(get_int(row, "since_ms"), buf);
+    }
+    if (streq(key, "reason")) {
+        return phrase_for_move_reason(row);
     }
     if (!streq(key, "owner")) {
         return NULL;
@@ -26,7 +30,7 @@ int run_vip_list(struct cli *cli)
     }
     return cli_rows(cli, "vip.list", args, cli->n_given > 0 ? "no VIPs match" : "no VIPs; to add one, see vipctl vip add --help",
                     "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:state_since_ms REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
-                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHED:reached ?WHY:why", cell);
+                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHABLE:reached ?WHY:why", cell);
 }
 
 static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
@@ -41,7 +45,11 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
         return text_format(buf, TEXT_SIZE, "%.60s (%.60s)", ago, TIME(since_ms));
     }
     if (streq(key, "foreign") && foreign != NULL) {
-        return text_format(buf, TEXT_SIZE, "%.63s, %.63s%s%.60s", get_text(foreign, "mac"), get_text(foreign, "outcome"), since_ms != 0 ? " " : "", since_ms != 0 ? ago : "");
+        return text_format(buf, TEXT_SIZE, "%.63s %.63s%s%.60s", get_text(foreign, "mac"), phrase_for_conflict_outcome(foreign), since_ms != 0 ? "; first seen " : "",
+                           since_ms != 0 ? ago : "");
+    }
+    if (streq(key, "reason")) {
+        return phrase_for_move_reason(row);
     }
     if (streq(key, "nodes") && vipd_get(row, key) == NULL) {
         return "all";
@@ -103,7 +111,7 @@ static void show_hooks(struct cli *cli, const struct vipd_value *row)
 
 static void show(struct cli *cli, const struct vipd_value *row)
 {
-    fields_show(cli, "name:name address:address state:state reached:reached why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
+    fields_show(cli, "name:name address:address state:state reachable:reached why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
     if (vipd_get(row, "nodes") == NULL) {
         fields_show(cli, "nodes:nodes", row, field);
     }

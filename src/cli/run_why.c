@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "base/problem_cause.h"
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 /* --------------------------------------------------------------------------------------------------------- explain */
 
@@ -65,7 +67,7 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
            COLOURED(state, text_state_colour(state)));
     bool held = streq(state, "held");
     say(cli, "%s%s, moved %s, reason: %s\n", owner != NULL ? ", owner " : "", owner != NULL ? owner : "",
-           AGO(get_int(vip, "since_ms")), held && why != NULL ? why : get_text(vip, "reason"));
+           AGO(get_int(vip, "since_ms")), held && why != NULL ? why : phrase_for_move_reason(vip));
     if (streq(state, "disabled")) {
         say(cli, "To enable it: vipctl vip enable %s\n", get_text(vip, "name"));
         return;
@@ -245,7 +247,7 @@ static const struct vipd_value *find_stale_key_file(struct cli *cli, struct vipd
     }
     struct vipd_value *row = vipd_new_map(memory);
     args_put_text(memory, row, "check", "key");
-    args_put_text(memory, row, "cause", "key-file-stale");
+    args_put_text(memory, row, "cause", problem_cause_to_string(PROBLEM_KEY_FILE_STALE));
     vipd_put(memory, row, "ok", vipd_new_bool(memory, false));
     args_put_text(memory, row, "text", FORMAT_TEMP("this node uses key %s, but its key file begins with key %s", used, first));
     args_put_text(memory, row, "effect", "After a restart, it would use that key. Remove the old key from key-file on every node.");

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/phrases.h"
 
 #define VIPS_REQUESTED_MAX 1000 /* In a cluster with more VIPs, only the moving VIPs are requested. */
 #define VIP_ROWS_MIN 5          /* VIP rows that are printed however small the screen is */
@@ -134,8 +135,8 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
     }
 }
 
-/* Returns whether one of the problems is about a node, and has an effect. That effect already says which
- * failures matter. */
+/* Returns whether `problems` has a problem of a node that comes with a description of its effect. That
+ * description already says which further node failures the cluster would not survive. */
 static bool problems_mention_lost_redundancy(const struct vipd_value *problems)
 {
     FOR_EACH(problem, problems) {
@@ -172,7 +173,7 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
         return;
     }
     if (vipd_get(status, "pair") != NULL && !vipd_bool(vipd_get(vipd_first(losses), "quorum"), true)) {
-        return; /* The line about the arbiter, or a problem, has said what such a loss means. */
+        return; /* The arbiter's line or a problem already covers the loss of a pair's node. */
     }
     for (const struct vipd_value *loss = vipd_first(losses); loss != NULL && n_shown < LOSSES_SHOWN_MAX;
          loss = vipd_next(loss)) {
@@ -180,7 +181,7 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
         n_shown++;
     }
     if (vipd_count(losses) > n_shown) {
-        say(cli, "  the same applies to %u more nodes\n", vipd_count(losses) - n_shown);
+        say(cli, "  other nodes whose failure would take VIPs down: %u\n", vipd_count(losses) - n_shown);
     }
 }
 
@@ -376,27 +377,6 @@ static bool is_vip_healthy(const struct vipd_value *vip)
     return has_text(vip, "state", "held") && !is_vip_unreachable(vip) && vipd_get(vip, "failing") == NULL;
 }
 
-/* Returns a short phrase for the `reason` of a VIP's row or of a move event. */
-static const char *describe_move_reason(const struct vipd_value *row)
-{
-    static const struct
-    {
-        const char *reason;
-        const char *phrase;
-    } PHRASES[] = {
-        {"crash", "node failed"},    {"drain", "node drained or stopped"}, {"manual", "moved manually"},
-        {"rebalance", "rebalanced"}, {"health", "check or link failed"},   {"prefer", "placement rule"},
-        {"return", "returned"},
-    };
-
-    FOR_ALL(entry, PHRASES) {
-        if (has_text(row, "reason", entry->reason)) {
-            return entry->phrase;
-        }
-    }
-    return get_text(row, "reason");
-}
-
 static const char *format_vip_status_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
                                           enum colour *ret)
 {
@@ -420,9 +400,9 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
         return "check failing";
     }
     if (is_vip_healthy(row) && get_bool(row, "every_node")) {
-        return get_text_or(row, "why", describe_move_reason(row));
+        return get_text_or(row, "why", phrase_for_move_reason(row));
     }
-    return describe_move_reason(row);
+    return phrase_for_move_reason(row);
 }
 
 static bool has_unhealthy_vip(const struct vipd_value *vips)
@@ -476,7 +456,8 @@ static void print_vip_table(struct cli *cli, const struct vipd_value *vips, uint
     }
 }
 
-/* Prints the most recent moves of VIPs, newest first, for example "Last moves: web a > b, 3m ago: crash". */
+/* Prints the most recent moves of VIPs, newest first, for example "Last moves: web a > b, 3m ago: returned".
+ */
 static void print_last_moves(struct cli *cli, const struct vipd_value *events)
 {
     const struct vipd_value *ring[MOVES_SHOWN_MAX] = {NULL};
@@ -492,7 +473,7 @@ static void print_last_moves(struct cli *cli, const struct vipd_value *events)
         const struct vipd_value *move = ring[(n_moves - 1 - i) % MOVES_SHOWN_MAX];
         say(cli, "%s%s %s > %s, %s: %s", i == 0 ? "\nLast moves: " : "\n            ",
             get_text(move, "subject"), get_text_or(move, "from", "none"), get_text_or(move, "to", "none"),
-            AGO(get_int(move, "at_ms")), describe_move_reason(move));
+            AGO(get_int(move, "at_ms")), phrase_for_move_reason(move));
     }
     if (n_moves > 0) {
         say(cli, "\n");

@@ -67,6 +67,42 @@ def test_a_firewall_that_drops_udp_is_named_on_both_sides():
         wait_until(lambda: "node-cannot-receive" in find_causes(b, c), 30, "the cause on the other nodes")
 
 
+def drop_udp(node, *hooks):
+    chains = (f"add chain inet f {hook}s {{ type filter hook {hook} priority 0; }}; add rule inet f {hook}s udp dport 7400 drop"
+              for hook in hooks)  # fmt: skip
+    node.exec("nft", "; ".join(("add table inet f", *chains)))
+
+
+def test_a_member_that_loses_udp_in_both_directions_is_not_reported_as_crashed():
+    with Cluster(3, profile=CALM) as cluster:
+        cluster.start().wait_formed()
+        blocked, other, _ = cluster
+        drop_udp(blocked, "input", "output")
+        for node in (blocked, other):
+            problem = wait_for_cause(node, "udp-blocked")
+            assert problem["node"] == blocked.name and "allow UDP" in problem["advice"]
+        blocked.kill()
+        wait_for_cause(other, "node-down")
+
+
+def test_a_member_that_receives_no_udp_does_not_advise_a_recovery():
+    with Cluster(3, profile=CALM) as cluster:
+        cluster.start().wait_formed()
+        blocked = cluster["a"]
+        drop_udp(blocked, "input")
+
+        def find_problems():
+            rows = query(blocked, "doctor").get("rows", [])
+            causes = [row["cause"] for row in rows]
+            is_complete = causes.count("udp-blocked") == 2 and {"no-quorum", "node-cannot-receive"} <= set(causes)
+            return {row["cause"]: row for row in rows} if is_complete else None
+
+        problems = wait_until(find_problems, 30, "the problems of the blocked node", every=0.2)
+        assert "--recover" not in json.dumps(problems["no-quorum"])
+        assert "b and c are running" in problems["no-quorum"]["effect"]
+        assert "a failure of any one of b and c" in problems["node-cannot-receive"]["effect"]
+
+
 def test_a_missing_hook_has_the_same_cause_for_every_node(cluster):
     cluster["a"].vipctl("vip", "set", "web", "--hook", "after-take=missing")
     wait_until(lambda: sum(row["cause"] == "hook-failing" for row in query(cluster["a"], "status")["problems"]) >= 3, 30,

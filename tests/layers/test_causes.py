@@ -8,11 +8,10 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 # Each entry is a source file, and a pattern for the part of that file which defines codes.
 DEFINITIONS = {
     "src/base/error_cause.c": r"\[ERROR_\w+\] = .*",
-    "src/api/problems/problem_cause.c": r"\[PROBLEM_\w+\] =\s*\{[^,]*",
+    "src/base/problem_cause.c": r"\[PROBLEM_\w+\] =\s*\{[^,]*",
     "src/api/request/row_cause.c": r"return .*",
     "src/api/cluster/maintenance.c": r"(?s)_WORDS\[\] = \{.*?\}",
     "src/placement/plan_explain.c": r"(?s)plan_step_cause\(.*?\n    \}",
-    "src/cli/run_why.c": r'put_text\(.*"cause", (.*)',
 }
 
 

@@ -4,8 +4,8 @@
 /* Collects findings, the results of the diagnostics behind `vipctl doctor`. A finding is either a problem or
  * a confirmation that something is in order. Functions that add findings need `call->findings` to be set. */
 
-#include "api/problems/problem_cause.h"
 #include "api/request/call.h"
+#include "base/problem_cause.h"
 
 /* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
 #define FINDING_CATEGORIES_N 22
@@ -15,7 +15,8 @@ struct findings
 {
     /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
     const struct receiver *receiver;
-    bool omits_causes;                            /* set for the report that a node sends to the leader */
+    /* leaves out the key `cause`; set for a node's report to the leader */
+    bool omits_causes;
     struct value *lists[2][FINDING_CATEGORIES_N]; /* arrays of rows, by `ok` and category; NULL if empty */
 };
 

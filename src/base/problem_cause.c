@@ -1,8 +1,8 @@
 /* Converts the causes of findings to and from their words. */
 
-#include "api/problems/problem_cause.h"
+#include "base/problem_cause.h"
 
-#include "api/request/call.h"
+#include "base/base.h"
 
 static const struct
 {
@@ -73,6 +73,7 @@ static const struct
     [PROBLEM_FLOW_TABLE_FULL] = {"flow-table-full", NULL},
     [PROBLEM_NOTIFICATION_FAILING] = {"notification-failing", NULL},
     [PROBLEM_NOTIFICATION_LOST] = {"notification-lost", NULL},
+    [PROBLEM_KEY_FILE_STALE] = {"key-file-stale", NULL},
     [PROBLEM_LISTEN_ADDRESS] = {"listen-address", "address"},
     [PROBLEM_INTERFACE_UNUSABLE] = {"interface-unusable", "interfaces"},
     [PROBLEM_ADDRESS_ADDED_EXTERNALLY] = {"address-added-externally", "intruder"},
