@@ -7,6 +7,10 @@ if(CMAKE_C_LIBRARY_ARCHITECTURE)
   set(bpf_includes -I${CMAKE_SYSROOT}/usr/include/${CMAKE_C_LIBRARY_ARCHITECTURE})
 endif()
 
+# BTF needs -g, which also emits DWARF. libbpf reads neither DWARF nor the relocations of .BTF.ext when it loads an object. Together they
+# are almost half of it, and the daemon would keep them in locked memory. A build without llvm-strip works all the same.
+find_program(VIPD_LLVM_STRIP NAMES llvm-strip llvm-strip-14)
+
 # Makes TARGET_skeleton of src/io/NAME/NAME.bpf.c. Further arguments are the headers of src/ that it includes.
 # -mcpu=v1 was the default before clang 20. Linux 6.1 and 6.12 reject the code of later instruction sets from a process without CAP_PERFMON.
 function(bpf_skeleton target clang name)
@@ -14,11 +18,16 @@ function(bpf_skeleton target clang name)
   set(dir ${PROJECT_BINARY_DIR}/${target})
   file(MAKE_DIRECTORY ${dir})
   list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/src/ OUTPUT_VARIABLE headers)
+  set(strip_command)
+  if(VIPD_LLVM_STRIP)
+    set(strip_command COMMAND ${VIPD_LLVM_STRIP} --strip-debug --remove-section=.rel.BTF.ext ${dir}/${name}.bpf.o)
+  endif()
   add_custom_command(
     OUTPUT ${dir}/${name}.bpf.o
     COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${clang} -target bpf -mcpu=v1 -O2 -g -Wall -Wextra -Wno-unused-parameter -Werror -I${PROJECT_SOURCE_DIR}/src ${bpf_includes}
       -DHOST_POINTER_SIZE=${CMAKE_SIZEOF_VOID_P} -ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -fdebug-compilation-dir=.
       -c ${source} -o ${dir}/${name}.bpf.o
+    ${strip_command}
     DEPENDS ${source} ${headers}
     COMMENT "Compiling the kernel's program ${name}"
     VERBATIM)

@@ -32,6 +32,20 @@ def test_code_is_locked_and_unused_pages_of_libraries_stay_on_disk():
         assert int(crypto["Rss"][0]) < int(crypto["Size"][0])
 
 
+def test_unwind_tables_stay_on_disk():
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster.start().wait_formed().any()
+        mappings = read_memory_mappings(node)
+        constants = [fields for permissions, file, fields in mappings if permissions == "r--p" and file == str(VIPD.resolve())]
+        if len(constants) < 3:
+            pytest.skip("the linker has put the unwind tables into the segment of the code")
+
+        def sum_kib(field):
+            return sum(int(fields[field][0]) for fields in constants)
+
+        assert sum_kib("Rss") < sum_kib("Size"), "the unwind tables are resident"
+
+
 def test_daemon_runs_without_permission_to_lock_memory():
     with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]

@@ -14,9 +14,11 @@
 
 #include "io/net/device.h"
 #include "io/process/handles.h"
+#include "io/process/pages.h"
 #include "wire/arp_nd.h"
 
 #define PROBES_PER_TURN 256
+#define PROBES_BEFORE_GIVING_BACK 256 /* Fewer probes touch too little memory to be worth a system call. */
 
 struct item
 {
@@ -38,6 +40,7 @@ struct probe
     struct item items[VIPS_MAX];
     uint16_t queue[VIPS_MAX]; /* a ring; each key is in it once at most */
     uint32_t head, n;
+    uint32_t n_started; /* since the memory of `items` was last given back */
 };
 
 /* Behind all that come earlier: most have the same interval. */
@@ -92,6 +95,11 @@ static void on_timer(uv_timer_t *timer)
         probe->items[key].queued = false;
         go_on(probe, key);
     }
+    if (probe->n == 0 && probe->n_started >= PROBES_BEFORE_GIVING_BACK) {
+        /* No item is in use, and most VIPs are probed only once. */
+        pages_give_back(probe->items, sizeof probe->items);
+        probe->n_started = 0;
+    }
     arm(probe, 1);
 }
 
@@ -107,6 +115,7 @@ void probe_start(struct probe *probe, uint16_t key, uint64_t token, const char *
     *item = (struct item){.active = true, .queued = queued, .left = count, .token = token, .due_ms = due_ms,
                           .interval_ms = interval_ms, .addr = *addr, .from = *from};
     TEXT_COPY(item->dev, dev);
+    probe->n_started++;
     if (!queued) {
         go_on(probe, key);
     }

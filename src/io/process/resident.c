@@ -23,20 +23,44 @@ struct lock_progress
     int err;
 };
 
+/* Returns how many bytes at the start of a segment of the executable are read and locked at once. That is
+ * all code and constants, but not the unwind tables that follow them, which only debuggers read. */
+static size_t count_bytes_to_prefetch(const struct dl_phdr_info *object, const ElfW(Phdr) * segment)
+{
+    if ((segment->p_flags & PF_W) != 0) {
+        return 0;
+    }
+    if ((segment->p_flags & PF_X) != 0) {
+        return segment->p_memsz; /* Some linkers put code after the unwind tables. */
+    }
+    FOR_FIRST(unwind, object->dlpi_phdr, object->dlpi_phnum) {
+        if (unwind->p_type == PT_GNU_EH_FRAME && unwind->p_vaddr >= segment->p_vaddr &&
+            unwind->p_vaddr < segment->p_vaddr + segment->p_memsz) {
+            return unwind->p_vaddr - segment->p_vaddr;
+        }
+    }
+    return segment->p_memsz;
+}
+
+static void lock_range(struct lock_progress *progress, uintptr_t start, size_t size, unsigned flags)
+{
+    if (size > 0 && mlock2((void *)start, size, flags) < 0 && progress->err == 0) {
+        progress->err = -errno;
+    }
+}
+
 static int lock_elf_segments(struct dl_phdr_info *object, size_t size, void *ud)
 {
     struct lock_progress *progress = ud;
 
-    for (unsigned i = 0; i < object->dlpi_phnum; i++) {
-        const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
+    FOR_FIRST(segment, object->dlpi_phdr, object->dlpi_phnum) {
         if (segment->p_type != PT_LOAD) {
             continue;
         }
-        bool is_own_code = progress->n_objects == 0 && (segment->p_flags & PF_W) == 0;
-        unsigned flags = is_own_code ? 0 : MLOCK_ONFAULT;
-        if (mlock2((void *)(object->dlpi_addr + segment->p_vaddr), segment->p_memsz, flags) < 0 &&
-            progress->err == 0) {
-            progress->err = -errno;
+        uintptr_t start = object->dlpi_addr + segment->p_vaddr;
+        lock_range(progress, start, segment->p_memsz, MLOCK_ONFAULT);
+        if (progress->n_objects == 0) {
+            lock_range(progress, start, count_bytes_to_prefetch(object, segment), 0);
         }
     }
     progress->n_objects++;
