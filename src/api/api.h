@@ -30,6 +30,7 @@
 #include "placement/plan.h"
 #include "table/table.h"
 #include "document/cluster_document.h"
+#include "document/config.h"
 #include "wire/control.h"
 #include "wire/value.h"
 
@@ -97,6 +98,7 @@ struct api_daemon
     uint64_t id;
     int64_t started_ms;    /* Unix */
     const char *fence;     /* "kernel" or "addresses" */
+    enum config_fence configured_fence; /* the key `fence` of the node configuration file */
     const char *fence_why; /* why it is not "kernel", or NULL */
     const char *fence_error; /* why the last repair of the fence has failed, or "" */
     const char *services_why; /* why services do not work here, or not all; NULL: they do */
@@ -110,7 +112,7 @@ struct api_daemon
     const void *interfaces_ud;
     unsigned (*interfaces)(const void *ud, const char **ret, unsigned max); /* names of all that this host has; NULL: not known */
     const char *lacks_rule; /* for "doctor": a rule of the host that a VIP here cannot follow; NULL: none is known */
-    uint64_t connected;    /* nodes, by slot, that there is a connection to, and from which no datagrams come */
+    uint64_t connected;    /* nodes, by slot, from which data arrives by TCP, but no datagrams */
     const char *const *refusals; /* by slot: why a node and this one refuse each other, one clause, or NULL; NULL = none */
     unsigned n_keys;       /* of the cluster that this node accepts */
     unsigned n_counters;

@@ -18,7 +18,7 @@ void histogram_add_sample(struct histogram *histogram, uint64_t duration_us)
     histogram->sum_us += duration_us;
 }
 
-uint64_t histogram_bound_us(unsigned bucket)
+uint64_t histogram_get_bucket_bound_us(unsigned bucket)
 {
     return BOUNDS_US[bucket];
 }

@@ -19,6 +19,6 @@ struct histogram
 void histogram_add_sample(struct histogram *histogram, uint64_t duration_us);
 
 /* Returns the inclusive upper bound of a bucket in microseconds. `bucket` is less than HISTOGRAM_BOUNDS. */
-uint64_t histogram_bound_us(unsigned bucket);
+uint64_t histogram_get_bucket_bound_us(unsigned bucket);
 
 #endif

@@ -69,6 +69,8 @@ void *daemon_alloc(size_t size)
     if (!memory) {
         daemon_exit_without_memory();
     }
+    /* calloc() writes zeros to what it takes from the heap, so those pages are resident even if unused. */
+    pages_give_back(memory, size);
     return memory;
 }
 

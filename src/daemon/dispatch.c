@@ -12,6 +12,8 @@
 #define QUEUED_EVENTS_MAX 2048
 #define CORE_TIMER_MAX_MS 1000
 #define SELF_CHECK_INTERVAL_MS 1000
+/* An idle daemon polls the modules that follow the table at most this often. */
+#define IDLE_POLL_INTERVAL_MS 90
 
 struct event_queue
 {
@@ -30,11 +32,14 @@ struct dispatcher
     struct timer core_timer;
     struct timer self_check_timer;
     time_ns core_timer_due;
-    time_ns cpu_time_at_wait; /* of this thread, when the loop last waited */
+    uint64_t idle_poll_due_ms; /* by the loop's clock; 0 after any event that is not routine */
+    time_ns cpu_time_at_wait;  /* this thread's CPU time when the loop last waited */
+    unsigned n_queued; /* in both queues together, so that an idle daemon does not touch their memory */
     bool is_dispatching;
+    bool has_datapath;       /* The programs of services were loaded at the last poll. */
     bool has_queued_applied; /* One EV_APPLIED stands for any number of entries. */
 
-    /* These are about the current iteration of the loop. */
+    /* The following flags describe the current iteration of the event loop. */
     bool has_stepped;
     bool has_sent_heartbeat;
     bool step_began_with_earlier_fence;
@@ -45,7 +50,7 @@ struct dispatcher
     struct report report_to_self;
 };
 
-/* ---------------------------------------------------------------- Actions */
+/* --------------------------------------------------- Executing the actions of the ownership state machine */
 
 /*
  * Appends a command to the Raft log, and passes the entry's index to its originator. That is the client
@@ -82,7 +87,7 @@ static void send_node_report_to_leader(struct dispatcher *dispatcher, uint64_t l
      * once the interface is up again, and would then move VIPs needlessly. The ownership state machine
      * repeats the action.
      */
-    if (members_is_cut_off(modules->members, links_cluster_link_down_since_ms(modules->links))) {
+    if (members_is_cut_off(modules->members, links_get_cluster_link_down_since_ms(modules->links))) {
         return;
     }
     if (leader != dispatcher->context->self) {
@@ -96,7 +101,7 @@ static void send_node_report_to_leader(struct dispatcher *dispatcher, uint64_t l
 static void run_hook(const struct modules *modules, const struct action *action)
 {
     if (action->hook.point == HOOK_BEFORE_RELEASE) {
-        flow_sync_before_release(modules->flow_sync, action);
+        flow_sync_delay_vip_release(modules->flow_sync, action);
     } else {
         hooks_queue(modules->hooks, action);
     }
@@ -127,8 +132,9 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         return addresses_execute_actions(modules->addresses, action, n_left);
     case ACT_ADDR_ADD:
         if (dispatcher->step_began_with_earlier_fence) {
-            /* The core chose the interface while only the earlier fence was there. The replacement reports
-             * which interfaces have this process's fence, and the core then repeats the action. */
+            /* The ownership state machine chose the interface while only the previous vipd process's packet
+             * fence was attached. Replacing that fence reports which interfaces have this process's fence,
+             * and the state machine then repeats the action. */
             kernel_replace_earlier_fence(modules->kernel);
             break;
         }
@@ -138,12 +144,13 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         break;
     case ACT_ANNOUNCE:
         addresses_announce(modules->addresses, action->vip);
+        tickles_schedule_acks(modules->tickles);
         break;
     case ACT_SILENCE:
         addresses_stop_announcing(modules->addresses, action->vip);
         break;
     case ACT_DEFEND:
-        addresses_defend(modules->addresses, action->vip);
+        addresses_defend_vip(modules->addresses, action->vip);
         break;
     case ACT_HOOK:
         run_hook(modules, action);
@@ -175,17 +182,18 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
                                 "transfer");
         break;
     case ACT_ASK_ARBITER:
-        arbiter_ask(modules->arbiter);
+        arbiter_request_takeover(modules->arbiter);
         break;
     case ACT_SOLICIT:
-        presence_solicit(modules->presence, action->to);
+        presence_solicit_peer_and_gateway(modules->presence, action->to);
         break;
     case ACT_TAKE_OVER:
-        /* If the terms have been withdrawn meanwhile, nothing is left to do. */
+        /* The result is ignored: if the pair's takeover terms were withdrawn meanwhile, there is nothing to
+         * take over. */
         (void)arbiter_take_over(modules->arbiter, action->number, PAIR_GATEWAY_ARBITER);
         break;
     case ACT_YIELD:
-        split_brain_yield(dispatcher->context, modules->storage, modules->raft);
+        split_brain_discard_takeover_and_stop(dispatcher->context, modules->storage, modules->raft);
         break;
     case ACT_LOG:
         core_log_write(modules, action);
@@ -197,7 +205,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     return 1;
 }
 
-/* ---------------------------------------------------------------- Events */
+/* --------------------------------------- Queueing events, and passing them to the ownership state machine */
 
 /*
  * Fills in the fields that all events have: the clocks, and the state of the disk, the kernel and the
@@ -212,8 +220,9 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     clock_look(&dispatcher->clock, daemon_now(), &event->slew);
     event->now = daemon_now();
     event->writing_since = storage_writing_since(modules->storage, raft_node_writing_since_ms(modules->raft));
-    event->waits = requester_has_late_request(dispatcher->context->requester);
-    event->has_unreported_errors = own_report_has_unreported_errors(modules->own_report);
+    event->waits = requester_has_overdue_request(dispatcher->context->requester);
+    event->has_unreported_errors =
+        own_report_has_unreported_errors(modules->own_report) || vip_routes_are_delayed(modules->routes);
     event->starts_units = units_are_starting(modules->units);
     event->unconnected = members_unconnected_voters(modules->members);
     event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;
@@ -225,7 +234,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
 static void warn_if_deadline_missed(const struct dispatcher *dispatcher, time_ns now)
 {
     uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
-    time_ns late = now - MIN(dispatcher->actions.deadline, now);
+    time_ns late = now - MIN(dispatcher->actions.latest, now);
 
     if (interval_ms == 0 || late <= interval_ms * MS) {
         return;
@@ -235,6 +244,12 @@ static void warn_if_deadline_missed(const struct dispatcher *dispatcher, time_ns
               interval_ms, priority_is_realtime() ? "yes" : "no");
 }
 
+/* Returns whether an idle cluster has this event all the time. Such an event never changes the table. */
+static bool is_routine_event(const struct event *event)
+{
+    return event->type == EV_TIMER || event->type == EV_HEARTBEAT || event->type == EV_ANSWER;
+}
+
 static void run_state_machine_step(struct dispatcher *dispatcher, struct event *event)
 {
     struct actions *actions = &dispatcher->actions;
@@ -242,11 +257,16 @@ static void run_state_machine_step(struct dispatcher *dispatcher, struct event *
 
     fill_common_event_fields(dispatcher, event);
     warn_if_deadline_missed(dispatcher, event->now);
+    if (!is_routine_event(event)) {
+        dispatcher->idle_poll_due_ms = 0;
+    }
     if (event->type == EV_APPLIED) {
         dispatcher->has_queued_applied = false;
     }
     if (event->type == EV_FOREIGN) {
-        /* The core cannot close the earlier fence, as rule N6 may require now. */
+        /* Another host claims a VIP, so the packet fence may have to close (docs/safety.md, rule N6). This
+         * process cannot close the fence that the previous vipd process left, so it replaces that fence
+         * first. */
         kernel_replace_earlier_fence(dispatcher->modules->kernel);
     }
     dispatcher->step_began_with_earlier_fence = kernel_keeps_earlier_fence(dispatcher->modules->kernel);
@@ -274,10 +294,13 @@ static struct event pop_event(struct event_queue *queue)
     return event;
 }
 
-static void dispatch_queued_events(struct dispatcher *dispatcher)
+/* Passes an event to the core, and then all events that are queued meanwhile. */
+static void dispatch_events(struct dispatcher *dispatcher, struct event first)
 {
     dispatcher->is_dispatching = true;
-    while (!context_is_closed(dispatcher->context) && dispatcher->results.n + dispatcher->events.n > 0) {
+    run_state_machine_step(dispatcher, &first);
+    while (!context_is_closed(dispatcher->context) && dispatcher->n_queued > 0) {
+        dispatcher->n_queued--;
         bool is_result = dispatcher->results.n > 0;
         struct event event = pop_event(is_result ? &dispatcher->results : &dispatcher->events);
         if (is_result && event.type == EV_KERNEL) {
@@ -294,14 +317,16 @@ static void push_event(struct dispatcher *dispatcher, struct event_queue *queue,
     if (context_is_closed(dispatcher->context)) {
         return;
     }
+    if (!dispatcher->is_dispatching) {
+        dispatch_events(dispatcher, *event); /* The queues are empty. */
+        return;
+    }
     if (queue->n == QUEUED_EVENTS_MAX) {
         abort(); /* This is a bug, and a lost event could leave a VIP held. */
     }
     queue->ring[(queue->head + queue->n) % QUEUED_EVENTS_MAX] = *event;
     queue->n++;
-    if (!dispatcher->is_dispatching) {
-        dispatch_queued_events(dispatcher);
-    }
+    dispatcher->n_queued++;
 }
 
 void dispatcher_post_event(struct dispatcher *dispatcher, const struct event *event)
@@ -320,7 +345,7 @@ void dispatcher_post_result(struct dispatcher *dispatcher, const struct event *e
     push_event(dispatcher, &dispatcher->results, event);
 }
 
-/* ---------------------------------------------------------------- Timers */
+/* ---------------------------------------- Timers for the state machine's deadline and for the self-checks */
 
 static void on_core_deadline(void *ud)
 {
@@ -342,11 +367,11 @@ static void arm_core_timer(struct dispatcher *dispatcher)
 {
     time_ns now = daemon_now();
 
-    if (dispatcher->actions.more || dispatcher->actions.deadline <= now) {
+    if (dispatcher->actions.more || dispatcher->actions.latest <= now) {
         timer_start(&dispatcher->core_timer, post_continue_event, NEXT_TURN);
         return;
     }
-    uint64_t delay_ms = (MIN(dispatcher->actions.deadline - now, CORE_TIMER_MAX_MS * MS) + MS - 1) / MS;
+    uint64_t delay_ms = (MIN(dispatcher->actions.latest - now, CORE_TIMER_MAX_MS * MS) + MS - 1) / MS;
     priority_again();
     uv_update_time(dispatcher->context->loop);
     timer_start(&dispatcher->core_timer, on_core_deadline, delay_ms);
@@ -377,24 +402,56 @@ void dispatcher_start_self_checks(struct dispatcher *dispatcher)
 
 /* ---------------------------------------------------------------- The end of an iteration of the loop */
 
-static void poll_modules(struct dispatcher *dispatcher)
+/*
+ * Returns whether the modules that follow the table are to be polled now. Even a poll that finds nothing to
+ * do costs CPU time, because the module's code and data have left the caches since the last wake-up.
+ */
+static bool begin_full_poll(struct dispatcher *dispatcher)
+{
+    const struct context *context = dispatcher->context;
+    uint64_t now_ms = uv_now(context->loop);
+
+    if (context->caught_up && now_ms < dispatcher->idle_poll_due_ms) {
+        return false;
+    }
+    dispatcher->idle_poll_due_ms = now_ms + IDLE_POLL_INTERVAL_MS;
+    return true;
+}
+
+static void poll_services(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
 
-    bootstrap_propose_initial_table(modules->bootstrap);
-    units_poll(modules->units);
-    owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
-    health_poll(modules->health);
-    backends_poll(modules->backends);
-    backends_report_poll(modules->backends_report);
+    dispatcher->has_datapath = datapath_get_load_balancer(modules->datapath) != NULL;
     if (dispatcher->context->caught_up && !context_is_stopping(dispatcher->context)) {
-        core_forwards(dispatcher->core, datapath_balance(modules->datapath) != NULL);
+        core_forwards(dispatcher->core, dispatcher->has_datapath);
     }
     services_poll(modules->services);
+}
+
+static void poll_modules(struct dispatcher *dispatcher)
+{
+    const struct modules *modules = dispatcher->modules;
+    bool is_full_poll = begin_full_poll(dispatcher);
+
+    /* Units, services and resets follow the lease, which a routine event can begin or end. */
+    units_poll(modules->units);
+    if (is_full_poll) {
+        bootstrap_propose_initial_table(modules->bootstrap);
+        owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
+        health_poll(modules->health);
+        backends_poll(modules->backends);
+        backends_report_poll(modules->backends_report);
+    }
+    if (is_full_poll || dispatcher->has_datapath || dispatcher->context->table->services_end > 0) {
+        poll_services(dispatcher);
+    }
     resets_poll(modules->resets);
-    socket_sync_poll(modules->socket_sync);
-    alarms_poll(modules->alarms);
-    notifications_poll(modules->notifications);
+    if (is_full_poll) {
+        socket_sync_poll(modules->socket_sync);
+        alarms_poll(modules->alarms);
+        notifications_poll(modules->notifications);
+    }
 }
 
 /*
@@ -418,7 +475,7 @@ static void record_loop_cpu_time(struct dispatcher *dispatcher)
     }
 }
 
-static void before_loop_waits(uv_prepare_t *handle)
+static void poll_modules_before_loop_waits(uv_prepare_t *handle)
 {
     struct dispatcher *dispatcher = handle->data;
     const struct modules *modules = dispatcher->modules;
@@ -455,12 +512,12 @@ struct dispatcher *dispatcher_new(const struct context *context, const struct mo
     dispatcher->context = context;
     dispatcher->modules = modules;
     dispatcher->core = daemon_alloc(core_size());
-    dispatcher->actions.deadline = UINT64_MAX;
+    dispatcher->actions.latest = UINT64_MAX;
     timer_init(&dispatcher->core_timer, context, dispatcher);
     timer_init(&dispatcher->self_check_timer, context, dispatcher);
     uv_prepare_init(context->loop, &dispatcher->before_wait);
     dispatcher->before_wait.data = dispatcher;
-    uv_prepare_start(&dispatcher->before_wait, before_loop_waits);
+    uv_prepare_start(&dispatcher->before_wait, poll_modules_before_loop_waits);
     arm_core_timer(dispatcher);
     return dispatcher;
 }

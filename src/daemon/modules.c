@@ -46,7 +46,7 @@ static void on_table_changed(void *ud)
     admission_on_table_changed(modules->admission);
     /*
      * kernel_table_changed() scans all VIPs. So while the log is replayed at startup it is not called for
-     * each entry, but once in on_caught_up().
+     * each entry, but once in on_raft_log_caught_up().
      */
     if (modules->context->caught_up) {
         kernel_table_changed(modules->kernel);
@@ -70,13 +70,13 @@ static void on_snapshot_installed(void *ud)
     }
 }
 
-static void on_caught_up(void *ud)
+static void on_raft_log_caught_up(void *ud)
 {
     struct modules *modules = ud;
 
     kernel_table_changed(modules->kernel);
     modules->ops->caught_up(modules->context->ud);
-    services_caught_up(
+    services_wait_until_programs_are_loaded(
         modules->services); /* The programs of services are attached together with the fence. */
     kernel_caught_up(modules->kernel);
 }
@@ -97,7 +97,7 @@ static void on_role_changed(void *ud, bool is_leader)
     }
     members_update_idle_connections(modules->members);
     requests_leader_changed(modules->requests);
-    backends_report_leader_changed(modules->backends_report);
+    backends_report_schedule_full_report(modules->backends_report);
 }
 
 static void on_read_confirmed(void *ud, uint64_t round)
@@ -119,8 +119,7 @@ static void on_joined(void *ud, uint64_t id)
     struct modules *modules = ud;
 
     modules->ops->joined(modules->context->ud, id);
-    requests_stop_listening(
-        modules->requests); /* The rest of the start opens the socket for ordinary requests. */
+    requests_stop_listening(modules->requests); /* Startup opens the socket again, then for all requests. */
 }
 
 static void on_join_finished(void *ud)
@@ -134,7 +133,7 @@ static void on_flows_received(void *ud, int node, const void *bytes, size_t len)
 {
     struct modules *modules = ud;
 
-    switch (flows_get_subject(bytes)) {
+    switch (flows_get_datagram_content_kind(bytes)) {
     case FLOWS_OF_SERVICES:
         flow_sync_receive(modules->flow_sync, node, bytes, len);
         break;
@@ -149,9 +148,9 @@ static void on_peer_connected(void *ud, uint64_t id)
     struct modules *modules = ud;
 
     requests_leader_changed(modules->requests);
-    flow_sync_peer_connected(modules->flow_sync, id);
-    socket_sync_peer_connected(modules->socket_sync, id);
-    backends_report_peer_connected(modules->backends_report, id);
+    flow_sync_on_peer_connected(modules->flow_sync, id);
+    socket_sync_on_peer_connected(modules->socket_sync, id);
+    backends_report_on_peer_connected(modules->backends_report, id);
 }
 
 static void on_peer_disconnected(void *ud, uint64_t id)
@@ -195,7 +194,7 @@ static const struct fsm_ops FSM_OPS = {
     .table_changed = on_table_changed,
     .table_replaced = on_table_replaced,
     .snapshot_installed = on_snapshot_installed,
-    .caught_up = on_caught_up,
+    .caught_up = on_raft_log_caught_up,
     .renamed = on_own_node_renamed,
     .role_changed = on_role_changed,
     .read_confirmed = on_read_confirmed,
@@ -229,7 +228,7 @@ static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
 {
     struct modules *modules = ud;
 
-    prober_vip_claimed(modules->prober, vip, mac);
+    prober_record_vip_claim(modules->prober, vip, mac);
     presence_handle_vip_claim(modules->presence, vip);
 }
 
@@ -237,7 +236,7 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
 {
     struct modules *modules = ud;
 
-    prober_neighbour_seen(modules->prober, addr, mac);
+    prober_record_neighbour_mac(modules->prober, addr, mac);
     presence_handle_neighbour(modules->presence, addr);
 }
 
@@ -252,22 +251,21 @@ static void update_service_states(void *ud)
     datapath_update_vip_states(modules->datapath);
 }
 
-static void before_address_added(void *ud, int slot)
+static void prepare_datapath_for_vip_address(void *ud, int slot)
 {
     struct modules *modules = ud;
 
-    datapath_before_address_added(modules->datapath, slot);
+    datapath_clear_neighbour_deleted_flag(modules->datapath, slot);
 }
 
-static void after_address_added(void *ud, int slot)
+static void install_routes_of_vip(void *ud, int slot)
 {
     struct modules *modules = ud;
 
     vip_routes_install(modules->routes, slot);
-    tickles_address_added(modules->tickles);
 }
 
-static void before_address_removed(void *ud, const struct addr *addr)
+static void hand_over_services_of_vip(void *ud, const struct addr *addr)
 {
     struct modules *modules = ud;
 
@@ -278,7 +276,7 @@ static void on_address_renewal_begins(void *ud)
 {
     struct modules *modules = ud;
 
-    vip_routes_repair_some(modules->routes);
+    vip_routes_repair_next_batch(modules->routes);
 }
 
 static const struct attachment_ops ATTACHMENT_OPS = {.coverage_changed = update_links};
@@ -293,13 +291,13 @@ static const struct conflict_ops CONFLICT_OPS = {
 
 static const struct addresses_ops ADDRESSES_OPS = {
     .batch_begins = update_service_states,
-    .before_add = before_address_added,
-    .after_add = after_address_added,
-    .before_remove = before_address_removed,
+    .before_add = prepare_datapath_for_vip_address,
+    .after_add = install_routes_of_vip,
+    .before_remove = hand_over_services_of_vip,
     .renewal_begins = on_address_renewal_begins,
 };
 
-/* ---------------------------------------------------------------- Creation */
+/* ---------------------------------------------------------------- Creating the modules */
 
 static void create_cluster_modules(struct modules *modules)
 {

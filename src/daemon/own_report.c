@@ -40,19 +40,19 @@ void own_report_replace(struct own_report *own, const struct report *report)
     report_copy(&own->report, report);
 }
 
-void own_report_post(struct own_report *own)
+void own_report_post_to_core(struct own_report *own)
 {
     POST_EVENT(own->context, EV_LINKS, .report = &own->report);
 }
 
 static void on_post_timer(void *ud)
 {
-    own_report_post(ud);
+    own_report_post_to_core(ud);
 }
 
 /*
- * Schedules own_report_post(). It is deferred because one batch of addresses can cause thousands of errors,
- * and the ownership state machine needs only one event for all of them.
+ * Schedules own_report_post_to_core(). It is deferred because one batch of addresses can cause thousands of
+ * errors, and the ownership state machine needs only one event for all of them.
  */
 static void schedule_report_post(struct own_report *own)
 {
@@ -61,7 +61,7 @@ static void schedule_report_post(struct own_report *own)
     }
 }
 
-bool own_report_set_link_answered(struct own_report *own, const char *dev, bool is_answered, bool is_alone)
+bool own_report_set_link_reply_state(struct own_report *own, const char *dev, bool is_answered, bool is_alone)
 {
     const struct link *found = own_report_find_link(own, dev);
 

@@ -21,18 +21,19 @@ const struct report *own_report_get(const struct own_report *own);
 /* Returns the interface with that name in this node's health report, or NULL. */
 const struct link *own_report_find_link(const struct own_report *own, const char *name);
 
-/* Replaces the report by a copy of `report`. The caller then calls own_report_post(). */
+/* Replaces the report by a copy of `report`. The caller then calls own_report_post_to_core(). */
 void own_report_replace(struct own_report *own, const struct report *report);
 
 /* Passes this node's health report to the ownership state machine, which sends it to the leader. */
-void own_report_post(struct own_report *own);
+void own_report_post_to_core(struct own_report *own);
 
 /*
  * Records whether other hosts reply on the interface `dev`, if it is up. `is_answered` says that some host
  * does, and `is_alone` that certainly none does; if both are false, it is unknown. Returns whether that
- * changed the report; the caller then calls own_report_post().
+ * changed the report; the caller then calls own_report_post_to_core().
  */
-bool own_report_set_link_answered(struct own_report *own, const char *dev, bool is_answered, bool is_alone);
+bool own_report_set_link_reply_state(struct own_report *own, const char *dev, bool is_answered,
+                                     bool is_alone);
 
 /* Records that the kernel refused a VIP's address or, without `is_about_address`, one of its routes or rules.
  */

@@ -34,12 +34,21 @@ void timer_init(struct timer *timer, const struct context *context, void *ud)
     timer->idle.data = timer;
 }
 
+static bool is_scheduled_for(const struct timer *timer, uint64_t delay_ms, uint64_t interval_ms)
+{
+    return delay_ms > 0 && timer_is_active(timer) && timer_get_remaining_ms(timer) == delay_ms &&
+           uv_timer_get_repeat(&timer->handle) == interval_ms;
+}
+
 void timer_repeat(struct timer *timer, timer_fn *callback, uint64_t delay_ms, uint64_t interval_ms)
 {
     if (!may_fire(timer) || uv_is_closing((const uv_handle_t *)&timer->handle)) {
         return;
     }
     timer->callback = callback;
+    if (is_scheduled_for(timer, delay_ms, interval_ms)) {
+        return; /* The dispatcher arms its timers in each iteration of the loop, mostly for the same time. */
+    }
     timer_stop(timer);
     if (delay_ms == NEXT_TURN) {
         (void)uv_idle_start(&timer->idle, on_next_loop_iteration);
@@ -55,7 +64,7 @@ void timer_start(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
 
 void timer_start_unless_due_sooner(struct timer *timer, timer_fn *callback, uint64_t delay_ms)
 {
-    if (!timer_is_active(timer) || timer_remaining_ms(timer) > delay_ms) {
+    if (!timer_is_active(timer) || timer_get_remaining_ms(timer) > delay_ms) {
         timer_repeat(timer, callback, delay_ms, uv_timer_get_repeat(&timer->handle));
     }
 }
@@ -76,7 +85,7 @@ bool timer_is_due_next_turn(const struct timer *timer)
     return uv_is_active((const uv_handle_t *)&timer->idle);
 }
 
-uint64_t timer_remaining_ms(const struct timer *timer)
+uint64_t timer_get_remaining_ms(const struct timer *timer)
 {
     return uv_timer_get_due_in(&timer->handle);
 }

@@ -46,6 +46,6 @@ bool timer_is_active(const struct timer *timer);
 bool timer_is_due_next_turn(const struct timer *timer);
 
 /* Returns the milliseconds until an active timer fires. */
-uint64_t timer_remaining_ms(const struct timer *timer);
+uint64_t timer_get_remaining_ms(const struct timer *timer);
 
 #endif

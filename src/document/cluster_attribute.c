@@ -138,7 +138,7 @@ static int parse_duration(struct config_reader *reader, const struct document_no
 }
 
 /* Parses a boolean attribute whose two values are written as the keywords in the attribute's `words`. */
-static int parse_two_word_choice(struct config_reader *reader, const struct document_node *value,
+static int parse_boolean_keyword(struct config_reader *reader, const struct document_node *value,
                                  void *object)
 {
     const struct attribute *row = get_current_attribute(reader);
@@ -372,7 +372,8 @@ static int parse_required_checks(struct config_reader *reader, const struct docu
 
 /* Validates only the form of `apart-from`. cluster_settle_apart() resolves the names when all VIPs are known.
  */
-static int validate_apart_list(struct config_reader *reader, const struct document_node *value, void *object)
+static int validate_apart_from_list(struct config_reader *reader, const struct document_node *value,
+                                    void *object)
 {
     if (value->n > APART_MAX) {
         return config_refuse(reader, value, "apart-from lists %d VIPs: expected at most %d", value->n,
@@ -400,9 +401,11 @@ static bool is_netmask(const struct addr *addr)
     return addr->family == 4 && bytes[0] == UINT8_MAX && (host_bits & (host_bits + 1)) == 0;
 }
 
-/* Returns whether a preview accepts an address that `node` has now. A node never gives up the address at
- * which the other nodes reach it. */
-static bool may_become_free(const struct cluster_reader *cluster, int node, const struct addr *addr)
+/* Returns whether an address that `node` has now may be accepted for a VIP, because the request is only a
+ * preview (a diff, or a dry run with `when_free`). The address at which the other nodes reach `node` is never
+ * accepted, because a node does not give it up. */
+static bool preview_accepts_node_address(const struct cluster_reader *cluster, int node,
+                                         const struct addr *addr)
 {
     return cluster->previews_when_free && !addr_equal(&cluster->table->nodes[node].at.addr, addr);
 }
@@ -427,7 +430,8 @@ static int parse_vip_address(struct config_reader *reader, const struct document
             "broadcast, multicast or loopback address; a link-local address must be in fe80::/64",
             value->text);
     }
-    /* An earlier version may have accepted such a VIP, and the cluster's export must remain valid. */
+    /* An earlier version may have accepted a VIP whose address looks like a netmask. An existing one stays
+     * valid, so that the cluster's exported document can be applied again. */
     if (is_netmask(&prefix.addr) && table_vip_by_addr(table, &prefix.addr) == SLOT_NONE) {
         return config_refuse(
             reader, value,
@@ -441,7 +445,7 @@ static int parse_vip_address(struct config_reader *reader, const struct document
             value->text, table->nodes[node].name);
     }
     node = table_node_by_addr(table, &prefix.addr);
-    if (node != SLOT_NONE && !may_become_free(cluster, node, &prefix.addr)) {
+    if (node != SLOT_NONE && !preview_accepts_node_address(cluster, node, &prefix.addr)) {
         const char *name = table->nodes[node].name;
         int err = config_refuse(reader, value,
                                 "%.60s is already an address of node '%s': expected an unused address",
@@ -695,7 +699,8 @@ static int parse_hook_program_name(struct config_reader *reader, const struct do
     return 0;
 }
 
-/* Parses the name of a program in hooks-dir, or that of the file which the row's `expected` describes. */
+/* Parses an attribute whose value is a file name without a path. That is a program in hooks-dir, unless the
+ * field `expected` of the attribute's row describes another kind of file. */
 static int parse_program_attribute(struct config_reader *reader, const struct document_node *value,
                                    void *object)
 {
@@ -967,7 +972,7 @@ static int parse_service_attribute(struct config_reader *reader, const struct do
     if (is_map && row->type != ATTRIBUTE_SERVICE_BACKENDS) {
         return cluster_read_scalar(reader, value, row->expected);
     }
-    service_clear_list(service, (int)(row - SERVICE_ATTRIBUTES));
+    service_clear_list_attribute(service, (int)(row - SERVICE_ATTRIBUTES));
     FOR_LISTED(item, value) {
         int err = parse_service_item(reader, item, is_map, service);
         if (err != 0) {
@@ -1023,7 +1028,7 @@ static int parse_receiver_attribute(struct config_reader *reader, const struct d
     return 0;
 }
 
-/* ------------------------------------------------------------------ attributes as keys of a map */
+/* --------------------------------------------------- Choosing the parser for each attribute in a YAML map */
 
 /* The syntax of one type of attribute in a document. */
 struct attribute_syntax
@@ -1041,7 +1046,7 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
     case ATTRIBUTE_NEGATED_BOOL:
         return (struct attribute_syntax){CONFIG_SCALAR, parse_boolean, "true or false"};
     case ATTRIBUTE_WORD:
-        return (struct attribute_syntax){CONFIG_SCALAR, parse_two_word_choice, NULL};
+        return (struct attribute_syntax){CONFIG_SCALAR, parse_boolean_keyword, NULL};
     case ATTRIBUTE_FAILBACK:
         return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_failback,
                                          "never, auto or a time like 'after 10m'"};
@@ -1078,7 +1083,7 @@ static struct attribute_syntax get_attribute_syntax(enum attribute_type type)
         return (struct attribute_syntax){CONFIG_MAP | CONFIG_NONE, parse_preferences,
                                          "a map of nodes to weights, like {a: 100}"};
     case ATTRIBUTE_APART:
-        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, validate_apart_list,
+        return (struct attribute_syntax){CONFIG_LIST | CONFIG_SCALAR | CONFIG_NONE, validate_apart_from_list,
                                          "a list of VIPs, like [web]"};
     case ATTRIBUTE_PROGRAM:
         return (struct attribute_syntax){CONFIG_SCALAR | CONFIG_NONE, parse_program_attribute,

@@ -13,9 +13,8 @@
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-"
 #define OBJECT_KIND_SIZE 32    /* enough for a kind of object with its article, such as "a notification" */
 #define FORMAT_REASON_SIZE 192 /* size of the buffer that format_lacks() fills */
-#define SUGGESTED_NAMES_MAX                                                                                  \
-    512 /* number of VIP names in which an error message searches for a similar one                          \
-         */
+/* An error message searches at most this many VIP names for a similar one. */
+#define SUGGESTED_NAMES_MAX 512
 
 const struct document_node *cluster_place(const struct document_node *map, const char *key)
 {
@@ -279,8 +278,8 @@ static bool vips_share_group(const struct cluster_document *document, const stru
 }
 
 /* Resolves one item of `apart-from`, and adds the slot to the VIP `spec`, whose attributes are in `map`. */
-static int add_apart_vip(struct cluster_reader *reader, const struct document_node *map,
-                         const struct document_node *item, struct vip_spec *spec, int own_slot)
+static int add_vip_to_apart_from_list(struct cluster_reader *reader, const struct document_node *map,
+                                      const struct document_node *item, struct vip_spec *spec, int own_slot)
 {
     struct vip_settings *settings = &spec->settings;
     struct service_vip vip;
@@ -315,7 +314,7 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
 
     if (list != map && !config_is_none(list)) {
         FOR_LISTED(item, list) {
-            int err = add_apart_vip(reader, map, item, spec, self);
+            int err = add_vip_to_apart_from_list(reader, map, item, spec, self);
             if (err != 0) {
                 return err;
             }

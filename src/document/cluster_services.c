@@ -124,15 +124,15 @@ static int read_service_keys(struct cluster_reader *reader, const struct documen
         return err;
     }
     const struct document_node *backup = cluster_place(map, SERVICE_ATTRIBUTES[SERVICE_BACKUP].name);
-    const char *problem = service_inherit_backups(&parsed.service, service);
+    const char *problem = service_inherit_backup_backends(&parsed.service, service);
     if (problem == NULL && backup != map) {
-        problem = service_set_backups(&parsed.service, &parsed.backups);
+        problem = service_set_backup_backends(&parsed.service, &parsed.backups);
     }
     if (problem != NULL) {
         return config_refuse(config, backup, "%s", problem);
     }
     *service = parsed.service;
-    return cluster_refuse_format(reader, map, service_get_min_format(service));
+    return cluster_refuse_format(reader, map, service_get_min_data_format(service));
 }
 
 int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into)
@@ -158,8 +158,8 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
     if (err != 0) {
         return err;
     }
-    service_adjust_check_defaults(service, map_has_value_for_key(check, "every"),
-                                  map_has_value_for_key(check, "timeout"));
+    service_adjust_health_check_defaults(service, map_has_value_for_key(check, "every"),
+                                         map_has_value_for_key(check, "timeout"));
 
     /* The VIPs of a document's service are resolved by cluster_judge_services(), when they have their slots.
      */

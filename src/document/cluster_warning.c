@@ -44,7 +44,7 @@ static const struct document_node *find_value(const struct document_node *map, c
 }
 
 /* Returns whether the value is `none`, null or empty, or a list that contains only such values. */
-static bool lists_nothing(const struct document_node *value)
+static bool is_none_or_empty_list(const struct document_node *value)
 {
     FOR_LISTED(item, value) {
         if (!config_is_none(item)) {
@@ -57,7 +57,7 @@ static bool lists_nothing(const struct document_node *value)
 static bool lifts_restriction(const struct restricting_key *key, const struct document_node *value)
 {
     if (key->empty_means_all) {
-        return lists_nothing(value);
+        return is_none_or_empty_list(value);
     }
     return config_is_blank(value);
 }

@@ -42,7 +42,7 @@ static bool parse_link_local_address(const char *text, struct config_neighbor *n
     return true;
 }
 
-/* `field` is a struct config_neighbor. */
+/* Parses the address of a BGP neighbor into `field`, a struct config_neighbor. */
 static int parse_neighbor_address(struct config_reader *reader, const struct document_node *value,
                                   void *field)
 {
@@ -75,7 +75,7 @@ static int parse_source_address(struct config_reader *reader, const struct docum
     return 0;
 }
 
-/* `field` is a uint32_t. */
+/* Parses `multihop`, a boolean or a number of hops, into `field`, a uint32_t that gets the TTL. */
 static int parse_multihop(struct config_reader *reader, const struct document_node *value, void *field)
 {
     static const struct attribute TTL_RANGE = {
@@ -92,7 +92,7 @@ static int parse_multihop(struct config_reader *reader, const struct document_no
     return cluster_read_number(reader, value, &TTL_RANGE, ttl);
 }
 
-/* `field` is a uint8_t with LINK_IPV4 and LINK_IPV6. */
+/* Parses a list of "ipv4" and "ipv6" into `field`, a uint8_t with the bits LINK_IPV4 and LINK_IPV6. */
 static int parse_families(struct config_reader *reader, const struct document_node *value, void *field)
 {
     uint8_t *families = field;
@@ -170,7 +170,7 @@ static int parse_neighbors(struct config_reader *reader, const struct document_n
     return 0;
 }
 
-/* ------------------------------------------------------------------ the section */
+/* ------------------------------------------------------------------ The keys of the section `bgp` itself */
 
 static int parse_routing_table_number(struct config_reader *reader, const struct document_node *value,
                                       void *field)
@@ -193,8 +193,9 @@ static int parse_routing_table_number(struct config_reader *reader, const struct
     return 0;
 }
 
-/* `field` is a bool. */
-static int parse_daemon(struct config_reader *reader, const struct document_node *value, void *field)
+/* Parses who runs the routing daemon, "vipd" or "own", into `field`, a bool that is true for "own". */
+static int parse_routing_daemon_choice(struct config_reader *reader, const struct document_node *value,
+                                       void *field)
 {
     bool *uses_host_daemon = field;
 
@@ -207,8 +208,8 @@ static int parse_daemon(struct config_reader *reader, const struct document_node
     return 0;
 }
 
-/* `field` is a bool that is true for `echo: false`. */
-static int parse_echo(struct config_reader *reader, const struct document_node *value, void *field)
+/* Parses the key `echo` into `field`, a bool that is true for `echo: false`. */
+static int parse_echo_setting(struct config_reader *reader, const struct document_node *value, void *field)
 {
     bool *skips_echoes = field;
     bool sends_echoes = true;
@@ -241,12 +242,13 @@ int config_parse_bgp(struct config_reader *reader, const struct document_node *v
          "an absolute path", "a file with the password of the sessions, mode 0600", NULL},
         {"table", CONFIG_SCALAR, false, parse_routing_table_number, offsetof(struct config_bgp, table),
          "a number", "the kernel routing table for the VIPs' routes", NULL},
-        {"daemon", CONFIG_SCALAR, false, parse_daemon, offsetof(struct config_bgp, uses_host_daemon),
-         "vipd or own", "own: the host's BIRD or FRR announces the routes", NULL},
+        {"daemon", CONFIG_SCALAR, false, parse_routing_daemon_choice,
+         offsetof(struct config_bgp, uses_host_daemon), "vipd or own",
+         "own: the host's BIRD or FRR announces the routes", NULL},
         {"include", CONFIG_SCALAR, false, parse_include_path, offsetof(struct config_bgp, include),
          "an absolute path", "a file with additional BIRD options for each session", NULL},
-        {"echo", CONFIG_SCALAR, false, parse_echo, offsetof(struct config_bgp, skips_echoes), "true or false",
-         "whether to test the routes by pinging the routers; default: true", NULL},
+        {"echo", CONFIG_SCALAR, false, parse_echo_setting, offsetof(struct config_bgp, skips_echoes),
+         "true or false", "whether to test the routes by pinging the routers; default: true", NULL},
     };
     const struct config_bgp *bgp = field;
 

@@ -42,6 +42,7 @@ enum hook_cause
     HOOK_AGAIN,     /* taken: under the same move as before */
     HOOK_LEASE,     /* released: this node lost its right to hold anything */
     HOOK_FOREIGN,   /* released: another host has it */
+    HOOK_DRY_RUN,   /* of HOOK_ATTACH: a move to this node is planned, and the program must change nothing yet */
 };
 
 enum configure_role
@@ -113,6 +114,7 @@ struct actions
     unsigned n, n_logs;
     bool more;        /* step EV_CONTINUE soon */
     time_ns deadline; /* when EV_TIMER is due */
+    time_ns latest;   /* The caller may put off that EV_TIMER until this time, to save a wake-up. It is not before `deadline`. */
     struct action list[ACTIONS_MAX];
 };
 

@@ -40,7 +40,12 @@ void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64
 /* Requests the next EV_TIMER no later than `at`. */
 void core_deadline(struct actions *actions, time_ns at)
 {
-    if (at < actions->deadline) {
-        actions->deadline = at;
-    }
+    core_deadline_with_slack(actions, at, 0);
+}
+
+/* Requests the next EV_TIMER at `at`, but lets the caller wait `slack` longer for another event. */
+void core_deadline_with_slack(struct actions *actions, time_ns at, time_ns slack)
+{
+    actions->deadline = MIN(actions->deadline, at);
+    actions->latest = MIN(actions->latest, at + slack);
 }

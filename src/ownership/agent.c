@@ -481,6 +481,7 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
         core->agent.dirty = true;
     }
     contest_step(core, now, actions);
+    dry_run_step(core, now, actions);
     if (core->agent.defends && now < core->agent.gate) {
         contest_defend(core, now, actions);
     }

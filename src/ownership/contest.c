@@ -29,7 +29,6 @@
 #define PROBE_FAILED (200 * MS) /* the link could not be asked: again after this */
 #define SILENCE (30000 * MS)
 #define REFUSED_LONG (600000 * MS) /* then other nodes are asked again */
-#define ATTACH_TIME_MS 20000 /* that the program may take */
 #define ATTACH_TRIES 3
 #define VERIFY_PAUSE_MIN_NS (1000 * MS)
 #define VERIFY_PAUSE_MAX_NS (30000 * MS)
@@ -131,7 +130,7 @@ static void begin(struct core *core, unsigned vip, time_ns now)
     const struct vip *v = &core->table->vips[vip];
     struct contest *c = &core->agent.contests[vip];
     set_kind(core, vip, CONFLICT_NONE);
-    *c = (struct contest){.moved = v->moved, .since = now, .heard = now, .attaches = c->attaches};
+    *c = (struct contest){.moved = v->moved, .since = now, .heard = now, .attaches = c->attaches, .conflict_ms = v->conflict.at_ms};
     look_after(core, vip, c->attaches); /* to end it */
     if (v->conflict.kind != CONFLICT_NONE && is_current(core, vip)) {
         memcpy(c->mac, v->conflict.mac, sizeof c->mac);
@@ -147,6 +146,27 @@ static void watch_attached(struct core *core, unsigned vip)
     if (vip_is_attached(&core->table->vips[vip]) && is_current(core, vip)) {
         look_after(core, vip, true);
     }
+}
+
+/* After a dry run has failed on another node, the owner's program shows whether the fault is the provider's. */
+static void adopt_failed_dry_run(struct core *core, unsigned vip, time_ns now)
+{
+    const struct conflict *known = &core->table->vips[vip].conflict;
+    struct contest *c = &core->agent.contests[vip];
+
+    if (known->kind != CONFLICT_RETURNED || known->at_ms == c->conflict_ms || !is_current(core, vip)) {
+        return;
+    }
+    c->conflict_ms = known->at_ms;
+    if (c->kind != CONFLICT_NONE && c->kind != CONFLICT_REPAIRED) {
+        return;
+    }
+    set_kind(core, vip, CONFLICT_RETURNED);
+    c->tries = 0;
+    if (!c->attaches) {
+        c->at = now;
+    }
+    core->agent.contest_at = 0;
 }
 
 void contest_table_changed(struct core *core, time_ns now)
@@ -166,6 +186,7 @@ void contest_table_changed(struct core *core, time_ns now)
         if (conflict_is_unit_failure(c->kind, c->error) && !units_follow_vip(core->table, v)) {
             contest_set_unit_failure(core, (unsigned)i, false, now);
         }
+        adopt_failed_dry_run(core, (unsigned)i, now);
         watch_attached(core, (unsigned)i);
     }
 }
@@ -421,6 +442,10 @@ static void handle_program_success(struct core *core, unsigned vip, const struct
     }
     if (!bit_get(core->agent.present, vip) && event->hook.point == HOOK_ATTACH) {
         c->at = 0; /* contest_kernel() continues when the address was added. */
+        return;
+    }
+    if (event->hook.point == HOOK_VERIFY && c->kind == CONFLICT_RETURNED) {
+        c->at = event->now; /* A verification may use a cache, so it does not show that the API works. */
         return;
     }
     c->at = get_next_verify_time(c, event->now);

@@ -96,6 +96,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     core->lead.calm_at = now + 2 * core_promise(core);
     agent_table_changed(core);
     contest_table_changed(core, now);
+    dry_run_table_changed(core);
     health_table_changed(core);
     stages_table_changed(core, now);
     outage_table_changed(core, now);
@@ -116,7 +117,7 @@ static void notice_stall(struct core *core, time_ns now)
         }
         core->lead.awake_at = now + 2 * core_suspect(core);
     }
-    time_ns due = core->more ? core->last_now : core->deadline;
+    time_ns due = core->more ? core->last_now : core->latest;
     core->last_now = now;
     delay_record_loop_lag(core, now > due ? now - due : 0);
 }
@@ -249,6 +250,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     actions->n = actions->n_logs = 0;
     actions->more = false;
     actions->deadline = NEVER;
+    actions->latest = NEVER;
     core->wall_ms = event->wall_ms;
     core->phase = event->phase;
     time_ns now = MAX(event->now, core->last_now);
@@ -268,6 +270,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     bool echo = event->type == EV_KERNEL && !core->agent.results && !changed; /* whatever else is due has its time already */
     if (more || echo) {
         actions->deadline = more ? now : core->deadline;
+        actions->latest = actions->deadline;
         actions->more = core->more;
         return;
     }
@@ -281,5 +284,6 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     beat_step(core, now, actions);
     stages_step(core, now);
     core->deadline = actions->deadline;
+    core->latest = actions->latest;
     core->more = actions->more;
 }

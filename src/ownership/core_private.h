@@ -12,6 +12,7 @@
 struct action *core_act(struct actions *actions, enum action_type type, uint64_t to);
 void core_log(struct actions *actions, enum log_id id, int node, int vip, uint64_t value);
 void core_deadline(struct actions *actions, time_ns at);
+void core_deadline_with_slack(struct actions *actions, time_ns at, time_ns slack);
 
 /* pace.c: the timing, and what holds while it changes */
 time_ns core_suspect(const struct core *core);
@@ -150,6 +151,26 @@ bool reach_propose_changes(struct core *core, time_ns now, struct actions *actio
 void report_send(struct core *core, time_ns now, struct actions *actions);
 /* Whether the table has what the node says of itself, conflicts aside. */
 bool report_known(const struct table *table, int node, const struct report *report);
+
+/* dry_run.c */
+
+/* Removes the moves that wait for a dry run from the first `n` of core->lead.moves. Returns how many are left. */
+uint32_t dry_run_defer_moves(struct core *core, uint32_t n);
+
+/* Proposes to request or cancel dry runs, as the last plan needs. Returns whether there was a proposal. */
+bool dry_run_propose_steps(struct core *core, struct actions *actions);
+
+/* Notes the dry runs that the table requests from this node. */
+void dry_run_table_changed(struct core *core);
+
+/* Starts and stops the programs of this node's dry runs. */
+void dry_run_step(struct core *core, time_ns now, struct actions *actions);
+
+/* Handles the end of an attach program, if it belongs to a dry run. */
+void dry_run_handle_result(struct core *core, const struct event *event);
+
+/* Appends the results that the table lacks to the report's conflicts. */
+void dry_run_add_results(const struct core *core, struct report *report);
 
 /* contest.c */
 void contest_table_changed(struct core *core, time_ns now);

@@ -69,6 +69,17 @@ struct contest
     uint32_t tries;  /* that failed in a row */
     time_ns attached; /* when the program of `attach` had the provider send the VIP here; 0 = not in this run */
     time_ns defended; /* not announced for its defence again before */
+    int64_t conflict_ms; /* `conflict.at_ms` of the table, when this node last adopted the table's conflict */
+};
+
+/* A dry run of a VIP's attach program that the leader has requested from this node (dry_run.c). */
+struct dry_run
+{
+    uint64_t moved;         /* the VIP's last move */
+    time_ns due;            /* when the program is started or, while it runs, given up */
+    enum dry_run_step step; /* DRY_RUN_REQUESTED until there is a result */
+    uint8_t n_failures;
+    bool is_running;
 };
 
 /* What was heard of a VIP where its last move put it (reach.c). */
@@ -137,7 +148,8 @@ struct core
     uint64_t wanted[NODES_MAX];  /* [prev]: the greatest `moved` that its `released` must reach for them */
     uint64_t moved;              /* the last move of a VIP to this node or from it */
     time_ns deadline;            /* of the last whole step */
-    bool more;                   /* likewise */
+    time_ns latest;              /* That deadline with its slack. The event loop is late only after this time. */
+    bool more;                   /* of the last whole step */
     bool settle_dirty;           /* something that can settle a move has changed */
 
     struct /* slew.c */
@@ -313,6 +325,19 @@ struct core
         uint64_t holds;              /* the first move that a before-release is at work for; NEVER = none */
         uint64_t prepares;           /* the first move that waits for a user's hook or for units; NEVER = none */
     } hook;
+
+    struct /* dry_run.c */
+    {
+        struct dry_run runs[VIPS_MAX];
+        uint64_t active[BIT_WORDS]; /* the VIP slots whose element of `runs` is in use */
+        uint32_t n_active;
+
+        /* The remaining members are the leader's, and come from its last plan. */
+        bool defers_moves;
+        int next_node; /* the node that `next_steps` are about */
+        uint32_t n_next_steps;
+        struct conflict_item next_steps[CONFLICTS_MAX];
+    } dry_run;
 
     struct /* units.c */
     {

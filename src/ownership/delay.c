@@ -103,7 +103,8 @@ static void record_delay(struct core *core, struct delay windows[2], time_ns dur
             return;
         }
     }
-    if (duration / MS > timing_get_max_delay_ms(&core->table->timing) && longest->times < UINT8_MAX) {
+    if (duration / MS > timing_get_max_tolerated_delay_ms(&core->table->timing) &&
+        longest->times < UINT8_MAX) {
         longest->times++;
     }
     if (duration / MS > longest->ms) {
@@ -142,7 +143,7 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
     bool was_listening = previous_at >= h->since && previous_at > core->delays.awake;
-    /* In a pair, the other node's restart interrupts the acks, which says nothing about the network. */
+    /* In a pair, acks stop while the other node restarts. That gap must not count as a network delay. */
     if (h->last.run != heartbeat->run && pair_get_peer(core) == node) {
         core->delays.awake = now;
     }

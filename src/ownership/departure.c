@@ -2,12 +2,13 @@
 
 #include "ownership/core_private.h"
 
-/* The first data format whose versions all wait for the change of the voters before they exit. */
+/* From this data format on, every version of the daemon delays a planned stop until the voters have been
+ * changed so that the remaining nodes keep a majority. */
 #define DEPARTURE_FORMAT 6
 
-/* A drained node still votes, and may stay drained for days. With more voters than this, a drain therefore
- * changes none: it would give up the tolerance of a failure that the cluster has again as soon as an absent
- * voter returns. */
+/* A drain changes the voters only in a cluster with at most this many voters. A drained node still votes, and
+ * may stay drained for days. In a larger cluster, fewer voters would mean that no failure is tolerated for
+ * all that time, even after an absent voter has returned. */
 #define DRAIN_VOTERS_MAX 2
 
 static const struct departure_step NO_STEP = {.change = DEPARTURE_NO_CHANGE, .node = SLOT_NONE};
@@ -17,8 +18,9 @@ static int count_voters(const struct core *core)
     return __builtin_popcountll(core->table->voters);
 }
 
-/* The table's flag outlasts the process that has set it, so it counts only while that process runs. */
-static bool is_stopping(const struct core *core, int node)
+/* Returns whether the daemon on `node` is shutting down. The table's flag `leaving` remains after a restart,
+ * so the flag counts only while the process that set it is running. */
+static bool is_node_shutting_down(const struct core *core, int node)
 {
     const struct node *member = &core->table->nodes[node];
 
@@ -28,12 +30,12 @@ static bool is_stopping(const struct core *core, int node)
     return member->leaving && member->leaving_run == core->hearing[node].last.run;
 }
 
-static bool is_departing(const struct core *core, int node, time_ns now)
+static bool is_node_stopping_or_drained(const struct core *core, int node, time_ns now)
 {
     if (!core_hears_node(core, node, now)) {
         return false;
     }
-    if (is_stopping(core, node)) {
+    if (is_node_shutting_down(core, node)) {
         return true;
     }
     return core->table->nodes[node].draining && count_voters(core) <= DRAIN_VOTERS_MAX;
@@ -48,7 +50,7 @@ static uint64_t find_staying_nodes(const struct core *core, int departing, time_
         if (slot == departing || member->status != NODE_ADMITTED || member->removing) {
             continue;
         }
-        if (!core_hears_node(core, slot, now) || is_departing(core, slot, now)) {
+        if (!core_hears_node(core, slot, now) || is_node_stopping_or_drained(core, slot, now)) {
             continue;
         }
         if (standing_get_impairments(core, slot, now).as_voter == IMPAIRMENT_NONE) {
@@ -68,7 +70,7 @@ static bool has_node_that_may_hold_vips(const struct core *core, uint64_t nodes)
     return false;
 }
 
-static struct departure_step promote_standby(const struct core *core, uint64_t staying)
+static struct departure_step choose_standby_to_promote(const struct core *core, uint64_t staying)
 {
     FOR_BITS(slot, staying & ~core->table->voters) {
         const struct node *member = &core->table->nodes[slot];
@@ -79,8 +81,9 @@ static struct departure_step promote_standby(const struct core *core, uint64_t s
     return NO_STEP;
 }
 
-/* Absent voters go first, because the majority that commits their demotion needs the departing voter. */
-static struct departure_step demote_voter(const struct core *core, int departing, time_ns now)
+/* Chooses the voter to demote for the stop of the node `departing`. Voters that send no heartbeats are
+ * demoted first, because committing their demotion needs the ack of `departing`. */
+static struct departure_step choose_voter_to_demote(const struct core *core, int departing, time_ns now)
 {
     int chosen = departing;
 
@@ -92,14 +95,16 @@ static struct departure_step demote_voter(const struct core *core, int departing
     return (struct departure_step){.change = DEPARTURE_DEMOTE, .node = chosen};
 }
 
-/* Returns whether demoting every voter that may be demoted would leave a majority of staying nodes. */
-static bool can_shrink_to_majority(const struct core *core, int departing, uint64_t staying, time_ns now)
+/* Returns whether the nodes in `staying` would be a majority of the voters after all absent, stopping and
+ * drained voters were demoted. A voter that was promoted by hand is never demoted. */
+static bool can_demotions_preserve_majority(const struct core *core, int departing, uint64_t staying,
+                                            time_ns now)
 {
     uint64_t remaining = 0;
 
     FOR_BITS(voter, core->table->voters) {
-        bool goes =
-            voter == departing || !core_hears_node(core, voter, now) || is_departing(core, voter, now);
+        bool goes = voter == departing || !core_hears_node(core, voter, now) ||
+                    is_node_stopping_or_drained(core, voter, now);
         if (!goes || core->table->nodes[voter].wish == WISH_VOTER) {
             remaining |= 1ull << voter;
         }
@@ -107,9 +112,9 @@ static bool can_shrink_to_majority(const struct core *core, int departing, uint6
     return __builtin_popcountll(remaining & staying) >= majority_of(remaining);
 }
 
-/* Returns the next change that lets the majority survive the stop of the node `departing`. A voter that was
- * promoted by hand is never demoted. */
-static struct departure_step plan_step(const struct core *core, int departing, time_ns now)
+/* Returns the next promotion or demotion that lets the cluster keep its majority when the node `departing`
+ * stops. A voter that was promoted by hand is never demoted. */
+static struct departure_step plan_next_voter_change(const struct core *core, int departing, time_ns now)
 {
     uint64_t voters = core->table->voters;
 
@@ -123,15 +128,17 @@ static struct departure_step plan_step(const struct core *core, int departing, t
         return NO_STEP;
     }
     if ((staying & voters) == 0) {
-        return count_voters(core) == 1 ? promote_standby(core, staying) : NO_STEP;
+        return count_voters(core) == 1 ? choose_standby_to_promote(core, staying) : NO_STEP;
     }
-    return can_shrink_to_majority(core, departing, staying, now) ? demote_voter(core, departing, now)
-                                                                 : NO_STEP;
+    return can_demotions_preserve_majority(core, departing, staying, now)
+               ? choose_voter_to_demote(core, departing, now)
+               : NO_STEP;
 }
 
-/* A voter that has just exited still counts as heard for a while, and a change that needs its ack could never
- * commit. A voter that has applied the latest change of the table knows of the departure, and waits for it.
- */
+/* Returns whether the other voters that send heartbeats, except `changed_node`, have applied the table's
+ * latest change. Such a voter knows of the planned stop, and waits for the change of the voters before it
+ * exits. Heartbeats alone are not enough: a voter that has just exited seems alive for a while, and a change
+ * that needs its ack would never commit. */
 static bool have_other_voters_applied_table(const struct core *core, int changed_node, time_ns now)
 {
     FOR_BITS(voter, core->table->voters) {
@@ -147,12 +154,12 @@ struct departure_step departure_get_next_step(const struct core *core, time_ns n
 {
     FOR_BITS(voter, core->table->voters) {
         const struct node *member = &core->table->nodes[voter];
-        bool is_in_table =
-            member->leaving || member->draining; /* The leader knows of its own stop earlier. */
-        if (!is_in_table || !is_departing(core, voter, now)) {
+        bool is_in_table = member->leaving ||
+                           member->draining; /* The leader's own stop counts only once the table has it. */
+        if (!is_in_table || !is_node_stopping_or_drained(core, voter, now)) {
             continue;
         }
-        struct departure_step step = plan_step(core, voter, now);
+        struct departure_step step = plan_next_voter_change(core, voter, now);
         if (step.change != DEPARTURE_NO_CHANGE && have_other_voters_applied_table(core, step.node, now)) {
             return step;
         }
@@ -162,12 +169,14 @@ struct departure_step departure_get_next_step(const struct core *core, time_ns n
 
 bool departure_is_pending(const struct core *core, int node, time_ns now)
 {
-    return is_departing(core, node, now) && plan_step(core, node, now).change != DEPARTURE_NO_CHANGE;
+    return is_node_stopping_or_drained(core, node, now) &&
+           plan_next_voter_change(core, node, now).change != DEPARTURE_NO_CHANGE;
 }
 
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now)
 {
-    return count_voters(core) <= DRAIN_VOTERS_MAX && plan_step(core, node, now).change != DEPARTURE_NO_CHANGE;
+    return count_voters(core) <= DRAIN_VOTERS_MAX &&
+           plan_next_voter_change(core, node, now).change != DEPARTURE_NO_CHANGE;
 }
 
 uint64_t departure_get_acking_standbys(const struct core *core)

@@ -11,30 +11,6 @@
 
 #include "ownership/core_private.h"
 
-/*
- * Returns whether a move with this reason is planned, so that the previous owner may keep the VIP until the
- * next owner is ready. A move after a fault does not wait, because the VIP may not work on the previous
- * owner.
- */
-static bool is_planned_move_reason(enum reason reason)
-{
-    switch (reason) {
-    case REASON_DRAIN:
-    case REASON_MANUAL:
-    case REASON_REBALANCE:
-    case REASON_PREFER:
-    case REASON_RETURN:
-        return true;
-    case REASON_NEW:
-    case REASON_CRASH:
-    case REASON_DISABLED:
-    case REASON_DELETED:
-    case REASON_HEALTH:
-        return false;
-    }
-    return false;
-}
-
 /* Returns whether this node still serves a VIP that a planned move has given to another node. */
 static bool still_serves_vip_after_planned_move(const struct core *core, unsigned slot, time_ns now)
 {
@@ -43,7 +19,7 @@ static bool still_serves_vip_after_planned_move(const struct core *core, unsigne
     if (!vip->used || vip->owner == SLOT_NONE || vip->owner == core->slot || vip->prev != core->slot) {
         return false;
     }
-    if (!is_planned_move_reason(vip->reason) || !core_is_leased(core, now) || now >= core->agent.gate) {
+    if (!reason_is_planned(vip->reason) || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
     return bit_get(core->agent.present, slot) && !bit_get(core->agent.late, slot) &&
@@ -75,7 +51,8 @@ bool handover_waits_for_next_owner(const struct core *core, unsigned vip, time_n
            still_serves_vip_after_planned_move(core, vip, now);
 }
 
-/* Returns the log index of the first move that its next owner has not applied yet, or NEVER. */
+/* Returns the log index of the first planned VIP move that the VIP's next owner has not applied yet, or
+ * NEVER. */
 static uint64_t find_first_move_awaiting_next_owner(const struct core *core, time_ns now)
 {
     uint64_t first = NEVER;
@@ -95,7 +72,7 @@ static bool has_unplanned_move_since(const struct core *core, uint64_t index)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
         bool has_left = vip->prev == core->slot && vip->owner != core->slot && vip->owner != SLOT_NONE;
-        if (has_left && vip->moved >= index && !is_planned_move_reason(vip->reason)) {
+        if (has_left && vip->moved >= index && !reason_is_planned(vip->reason)) {
             return true;
         }
     }

@@ -267,6 +267,7 @@ void hook_ended(struct core *core, const struct event *event)
     case HOOK_ATTACH:
     case HOOK_VERIFY:
         contest_attached(core, event);
+        dry_run_handle_result(core, event);
         break;
     }
     core->agent.dirty = true;

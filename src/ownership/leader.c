@@ -51,6 +51,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.usable = 0; /* whoever is usable has been so from now on, as far as this leader knows */
         core->lead.ripe_at = core->lead.planned_by = core->lead.awaited_by = 0;
         core->lead.n_planned = 0;
+        core->dry_run.n_next_steps = 0;
         core->lead.fresh = true;
         core->lead.told = false;
         for (int i = 0; i < NODES_MAX; i++) {
@@ -162,6 +163,9 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
         return true;
     }
     if (moves_step(core, now, actions)) {
+        return true;
+    }
+    if (dry_run_propose_steps(core, actions)) {
         return true;
     }
     if (upgrade_propose_format(core, now, actions)) {

@@ -4,34 +4,37 @@
 
 #include "ownership/core_private.h"
 
-/* A voter must be missing for this long first, so that a short absence does not delay a later failover. */
+/* Long leases are granted only after voters have been missing for a while, so that a short absence does not
+ * delay a later failover. That wait is a quarter of a long lease, up to this limit. */
 #define GRANT_DELAY_MAX_NS (10000 * MS)
 #define VOTERS_MIN 3
 
-/* The promise is so much longer than the lease that the lease ends first even if one clock is a quarter too
- * slow and the other a quarter too fast (SLEW_MAX_PPM). So no slew needs to be remembered for that long. */
-static time_ns get_promise_length(const struct long_lease *state)
+/* Returns how long a voter is bound by its promise to support a long lease. The promise lasts 7/4 of the
+ * lease, so the lease ends first even if one clock is a quarter too slow and the other a quarter too fast
+ * (SLEW_MAX_PPM). Nodes therefore need not remember clock slews for the length of a long lease. */
+static time_ns get_long_promise_length(const struct long_lease *state)
 {
     time_ns lease = state->lease_ms * MS;
 
     return RULE(L8_LENGTH) ? lease * 7 / 4 : lease / 2;
 }
 
-static bool is_granted(const struct core *core)
+static bool are_long_leases_granted(const struct core *core)
 {
     return core->table->long_lease.phase == LONG_LEASE_GRANTED;
 }
 
-/* ---------------------------------------------------------------- The voter */
+/* ----------------------------------------------------------- On a voter: promising to support long leases */
 
 uint64_t long_lease_promise(struct core *core, int node, time_ns now)
 {
     const struct long_lease *state = &core->table->long_lease;
 
-    if (!is_granted(core) || !in_set(core->table->voters & core->owners, node)) {
+    if (!are_long_leases_granted(core) || !in_set(core->table->voters & core->owners, node)) {
         return 0;
     }
-    core->long_lease.promised[node] = MAX(core->long_lease.promised[node], now + get_promise_length(state));
+    core->long_lease.promised[node] =
+        MAX(core->long_lease.promised[node], now + get_long_promise_length(state));
     return state->granted_index;
 }
 
@@ -40,8 +43,10 @@ time_ns long_lease_get_promise_end(const struct core *core, int node)
     return MAX(core->voter.promised[node], core->long_lease.promised[node]);
 }
 
-/* Rule V2: an earlier run of this voter may have made long promises, if the entry was on its disk. */
-static void assume_earlier_promises(struct core *core)
+/* After a restart, assumes that this voter has promised a long lease to every other node, if the log entry
+ * that granted long leases was already on its disk. The previous process may have made such promises (rule
+ * V2). */
+static void assume_long_promises_from_before_restart(struct core *core)
 {
     const struct long_lease *state = &core->table->long_lease;
 
@@ -51,14 +56,15 @@ static void assume_earlier_promises(struct core *core)
     }
     FOR_MEMBERS_OF(node, member, core) {
         if (node != core->slot) {
-            core->long_lease.promised[node] = core->started + get_promise_length(state);
+            core->long_lease.promised[node] = core->started + get_long_promise_length(state);
         }
     }
 }
 
-/* Ends the long promise to a node that has applied the withdrawal. The kernel of that node may still have a
- * lease of the usual length, so the promise lasts that much longer. */
-static void end_promise(struct core *core, int node, time_ns now)
+/* Cuts short this voter's promise of a long lease to `node`, which has applied the withdrawal of long leases.
+ * That node's kernel may still have a lease of the usual length, so the promise ends one usual promise time
+ * from now. */
+static void shorten_long_promise(struct core *core, int node, time_ns now)
 {
     time_ns end = now + pace_get_longest_promise(core);
     struct runout *own_report = core->slot != SLOT_NONE ? &core->runout[node][core->slot] : NULL;
@@ -73,11 +79,11 @@ static void end_promise(struct core *core, int node, time_ns now)
     }
 }
 
-/* ---------------------------------------------------------------- The owner */
+/* ---------------------------------------- On a VIP's owner: deriving the long lease from the voters' acks */
 
 void long_lease_record_ack(struct core *core, int voter, const struct answer *answer, time_ns sent)
 {
-    if (is_granted(core) && answer->long_lease_index == core->table->long_lease.granted_index) {
+    if (are_long_leases_granted(core) && answer->long_lease_index == core->table->long_lease.granted_index) {
         core->long_lease.acked[voter] = sent;
     }
 }
@@ -93,7 +99,7 @@ uint32_t core_get_long_lease_ms(const struct core *core, time_ns now)
 {
     time_ns ends[NODES_MAX] = {0};
 
-    if (!core_is_leased(core, now) || !is_granted(core)) {
+    if (!core_is_leased(core, now) || !are_long_leases_granted(core)) {
         return 0;
     }
     FOR_BITS(voter, core->table->voters) {
@@ -118,22 +124,23 @@ void long_lease_update(struct core *core, time_ns now)
     }
     if (core->caught_up && !core->long_lease.has_assumed_promises) {
         core->long_lease.has_assumed_promises = true;
-        assume_earlier_promises(core);
+        assume_long_promises_from_before_restart(core);
     }
-    if (is_granted(core)) {
+    if (are_long_leases_granted(core)) {
         return;
     }
     FOR_MEMBERS_OF(node, member, core) {
         if (state->phase == LONG_LEASE_NONE || core->hearing[node].applied >= state->index ||
             !RULE(L8_APPLIED)) {
-            end_promise(core, node, now);
+            shorten_long_promise(core, node, now);
         }
     }
 }
 
-/* ---------------------------------------------------------------- The leader */
+/* ---------------------------------------------------- On the leader: granting and withdrawing long leases */
 
-/* Returns whether the voters that are not cleared are a bare majority. */
+/* Returns whether the loss of one more voter would end the majority, in a cluster of at least VOTERS_MIN
+ * voters. A voter counts as lost if it is fenced and its lease has ended (NODE_CLEARED). */
 static bool has_no_voter_to_spare(const struct core *core)
 {
     int n_present = 0;
@@ -147,15 +154,15 @@ static bool has_no_voter_to_spare(const struct core *core)
            n_present <= majority_of(core->table->voters);
 }
 
-static bool is_wanted(const struct core *core)
+static bool are_long_leases_needed(const struct core *core)
 {
     return core->table->format >= LONG_LEASE_FORMAT && core->table->settings.long_lease_ms != 0 &&
            has_no_voter_to_spare(core);
 }
 
-static bool is_grant_due(struct core *core, time_ns now, struct actions *actions)
+static bool is_long_lease_grant_due(struct core *core, time_ns now, struct actions *actions)
 {
-    if (!is_wanted(core)) {
+    if (!are_long_leases_needed(core)) {
         core->lead.no_spare_voter_since = 0;
         return false;
     }
@@ -170,8 +177,9 @@ static bool is_grant_due(struct core *core, time_ns now, struct actions *actions
     return true;
 }
 
-/* A cleared node has no lease, and gets none before it has applied the withdrawal. */
-static bool have_all_applied_withdrawal(const struct core *core)
+/* Returns whether all members have applied the withdrawal of long leases. A node in the state NODE_CLEARED is
+ * ignored: it has no lease, and gets none before it has applied the withdrawal. */
+static bool have_all_applied_long_lease_withdrawal(const struct core *core)
 {
     FOR_MEMBERS_OF(node, member, core) {
         if (member->status != NODE_CLEARED && core->hearing[node].applied < core->table->long_lease.index) {
@@ -181,25 +189,25 @@ static bool have_all_applied_withdrawal(const struct core *core)
     return true;
 }
 
-static bool is_next_phase_due(struct core *core, time_ns now, struct actions *actions)
+static bool is_next_long_lease_phase_due(struct core *core, time_ns now, struct actions *actions)
 {
     const struct long_lease *state = &core->table->long_lease;
 
     switch (state->phase) {
     case LONG_LEASE_NONE:
-        return is_grant_due(core, now, actions);
+        return is_long_lease_grant_due(core, now, actions);
     case LONG_LEASE_GRANTED:
-        return !is_wanted(core) || state->lease_ms != core->table->settings.long_lease_ms;
+        return !are_long_leases_needed(core) || state->lease_ms != core->table->settings.long_lease_ms;
     case LONG_LEASE_WITHDRAWN:
         core->lead.no_spare_voter_since = 0;
-        return have_all_applied_withdrawal(core);
+        return have_all_applied_long_lease_withdrawal(core);
     }
     return false;
 }
 
 bool long_lease_propose_next_phase(struct core *core, time_ns now, struct actions *actions)
 {
-    if (!is_next_phase_due(core, now, actions)) {
+    if (!is_next_long_lease_phase_due(core, now, actions)) {
         return false;
     }
     leader_command(core, COMMAND_LONG_LEASE)->long_lease.index = core->table->long_lease.index;

@@ -60,6 +60,7 @@ static void plan(struct core *core, struct plan_input *input, time_ns now, struc
     core_deadline(actions, core->lead.awaited_by ? core->lead.awaited_by : NEVER);
     uint32_t ripe_ms = core->lead.scratch.ripe_ms;
     core->lead.ripe_at = ripe_ms == UINT32_MAX ? 0 : now + ripe_ms * MS;
+    n = dry_run_defer_moves(core, n);
     core->lead.n_planned = moves_urgent(core, n, now);
     core->lead.portion = MAX(core->lead.n_planned / PORTIONS_MAX, PORTION_MIN);
     for (uint32_t i = 0; i < core->lead.n_planned; i++) {
@@ -73,7 +74,7 @@ static void plan(struct core *core, struct plan_input *input, time_ns now, struc
 static bool end_rebalance(struct core *core, struct actions *actions)
 {
     if (!core->table->rebalance || core->lead.n_planned || core->lead.any_unsettled || core->lead.awaited_by ||
-        maintenance_is_open(&core->table->maintenance)) {
+        core->dry_run.defers_moves || maintenance_is_open(&core->table->maintenance)) {
         return false;
     }
     leader_command(core, COMMAND_REBALANCE)->rebalance.done = core->table->rebalance;
@@ -174,5 +175,5 @@ bool core_change_pending(const struct core *core, int vip, uint64_t index)
     for (uint32_t i = 0; i < core->lead.n_planned && !planned; i++) {
         planned = core->lead.planned[i].vip == vip;
     }
-    return planned || core->lead.plan_dirty || !leader_ready(core) || (owner != SLOT_NONE && core->hearing[owner].applied < index);
+    return planned || core->dry_run.defers_moves || core->lead.plan_dirty || !leader_ready(core) || (owner != SLOT_NONE && core->hearing[owner].applied < index);
 }

@@ -28,6 +28,8 @@
  */
 #define SCAN_INTERVAL_NS (250 * MS)
 #define SCAN_INTERVAL_PER_VIP_NS 20000u
+/* A scan may wait this long for a heartbeat, so that it needs no wake-up of its own. */
+#define SCAN_SLACK_NS (60 * MS)
 /* An outage shorter than this is not recorded in the history. */
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
@@ -241,8 +243,9 @@ static void add_recovered_vip_to_outage_record(struct core *core, int vip)
 static void scan_vips_for_outages(struct core *core, time_ns now)
 {
     /*
-     * Unless the majority was lost, an outage must exceed the length of a voter's promise to be recorded. An
-     * ordinary failover takes no longer than that, and the history already shows it as moves.
+     * While the cluster has a majority, an outage is recorded only if it lasts clearly longer than a voter's
+     * promise to support a lease. An ordinary failover takes no longer than that promise, and the history
+     * already shows it as moves.
      */
     int64_t recorded_min_ms = core->outage.no_majority
                                   ? RECORDED_OUTAGE_MIN_MS
@@ -296,12 +299,12 @@ bool outage_propose_history_entry(struct core *core, time_ns now, struct actions
         core->outage.no_majority = false;
     }
     if (now < core->outage.look_at) {
-        core_deadline(actions, core->outage.look_at);
+        core_deadline_with_slack(actions, core->outage.look_at, SCAN_SLACK_NS);
         return false;
     }
     core->outage.look_at = now + SCAN_INTERVAL_NS + (time_ns)core->table->vips_end * SCAN_INTERVAL_PER_VIP_NS;
     scan_vips_for_outages(core, now);
-    core_deadline(actions, core->outage.look_at);
+    core_deadline_with_slack(actions, core->outage.look_at, SCAN_SLACK_NS);
     if (core->outage.n_back == 0 || core->wall_ms - core->outage.until_ms < OUTAGE_GROUPING_MS ||
         core->table->format < OUTAGE_FORMAT) {
         return false;

@@ -1,5 +1,5 @@
-/* What a node of a pair does when the other node is silent: it continues its lease, asks the arbiter, and
- * takes over. See pair.h. */
+/* What a node of a pair does when the other node stops responding: it extends its own lease, queries the
+ * arbiter, and takes over, that is, becomes the only voter. See pair.h. */
 
 #include "ownership/core_private.h"
 #include "ownership/pair.h"
@@ -18,7 +18,7 @@ int pair_get_peer(const struct core *core)
     return __builtin_popcountll(others) == 1 ? __builtin_ctzll(others) : SLOT_NONE;
 }
 
-/* ---------------------------------------------------------------- The lease */
+/* ------------------------------------------------------ Extending the lease without the other node's acks */
 
 time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end)
 {
@@ -51,9 +51,10 @@ time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end)
     return from + slew_shorten(core, length);
 }
 
-/* ---------------------------------------------------------------- After a takeover */
+/* ----------------------------------------- After a takeover: withholding acks and resolving a split brain */
 
-/* Returns the number of the terms under which this node took over, if that was the last takeover, or 0. */
+/* Returns the number of the pair's takeover terms under which the last takeover happened, if this node made
+ * that takeover. Returns 0 otherwise. */
 static uint64_t get_own_takeover_number(const struct core *core)
 {
     return core->table->takeover.node == core->self ? core->table->takeover.number : 0;
@@ -65,12 +66,13 @@ bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat)
         return true;
     }
     if (core->pair.taken_number != 0 && core->pair.taken_number == core->table->pair.number) {
-        return false; /* The takeover is in the log, and not in the table yet. */
+        return false; /* This node has taken over, but has not applied that log entry yet. */
     }
     return get_own_takeover_number(core) == 0 || heartbeat->applied >= core->table->takeover.index;
 }
 
-/* Clients may have the other node's MAC address for a VIP, so every VIP is announced again. */
+/* Announces this node's VIPs again during a split brain, because clients may have learnt the other node's MAC
+ * address for them. */
 static void announce_vips_again(struct core *core, time_ns now)
 {
     if (now < core->pair.announce_at) {
@@ -96,7 +98,8 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
         core->pair.split_brain_number = number;
         core->agent.beat_now = true;
         core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, heartbeat->from), SLOT_NONE, 0);
-        /* The loser releases its VIPs at once, and sends a few more heartbeats to inform the winner. */
+        /* The node with the higher id loses the split brain. It releases its VIPs at once, and sends a few
+         * more heartbeats to inform the winner. */
         core->pair.yield_at = is_winner ? 0 : now + core_suspect(core);
     }
     if (is_winner) {
@@ -111,16 +114,17 @@ void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
     heartbeat->takeover_number = get_own_takeover_number(core);
 }
 
-/* ---------------------------------------------------------------- Silence */
+/* ---------------------------------------------------------------- Helpers for deciding when to take over */
 
-/* Returns since when this node has had no ack of the other one, not counting pauses of its own loop. */
+/* Returns since when this node has had no ack from the pair's other node, not counting pauses of its own
+ * event loop. */
 static time_ns get_last_ack_time(const struct core *core, int peer)
 {
     return MAX(core->agent.supported, core->hearing[peer].since);
 }
 
-/* Returns whether `at` has come, and otherwise has the core stepped then. */
-static bool is_due(time_ns at, time_ns now, struct actions *actions)
+/* Returns whether the time `at` has come. If not, requests a timer event for that time. */
+static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions)
 {
     if (now < at) {
         core_deadline(actions, at);
@@ -129,7 +133,8 @@ static bool is_due(time_ns at, time_ns now, struct actions *actions)
     return true;
 }
 
-/* A node that could not go on alone must not win, because the other node could not take over then. */
+/* Returns whether this node could run the cluster alone. A node that could not must not take over, because
+ * that would keep the other node from taking over. */
 static bool is_fit_to_take_over(const struct core *core, time_ns now)
 {
     if (core->agent.shutdown || core->restart_announced != 0 || slew_unfit(core)) {
@@ -141,7 +146,7 @@ static bool is_fit_to_take_over(const struct core *core, time_ns now)
     return !core->table->nodes[core->slot].witness && !disk_cannot_write(core, core->slot, now);
 }
 
-/* ---------------------------------------------------------------- An arbiter program */
+/* ----------------------------------------------------- Taking over with the consent of an arbiter program */
 
 void pair_handle_arbiter_event(struct core *core, const struct event *event)
 {
@@ -158,7 +163,8 @@ void pair_handle_arbiter_event(struct core *core, const struct event *event)
 static bool is_peer_silent(const struct core *core, int peer, time_ns now, struct actions *actions)
 {
     if (core->hearing[peer].heard == 0) {
-        return is_due(core->started + START_GRACE_NS, now, actions) && core_silent(core, peer, now);
+        return is_due_or_set_timer(core->started + START_GRACE_NS, now, actions) &&
+               core_silent(core, peer, now);
     }
     if (core_silent(core, peer, now)) {
         return true;
@@ -166,13 +172,15 @@ static bool is_peer_silent(const struct core *core, int peer, time_ns now, struc
     if (!core->agent.running || core->agent.n_present == 0) {
         return false;
     }
-    /* This node must be the only voter before its lease ends. By now it has repeated its heartbeat twice. */
-    return is_due(get_last_ack_time(core, peer) + 11 * core_interval(core) / 4, now, actions);
+    /* The takeover must finish before this node's lease ends, so the wait for an ack is only 2.75 heartbeat
+     * intervals. By then this node has repeated its heartbeat twice. */
+    return is_due_or_set_timer(get_last_ack_time(core, peer) + 11 * core_interval(core) / 4, now, actions);
 }
 
-static void ask_arbiter(struct core *core, time_ns now, struct actions *actions)
+static void query_arbiter_if_due(struct core *core, time_ns now, struct actions *actions)
 {
-    if (core->pair.is_asking || !is_due(core->pair.ask_at, now, actions) || !is_fit_to_take_over(core, now)) {
+    if (core->pair.is_asking || !is_due_or_set_timer(core->pair.ask_at, now, actions) ||
+        !is_fit_to_take_over(core, now)) {
         return;
     }
     core->pair.is_asking = true;
@@ -193,9 +201,9 @@ void pair_handle_presence_event(struct core *core, const struct event *event)
     }
 }
 
-/* Evaluates the last round of solicitations. Returns whether the other node has been absent for so long that
- * its lease has ended (rule P5). */
-static bool finish_round(struct core *core, int peer)
+/* Evaluates the last round of ARP or ND probes to the gateway and to the pair's other node. Returns whether
+ * only the gateway has replied for so long that the other node's lease has ended (rule P5). */
+static bool evaluate_probe_round(struct core *core, int peer)
 {
     time_ns round = core->pair.solicited_at;
     bool has_gateway = core->pair.gateway_replied_to == round || !RULE(P5_GATEWAY);
@@ -213,22 +221,24 @@ static bool finish_round(struct core *core, int peer)
     return round - core->pair.absent_since >= wait;
 }
 
-static void step_gateway(struct core *core, int peer, time_ns now, struct actions *actions)
+static void probe_gateway_and_take_over_if_due(struct core *core, int peer, time_ns now,
+                                               struct actions *actions)
 {
     time_ns interval = core_interval(core);
     bool is_leased = core_is_leased(core, now) || !RULE(P5_LEASE);
 
-    if (!is_leased || !is_due(core->agent.supported + 3 * interval / 2, now, actions)) {
+    if (!is_leased || !is_due_or_set_timer(core->agent.supported + 3 * interval / 2, now, actions)) {
         core->pair.solicited_at = 0;
         core->pair.absent_since = 0;
         return;
     }
-    /* While the other node replies, the rounds only continue the lease, and can be less frequent. */
+    /* While the other node replies, the probes serve only to extend this node's lease, and can be less
+     * frequent. */
     time_ns pause = core->pair.peer_replied_to == core->pair.solicited_at ? interval : interval / 2;
-    if (core->pair.solicited_at != 0 && !is_due(core->pair.solicited_at + pause, now, actions)) {
+    if (core->pair.solicited_at != 0 && !is_due_or_set_timer(core->pair.solicited_at + pause, now, actions)) {
         return;
     }
-    if (finish_round(core, peer) && is_fit_to_take_over(core, now) &&
+    if (evaluate_probe_round(core, peer) && is_fit_to_take_over(core, now) &&
         core->pair.taken_number != core->table->pair.number) {
         core_act(actions, ACT_TAKE_OVER, 0)->number = core->table->pair.number;
     }
@@ -237,13 +247,14 @@ static void step_gateway(struct core *core, int peer, time_ns now, struct action
     core_deadline(actions, now + interval / 2);
 }
 
-/* ---------------------------------------------------------------- The step */
+/* -------------------------------------------------- Choosing what to do in each step of the state machine */
 
-static void note_new_terms(struct core *core)
+static void reset_state_for_new_takeover_terms(struct core *core)
 {
     const struct pair_terms *terms = &core->table->pair;
 
-    /* The terms were in the log at the start, so an earlier run may have claimed their number. */
+    /* If takeover terms were in the log when the daemon started, its previous process may already have
+     * claimed their number at the arbiter program. */
     if (core->caught_up && !core->pair.has_seen_first_terms) {
         core->pair.has_seen_first_terms = true;
         if (pair_get_arbiter_kind(terms) == ARBITER_PROGRAM) {
@@ -263,19 +274,20 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
 {
     int peer = pair_get_peer(core);
 
-    note_new_terms(core);
+    reset_state_for_new_takeover_terms(core);
     if (core->pair.yield_at != 0) {
-        if (is_due(core->pair.yield_at, now, actions)) {
+        if (is_due_or_set_timer(core->pair.yield_at, now, actions)) {
             core->pair.yield_at = NEVER;
             core_act(actions, ACT_YIELD, 0);
         }
         return;
     }
     if (!core->caught_up) {
-        /* Without a leader this node applies nothing, so only its log says whether there is an arbiter. */
+        /* Without a leader this node applies no entries, so only its Raft log shows whether the pair has an
+         * arbiter. */
         if (core->pair.has_two_voters && core->lead.leader == 0 &&
-            is_due(core->started + START_GRACE_NS, now, actions)) {
-            ask_arbiter(core, now, actions);
+            is_due_or_set_timer(core->started + START_GRACE_NS, now, actions)) {
+            query_arbiter_if_due(core, now, actions);
         }
         return;
     }
@@ -286,11 +298,11 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
     case ARBITER_NONE:
         break;
     case ARBITER_GATEWAY:
-        step_gateway(core, peer, now, actions);
+        probe_gateway_and_take_over_if_due(core, peer, now, actions);
         break;
     case ARBITER_PROGRAM:
         if (is_peer_silent(core, peer, now, actions)) {
-            ask_arbiter(core, now, actions);
+            query_arbiter_if_due(core, now, actions);
         }
         break;
     }

@@ -1,5 +1,5 @@
-/* The leader's decisions about the terms of a pair: when it sets them, what they are, and when it withdraws
- * them. See pair.h. */
+/* The leader sets and withdraws a pair's takeover terms, which name the arbiter that decides whether one node
+ * may continue without the other. They are unrelated to Raft's terms. See pair.h. */
 
 #include <string.h>
 
@@ -7,7 +7,8 @@
 #include "ownership/departure.h"
 #include "ownership/pair.h"
 
-/* Returns the members as a set of slots, or 0 unless there are exactly two and neither is being removed. */
+/* Returns the slots of the cluster's two members as a set. Returns 0 if the cluster does not have exactly two
+ * members, if one is being removed, or if the data format has no pairs. */
 static uint64_t find_two_members(const struct core *core)
 {
     uint64_t members = 0;
@@ -86,8 +87,8 @@ static struct addr choose_gateway(const struct table *table)
     return chosen;
 }
 
-/* Returns the terms that the table's settings ask for, without a number. */
-static struct pair_terms make_terms(const struct table *table)
+/* Returns the pair's takeover terms that follow from the cluster's settings. Their `number` is left 0. */
+static struct pair_terms make_takeover_terms(const struct table *table)
 {
     struct pair_terms terms = {0};
 
@@ -99,12 +100,13 @@ static struct pair_terms make_terms(const struct table *table)
     return terms;
 }
 
-static bool are_terms_outdated(const struct core *core)
+static bool are_takeover_terms_outdated(const struct core *core)
 {
     const struct pair_terms *terms = &core->table->pair;
-    struct pair_terms wanted = make_terms(core->table);
+    struct pair_terms wanted = make_takeover_terms(core->table);
 
-    /* The other node could never win a number that one node has claimed at the arbiter. */
+    /* An arbiter program grants each number of the takeover terms to only one node. Once a node has claimed
+     * the current number, the other node needs new terms to be able to take over. */
     FOR_BITS(voter, core->table->voters) {
         if (core->hearing[voter].last.claimed_number == terms->number && RULE(P2_RENEW)) {
             return true;
@@ -124,13 +126,13 @@ static bool is_any_voter_departing(const struct core *core, time_ns now)
     return false;
 }
 
-static void propose(struct core *core, enum pair_action action, struct actions *actions)
+static void propose_pair_command(struct core *core, enum pair_action action, struct actions *actions)
 {
     struct command *command = leader_command(core, COMMAND_PAIR);
 
     command->pair.action = action;
     if (action == PAIR_SET_TERMS) {
-        command->pair.terms = make_terms(core->table);
+        command->pair.terms = make_takeover_terms(core->table);
     }
     leader_propose(core, actions);
 }
@@ -140,7 +142,7 @@ bool pair_propose_withdrawal(struct core *core, struct actions *actions)
     if (core->table->pair.number == 0) {
         return false;
     }
-    propose(core, PAIR_WITHDRAW_TERMS, actions);
+    propose_pair_command(core, PAIR_WITHDRAW_TERMS, actions);
     return true;
 }
 
@@ -151,11 +153,11 @@ bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct 
 
     if (core->pair.split_brain_number != 0 && core->pair.split_brain_number == table->takeover.number &&
         !table->takeover.had_split_brain) {
-        propose(core, PAIR_RECORD_SPLIT_BRAIN, actions);
+        propose_pair_command(core, PAIR_RECORD_SPLIT_BRAIN, actions);
         return true;
     }
     if (table->pair.number != 0) {
-        if (is_pair && !are_terms_outdated(core)) {
+        if (is_pair && !are_takeover_terms_outdated(core)) {
             return false;
         }
         return pair_propose_withdrawal(core, actions);
@@ -163,6 +165,6 @@ bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct 
     if (!is_pair || !is_settled || is_any_voter_departing(core, now)) {
         return false;
     }
-    propose(core, PAIR_SET_TERMS, actions);
+    propose_pair_command(core, PAIR_SET_TERMS, actions);
     return true;
 }

@@ -46,7 +46,9 @@ bool report_known(const struct table *table, int node, const struct report *r)
 static bool refresh_report(struct core *core)
 {
     struct report *r = &core->agent.report;
-    if (contest_report(core, r)) {
+    (void)contest_report(core, r); /* `n_conflicts` has the result. */
+    dry_run_add_results(core, r);
+    if (r->n_conflicts > 0) {
         if (r->n_conflicts != core->agent.n_told ||
             memcmp(r->conflicts, core->agent.told_conflicts, sizeof r->conflicts) != 0) {
             core->agent.n_told = r->n_conflicts;

@@ -17,6 +17,13 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
         if (item->vip >= VIPS_MAX || (provider_is_kind_of_held_vip(item->kind) && core->table->format < PROVIDER_FORMAT)) {
             continue;
         }
+        if (item->dry_run != DRY_RUN_NONE) {
+            bool is_result = item->dry_run == DRY_RUN_PASSED || item->dry_run == DRY_RUN_FAILED;
+            if (is_result && provider_is_dry_run_step_valid(core->table, slot, item)) {
+                core->lead.conflicts[n++] = *item;
+            }
+            continue;
+        }
         const struct vip *v = &core->table->vips[item->vip];
         if (v->used && v->owner == slot && v->moved == item->moved && v->conflict.kind != item->kind) {
             core->lead.conflicts[n++] = *item;

@@ -453,7 +453,7 @@ bool core_settled(const struct core *core, int vip, int node, time_ns now)
         if (vip_state_moves(state) || state == VIP_UNKNOWN || (state == VIP_UNHELD && v->settings.enabled)) {
             return false;
         }
-        if (units_are_pending(core, i)) {
+        if (units_are_pending(core, i) || provider_get_dry_run_node(v) != SLOT_NONE) {
             return false;
         }
         if (state == VIP_DISABLED && !core_previous_owner_has_released(core, i, now)) {

@@ -1,10 +1,12 @@
 /*
- * What the ownership of VIPs needs to know about their systemd units (docs/design/units.md): whether they
- * have stopped on this node, whether they fail on the owner, and whether the owner is still starting them.
+ * Tracks the state of the VIPs' systemd units for the ownership state machine (docs/design/units.md): whether
+ * a VIP's units have stopped on this node, whether they fail on its owner, and whether the owner is still
+ * starting them.
  */
 
 #include "table/units.h"
 #include "ownership/core_private.h"
+#include "table/vip_texts.h"
 
 void units_handle_event(struct core *core, const struct event *event)
 {
@@ -21,7 +23,8 @@ bool units_may_be_running(const struct core *core, unsigned vip)
 uint64_t units_limit_released(struct core *core, uint64_t released)
 {
     core->units.delay_release = false;
-    if (core->slot == SLOT_NONE || core->moved <= core->agent.released) {
+    if (core->slot == SLOT_NONE || core->moved <= core->agent.released ||
+        !table_has_vip_strings(core->table)) {
         return released;
     }
     FOR_USED_VIPS(slot, vip, core->table) {

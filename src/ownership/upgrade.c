@@ -27,6 +27,9 @@ static bool heartbeats_confirm_format(const struct core *core, uint32_t format, 
  * proposed a command. */
 bool upgrade_propose_format(struct core *core, time_ns now, struct actions *actions)
 {
+    if (format_is_newest(core->table)) {
+        return false; /* This is the usual case, and format_common() would visit every node's slot. */
+    }
     int slot;
     uint32_t format = format_common(core->table, &slot);
     if (format <= core->table->format || format > FORMAT_LAST ||

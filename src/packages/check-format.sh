@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# A node that runs is asked for its cluster's data format, which the new version must read. src/packages/build puts these lines into each
-# kind of package, where they run while the old version is still installed.
+# Queries a running node for its cluster's data format, which the new version must be able to read. src/packages/build puts these lines
+# into each kind of package, where they run while the old version is still installed.
 first=@FORMAT_FIRST@ last=@FORMAT_LAST@
-# check_format PREFIX: ends the script unless the format can be read. The old version is installed below PREFIX.
+# check_format PREFIX: exits unless the format can be read. The old version is installed below PREFIX.
 check_format() {
     [ -S /run/vipd/control.sock ] || return 0
     format=$("$1/bin/vipctl" --timeout 5s version -o json 2>/dev/null | sed -n 's/.*"format": *\([0-9][0-9]*\).*/\1/p' | head -n 1) || true

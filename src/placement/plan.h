@@ -78,6 +78,10 @@ uint32_t plan_moves(const struct plan_input *input, struct plan_scratch *scratch
 uint32_t plan_portion(const struct table *table, struct plan_scratch *scratch, struct move *moves, uint32_t *n,
                       uint32_t most, struct move *ret_now);
 
+/* Removes from `n` planned moves those that wait for a dry run of an attach program on their target, and those that must not
+ * precede them. Returns how many are left. Sets each VIP's `scratch->target` to the node that needs a dry run of it, or to SLOT_NONE. */
+uint32_t plan_defer_moves_for_dry_runs(const struct table *table, struct plan_scratch *scratch, struct move *moves, uint32_t n);
+
 /* The VIPs that clients reach no more once `moves` (plan_moves() of this input) are made: enabled ones whose owner is excluded, drained by the
  * input, or none, and that no move gives to another where they would be reached and their services forwarded. As a set of slots; returns how many. */
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64]);

@@ -101,6 +101,13 @@ void apply_conflict(const struct apply *apply)
         return;
     }
     FOR_FIRST(item, command->conflict.items, command->conflict.n_items) {
+        if (item->dry_run != DRY_RUN_NONE) {
+            if (provider_is_dry_run_step_valid(table, node, item)) {
+                provider_apply_dry_run_step(apply, node, item);
+                done++;
+            }
+            continue;
+        }
         if (is_void(apply, item)) {
             continue;
         }

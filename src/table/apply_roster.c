@@ -325,6 +325,10 @@ void apply_forget_node(const struct apply *apply, int node)
         if (vip->provider_node == node + 1) {
             vip->provider_node = 0;
         }
+        if (vip->dry_run_node == node + 1) {
+            vip->dry_run_node = 0;
+            vip->has_dry_run_passed = false;
+        }
         vip->settings.n_prefers = forget_prefer(vip->settings.prefers, vip->settings.n_prefers, node);
     }
     for (int group = 0; group < GROUPS_MAX; group++) {

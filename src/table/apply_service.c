@@ -45,9 +45,9 @@ bool apply_validate_service(const struct apply *apply, const struct service *ser
     if (!service_validate(service, vips, apply->outcome)) {
         return false;
     }
-    if (service_get_min_format(service) > apply->table->format) {
+    if (service_get_min_data_format(service) > apply->table->format) {
         return refuse(apply, OUTCOME_INVALID, "service %s needs data format %u: upgrade every node first",
-                      service->name, service_get_min_format(service));
+                      service->name, service_get_min_data_format(service));
     }
     return true;
 }
@@ -61,7 +61,8 @@ static bool validate_no_backend_is_service(const struct apply *apply, const stru
 {
     for (int i = 0; i < to->n_vips; i++) {
         const struct vip *vip = &apply->table->vips[to->vips[i]];
-        const struct backend *backend = service_find_chained_backend(from, to, &vip->address.addr);
+        const struct backend *backend =
+            service_find_backend_that_is_other_service(from, to, &vip->address.addr);
         char text[ENDPOINT_TEXT_MAX];
 
         if (backend != NULL) {

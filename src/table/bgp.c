@@ -6,15 +6,15 @@
 
 #include "table/lookup.h"
 
-/* From this format on, the table records which fenced nodes may still announce a VIP. */
+/* From this data format on, the table records which fenced nodes may still announce a VIP. */
 #define STALE_ROUTES_FORMAT 6
 
-static bool are_details_equal(const struct neighbor_details *a, const struct neighbor_details *b)
+static bool are_neighbor_details_equal(const struct neighbor_details *a, const struct neighbor_details *b)
 {
     return a->since_ms == b->since_ms && a->router_as == b->router_as && a->n_routes == b->n_routes &&
            addr_equal(&a->source, &b->source) && a->families == b->families &&
            a->up_families == b->up_families && a->multihop_ttl == b->multihop_ttl && a->bfd == b->bfd &&
-           a->is_gateway == b->is_gateway && a->is_restarting == b->is_restarting &&
+           a->fault == b->fault && a->is_gateway == b->is_gateway && a->is_restarting == b->is_restarting &&
            a->uses_host_daemon == b->uses_host_daemon && a->has_password == b->has_password;
 }
 
@@ -44,7 +44,7 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
         return false;
     }
     for (unsigned i = 0; i < n_a; i++) {
-        if (!are_details_equal(&a[i].details, &b[i].details)) {
+        if (!are_neighbor_details_equal(&a[i].details, &b[i].details)) {
             return false;
         }
     }
@@ -54,7 +54,7 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
 uint8_t neighbor_get_families(const struct neighbor *neighbor)
 {
     if (neighbor->details.families == 0) {
-        return link_family_bit(neighbor->at.addr.family); /* The report has an earlier format. */
+        return link_family_bit(neighbor->at.addr.family); /* Older data formats have no `families`. */
     }
     return neighbor->details.families;
 }
@@ -79,7 +79,7 @@ uint8_t bgp_get_vip_families(const struct table *table, int node)
     return families;
 }
 
-static bool has_service(const struct table *table, const struct vip *vip)
+static bool vip_has_service(const struct table *table, const struct vip *vip)
 {
     FOR_FIRST(service, table->services, table->services_end) {
         if (service->name[0] == '\0') {
@@ -124,7 +124,7 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
     uint64_t nodes = 1ull << vip->owner;
     /* The forwarding programs know only the VIPs of services, so other nodes would drop any other VIP's
      * packets. */
-    if (!vip_is_everywhere(vip) || !has_service(table, vip)) {
+    if (!vip_is_everywhere(vip) || !vip_has_service(table, vip)) {
         return nodes;
     }
     for (int node = 0; node < NODES_MAX; node++) {
@@ -138,9 +138,9 @@ uint64_t bgp_get_announcing_nodes(const struct table *table, const struct vip *v
     return nodes;
 }
 
-/* Returns whether a fenced node may still be announcing the VIP, in a format without records of that. It is
- * possible for a node that was fenced before the VIP's last move or, if every node announces the VIP, for any
- * fenced node. */
+/* Returns whether a fenced node may still be announcing the VIP by BGP. This estimate is for data formats
+ * before STALE_ROUTES_FORMAT. Any node that was fenced before the VIP's last move may be announcing it. If
+ * every node announces the VIP, any fenced node may. */
 static bool fenced_node_may_still_announce_vip(const struct table *table, const struct vip *vip)
 {
     FOR_EACH_NODE(slot, node, table) {
@@ -158,7 +158,7 @@ static bool fenced_node_may_still_announce_vip(const struct table *table, const 
 
 /* Returns whether any of `nodes` is still a member. A removed node's slot may have been given to a new node,
  * which has never been admitted. */
-static bool includes_member(const struct table *table, uint64_t nodes)
+static bool node_set_includes_member(const struct table *table, uint64_t nodes)
 {
     FOR_BITS(slot, nodes) {
         if (slot < NODES_MAX && table->nodes[slot].used && table->nodes[slot].gen != 0) {
@@ -168,21 +168,21 @@ static bool includes_member(const struct table *table, uint64_t nodes)
     return false;
 }
 
-static enum bgp_path choose_path(const struct table *table, const struct vip *vip)
+static enum bgp_path choose_as_path_length(const struct table *table, const struct vip *vip)
 {
     if (table->format < STALE_ROUTES_FORMAT) {
-        /* Nodes of earlier versions know only these two lengths. */
+        /* Nodes of earlier versions know only the short and the medium AS path. */
         return fenced_node_may_still_announce_vip(table, vip) ? BGP_PATH_SHORT : BGP_PATH_MEDIUM;
     }
-    if (includes_member(table, vip->stale_shorter_paths)) {
+    if (node_set_includes_member(table, vip->stale_shorter_paths)) {
         return BGP_PATH_SHORT;
     }
-    return includes_member(table, vip->stale_long_paths) ? BGP_PATH_MEDIUM : BGP_PATH_LONG;
+    return node_set_includes_member(table, vip->stale_long_paths) ? BGP_PATH_MEDIUM : BGP_PATH_LONG;
 }
 
 /* Returns whether the node may have a route to the VIP. The table does not show whether the previous owner
  * has completed its release, unless that node has shut down in an orderly way. */
-static bool may_have_route(const struct table *table, const struct vip *vip, int node)
+static bool node_may_have_route_to_vip(const struct table *table, const struct vip *vip, int node)
 {
     if (vip->prev == node && !table->nodes[node].leaving) {
         return true;
@@ -196,10 +196,10 @@ void bgp_record_stale_routes(struct table *table, int node)
         return;
     }
     FOR_FIRST(vip, table->vips, table->vips_end) {
-        if (!vip->used || !vip->settings.bgp || !may_have_route(table, vip, node)) {
+        if (!vip->used || !vip->settings.bgp || !node_may_have_route_to_vip(table, vip, node)) {
             continue;
         }
-        if (choose_path(table, vip) == BGP_PATH_LONG) {
+        if (choose_as_path_length(table, vip) == BGP_PATH_LONG) {
             vip->stale_long_paths |= 1ull << node;
         } else {
             vip->stale_shorter_paths |= 1ull << node;
@@ -235,7 +235,7 @@ uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *v
     uint64_t index = get_metric_log_index(table, vip);
     uint32_t offset_in_band = BGP_METRIC_BAND - 1 - (uint32_t)(index % BGP_METRIC_BAND);
 
-    return (uint32_t)choose_path(table, vip) * BGP_METRIC_BAND + offset_in_band;
+    return (uint32_t)choose_as_path_length(table, vip) * BGP_METRIC_BAND + offset_in_band;
 }
 
 struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip)

@@ -13,14 +13,15 @@ bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighb
 bool neighbors_equal_without_details(const struct neighbor *a, unsigned n_a, const struct neighbor *b,
                                      unsigned n_b);
 
-/* Returns the address families (LINK_IPV4, LINK_IPV6) of the VIPs that the node offers on the session. */
+/* Returns the address families (LINK_IPV4, LINK_IPV6) of the VIPs that a node offers to this BGP neighbor. */
 uint8_t neighbor_get_families(const struct neighbor *neighbor);
 
-/* Returns the address families whose routes the router has: on an established session, or during the
- * router's graceful restart. */
+/* Returns the address families for which this BGP neighbor has a node's routes, either because the session is
+ * established or because of a graceful restart. */
 uint8_t neighbor_get_routed_families(const struct neighbor *neighbor);
 
-/* Returns the address families of the routed VIPs that `node` announces, or of all for SLOT_NONE. */
+/* Returns the address families of the routed VIPs that `node` announces by BGP. If `node` is SLOT_NONE,
+ * returns those of all routed VIPs. */
 uint8_t bgp_get_vip_families(const struct table *table, int node);
 
 /* Returns the bitmap of the nodes that announce a VIP by BGP. These are its owner and, with `every_node`
@@ -61,5 +62,8 @@ uint32_t bgp_compute_route_metric(const struct table *table, const struct vip *v
 
 /* Returns the host route to the VIP, through the VIP's interface, that the node installs for BGP. */
 struct vip_route bgp_build_vip_route(const struct table *table, const struct vip *vip);
+
+/* Before NEIGHBOR_DETAILS_FORMAT, a report has no code for a fault, and this `why` stands for one. */
+#define BGP_WHY_BIRD_NOT_RUNNING "BIRD does not run"
 
 #endif

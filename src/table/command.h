@@ -91,6 +91,7 @@ struct conflict_item
     enum conflict_kind kind; /* CONFLICT_NONE: it is over */
     uint8_t mac[MAC_SIZE];
     uint16_t error; /* errno of a refusal */
+    enum dry_run_step dry_run; /* Any value but DRY_RUN_NONE replaces `kind`, and is about a node that does not own the VIP. */
 };
 
 /* What the leader learned of a VIP that is held. */

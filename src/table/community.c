@@ -14,7 +14,7 @@ static const struct
     uint32_t second_part;
 } WELL_KNOWN[] = {{"no-export", 0xff01}, {"no-advertise", 0xff02}};
 
-static bool parse_well_known_name(const char *text, size_t len, struct community *ret)
+static bool parse_well_known_community(const char *text, size_t len, struct community *ret)
 {
     for (size_t i = 0; i < LENGTH(WELL_KNOWN); i++) {
         if (strlen(WELL_KNOWN[i].name) == len && strncmp(text, WELL_KNOWN[i].name, len) == 0) {
@@ -27,7 +27,7 @@ static bool parse_well_known_name(const char *text, size_t len, struct community
 }
 
 /* Parses a decimal number of 32 bits, and advances *cursor past it. */
-static bool parse_part(const char **cursor, uint32_t *ret)
+static bool parse_community_number(const char **cursor, uint32_t *ret)
 {
     const char *digit = *cursor;
     uint64_t number = 0;
@@ -46,13 +46,13 @@ static bool parse_part(const char **cursor, uint32_t *ret)
     return true;
 }
 
-static bool parse_numbers(const char *text, size_t len, struct community *ret)
+static bool parse_numeric_community(const char *text, size_t len, struct community *ret)
 {
     struct community community = {.n_parts = 0};
     const char *cursor = text;
 
     for (;;) {
-        if (!parse_part(&cursor, &community.parts[community.n_parts])) {
+        if (!parse_community_number(&cursor, &community.parts[community.n_parts])) {
             return false;
         }
         community.n_parts++;
@@ -83,7 +83,7 @@ bool community_parse_next(const char **cursor, struct community *ret)
     if (text[len] == ',' && text[len + 1] == '\0') {
         return false;
     }
-    if (!parse_well_known_name(text, len, ret) && !parse_numbers(text, len, ret)) {
+    if (!parse_well_known_community(text, len, ret) && !parse_numeric_community(text, len, ret)) {
         return false;
     }
     *cursor = text[len] == ',' ? text + len + 1 : text + len;

@@ -1,4 +1,5 @@
-/* The transitions of vip->first_probe. */
+/* Updates vip->first_probe, which records whether the first probe for a new VIP's address has found another
+ * host with that address. See first_probe.h. */
 
 #include "table/first_probe.h"
 
@@ -7,10 +8,10 @@
 #include "table/attribute.h"
 #include "table/vmac.h"
 
-bool first_probe_blocks_any(const struct table *table)
+bool first_probe_conflict_blocks_any_vip(const struct table *table)
 {
     FOR_FIRST(vip, table->vips, table->vips_end) {
-        if (vip_is_there(vip) && first_probe_blocks(vip)) {
+        if (vip_is_there(vip) && first_probe_conflict_blocks_vip(vip)) {
             return true;
         }
     }
@@ -19,7 +20,7 @@ bool first_probe_blocks_any(const struct table *table)
 
 bool first_probe_release(struct vip *vip, const struct command *command)
 {
-    if (command->probe_rule != PROBE_RULE_WHEN_FREE || !first_probe_blocks(vip)) {
+    if (command->probe_rule != PROBE_RULE_WHEN_FREE || !first_probe_conflict_blocks_vip(vip)) {
         return false;
     }
     vip->first_probe = FIRST_PROBE_UNGUARDED;
@@ -42,7 +43,7 @@ void first_probe_record_change(struct vip *vip, const struct vip_settings *setti
 {
     uint32_t changed = set & vip_settings_find_differences(&vip->settings, settings);
 
-    if (!first_probe_blocks(vip)) {
+    if (!first_probe_conflict_blocks_vip(vip)) {
         return;
     }
     if ((changed & VIP_SET_DEV) != 0 || ((changed & VIP_SET_VMAC) != 0 && conflicts_by_virtual_mac(vip))) {
@@ -64,14 +65,14 @@ bool first_probe_record_move(struct vip *vip, int from)
         return false;
     case FIRST_PROBE_PENDING:
         if (from != SLOT_NONE) {
-            vip->first_probe = FIRST_PROBE_UNGUARDED; /* The first owner has reported no other host. */
+            vip->first_probe = FIRST_PROBE_UNGUARDED; /* The first owner found no address conflict. */
         }
         return false;
     case FIRST_PROBE_MET_HOST:
         break;
     }
     if (vip->reason == REASON_DISABLED || vip->reason == REASON_DELETED) {
-        vip->first_probe = FIRST_PROBE_PENDING; /* When the VIP is enabled, it begins like a new one. */
+        vip->first_probe = FIRST_PROBE_PENDING; /* When enabled again, the VIP is probed like a new one. */
         return false;
     }
     vip->conflict.kind = vip->owner == SLOT_NONE ? CONFLICT_NONE : CONFLICT_TAKEN;

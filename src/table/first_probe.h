@@ -1,9 +1,10 @@
 #ifndef VIPD_TABLE_FIRST_PROBE_H
 #define VIPD_TABLE_FIRST_PROBE_H
 
-/* Keeps a new VIP unheld if its first probe has found another host with the address, until a user asks for
- * it with --when-free. A later probe without a reply proves nothing, because that host may only be
- * restarting. The state is vip->first_probe. See docs/design/addresses.md. */
+/* Before a new VIP is held, its owner probes whether another host has the address. If that first probe finds
+ * one, no node takes the VIP until a user allows it with --when-free. A later probe without a reply proves
+ * nothing, because the other host may only be restarting. The state is vip->first_probe. See
+ * docs/design/addresses.md. */
 
 #include "table/command.h"
 #include "table/table.h"
@@ -11,28 +12,31 @@
 /* The first data format that has `first_probe` in VIPs and commands. */
 #define FIRST_PROBE_FORMAT 6
 
-/* Returns whether the VIP is not taken even if a probe gets no reply any more. */
-static inline bool first_probe_blocks(const struct vip *vip)
+/* Returns whether no node may take the VIP, because its first probe found another host with the address. This
+ * stays true even if that host stops replying. */
+static inline bool first_probe_conflict_blocks_vip(const struct vip *vip)
 {
     return vip->first_probe == FIRST_PROBE_MET_HOST;
 }
 
-/* Returns whether first_probe_blocks() is true for any VIP of the table. */
-bool first_probe_blocks_any(const struct table *table);
+/* Returns whether first_probe_conflict_blocks_vip() is true for any VIP of the table. */
+bool first_probe_conflict_blocks_any_vip(const struct table *table);
 
-/* Lets the VIP be taken after the next probe without a reply, if the command has --when-free. Returns whether
- * that has changed the VIP. */
+/* If the command has --when-free, allows a VIP whose first probe found an address conflict to be taken as
+ * soon as a probe gets no reply. Returns whether the VIP has changed. */
 bool first_probe_release(struct vip *vip, const struct command *command);
 
-/* Records that the VIP is about to get the attributes in `set` from `settings`. What the first probe has
- * found does not apply to another interface, or to another virtual MAC address. */
+/* Must be called before the VIP gets the attributes in `set` from `settings`. Forgets the address conflict
+ * that the VIP's first probe found, if the VIP gets another interface, or if the conflict was about a virtual
+ * MAC address that now changes. */
 void first_probe_record_change(struct vip *vip, const struct vip_settings *settings, uint32_t set);
 
 /* Records that the VIP's owner has reported a conflict of this kind, or its end. */
 void first_probe_record_conflict(struct vip *vip, enum conflict_kind kind);
 
-/* Records a move away from node `from`. vip->owner and vip->reason are those of the move, and vip->conflict
- * is still that of the previous owner. Returns whether the conflict lasts. */
+/* Updates vip->first_probe after the VIP has moved away from node `from`. vip->owner and vip->reason must
+ * already have their new values, while vip->conflict is still the previous owner's. Returns whether the
+ * record of the address conflict must be kept. */
 bool first_probe_record_move(struct vip *vip, int from);
 
 #endif

@@ -40,7 +40,7 @@ static uint64_t find_oldest_complete_entry(const struct table *table)
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
 
-        if (history_entry(table, middle)->names_at < oldest_offset) {
+        if (history_get_entry(table, middle)->names_at < oldest_offset) {
             low = middle + 1;
         } else {
             high = middle;
@@ -61,7 +61,7 @@ uint64_t history_get_oldest_event_number(const struct table *table)
     if (entry == table->n_history) {
         return history_get_next_event_number(table);
     }
-    return history_entry(table, entry)->number;
+    return history_get_entry(table, entry)->number;
 }
 
 /* Decodes the packed event at `offset` in the ring of names. Returns the offset of the next packed event. */
@@ -81,7 +81,7 @@ static uint64_t decode_packed_event(const struct table *table, uint64_t offset, 
 /* Reads the event after the iterator, without moving. Returns the offset of the following packed event. */
 static uint64_t peek_event(const struct history_iterator *walk, struct history_event *ret)
 {
-    const struct history *entry = history_entry(walk->table, walk->entry);
+    const struct history *entry = history_get_entry(walk->table, walk->entry);
 
     ret->number = entry->number + walk->nth;
     ret->entry = walk->entry;
@@ -102,7 +102,7 @@ bool history_read_next_event(struct history_iterator *walk, struct history_event
     }
     walk->names_offset = peek_event(walk, ret);
     walk->nth++;
-    if (walk->nth > history_entry(walk->table, walk->entry)->n_names) {
+    if (walk->nth > history_get_entry(walk->table, walk->entry)->n_names) {
         walk->entry++;
         walk->nth = 0;
     }
@@ -112,7 +112,7 @@ bool history_read_next_event(struct history_iterator *walk, struct history_event
 /* Moves the iterator's offset from the end of a packed event to its beginning. */
 static void rewind_packed_event(struct history_iterator *walk)
 {
-    uint64_t first_offset = history_entry(walk->table, walk->entry)->names_at;
+    uint64_t first_offset = history_get_entry(walk->table, walk->entry)->names_at;
 
     /* Skip this event's terminating NUL, then search backwards for the NUL of the event before it. */
     walk->names_offset -= 2;
@@ -129,7 +129,7 @@ bool history_read_previous_event(struct history_iterator *walk, struct history_e
             return false;
         }
         walk->entry--;
-        const struct history *entry = history_entry(walk->table, walk->entry);
+        const struct history *entry = history_get_entry(walk->table, walk->entry);
         walk->nth = 1 + entry->n_names;
         walk->names_offset = entry->names_at + entry->names_len;
     }
@@ -143,7 +143,7 @@ bool history_read_previous_event(struct history_iterator *walk, struct history_e
 
 bool history_entry_may_mention_name(const struct table *table, uint64_t entry, const char *name)
 {
-    const struct history *stored = history_entry(table, entry);
+    const struct history *stored = history_get_entry(table, entry);
     uint64_t begin = stored->names_at % HISTORY_NAMES_BYTES;
 
     if (streq(stored->subject, name)) {
@@ -166,7 +166,7 @@ void history_seek_event(struct history_iterator *walk, const struct table *table
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
 
-        if (history_entry(table, middle)->number <= number) {
+        if (history_get_entry(table, middle)->number <= number) {
             low = middle + 1;
         } else {
             high = middle;
@@ -175,7 +175,7 @@ void history_seek_event(struct history_iterator *walk, const struct table *table
     *walk = (struct history_iterator){.table = table, .entry = low};
     if (low > find_oldest_complete_entry(table) && number < history_get_next_event_number(table)) {
         walk->entry--;
-        while (history_entry(table, walk->entry)->number + walk->nth < number) {
+        while (history_get_entry(table, walk->entry)->number + walk->nth < number) {
             history_read_next_event(walk,
                                     &skipped); /* This cannot fail, because `number` is before the end. */
         }
@@ -217,7 +217,7 @@ bool history_try_pack_event(struct table *table, const struct history *event, co
     }
     /* Packing begins only after the command has added HISTORY_UNPACKED_EVENTS_MAX separate entries. */
     if (last->n_names == 0 &&
-        !can_events_share_entry(history_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX),
+        !can_events_share_entry(history_get_entry(table, table->n_history - HISTORY_UNPACKED_EVENTS_MAX),
                                 event)) {
         return false;
     }

@@ -32,7 +32,7 @@ struct history_iterator
 };
 
 /* Returns the history entry with the given number, as counted by table->n_history. */
-static inline const struct history *history_entry(const struct table *table, uint64_t entry)
+static inline const struct history *history_get_entry(const struct table *table, uint64_t entry)
 {
     return &table->history[entry % HISTORY_MAX];
 }
@@ -49,7 +49,7 @@ static inline uint64_t history_get_oldest_entry_number(const struct table *table
     for (uint64_t entry##_number = (end), entry##_once = 1; entry##_once; entry##_once = 0)                  \
         for (const struct history *entry; entry##_number > history_get_oldest_entry_number(table) &&         \
                                           (end)-entry##_number < (within) &&                                 \
-                                          (entry = history_entry(table, --entry##_number), true);)
+                                          (entry = history_get_entry(table, --entry##_number), true);)
 
 /* Returns the number of the oldest event that is still stored. */
 uint64_t history_get_oldest_event_number(const struct table *table);

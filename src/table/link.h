@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/addr.h"
+#include "table/enum_count.h"
 #include "table/limits.h"
 
 /* An interface that a node reported. */
@@ -57,6 +58,19 @@ enum neighbor_bfd
     NEIGHBOR_BFD_UP,
 };
 
+/* A fault of a BGP session that vipd has found itself. BIRD's errors have no code. */
+enum neighbor_fault
+{
+    NEIGHBOR_FAULT_NONE = 0,
+    NEIGHBOR_FAULT_BIRD_NOT_RUNNING,
+    NEIGHBOR_FAULT_CONFIG_REJECTED,
+    NEIGHBOR_FAULT_ROUTES_MISSING,
+    NEIGHBOR_FAULT_BFD_PORT_IN_USE,
+    NEIGHBOR_FAULT_BFD_DOWN,
+};
+#define NEIGHBOR_FAULTS_N 6
+ASSERT_ENUM_COUNT(neighbor_fault, NEIGHBOR_FAULTS_N);
+
 #define NEIGHBOR_DETAILS_FORMAT 6
 
 /* What a node reports about a BGP session from NEIGHBOR_DETAILS_FORMAT on. In earlier formats all is zero. */
@@ -70,22 +84,12 @@ struct neighbor_details
     uint8_t up_families;    /* those of `families` that the router has accepted */
     uint8_t multihop_ttl;   /* 0 for a router on the link */
     uint8_t bfd;            /* a value of enum neighbor_bfd */
+    uint8_t fault;          /* a value of enum neighbor_fault, which `why` describes */
     bool is_gateway;        /* The node's file does not name the router; it is a default gateway. */
     bool is_restarting;     /* The router is in a graceful restart, and keeps the node's routes. */
     bool uses_host_daemon;  /* The host's own routing daemon has the session, and `up` is only assumed. */
     bool has_password;
 };
-
-/*
- * A neighbor's `why` begins with one of these strings if vipd itself has found the fault. Nodes store and
- * exchange `why` without a code, and the receiving node, which may run another version, derives the cause from
- * the string. These strings are therefore part of the protocol, and must never be reworded.
- */
-#define NEIGHBOR_WHY_BIRD_NOT_RUNNING "BIRD does not run"
-#define NEIGHBOR_WHY_BIRD_REJECTS "BIRD rejects"
-#define NEIGHBOR_WHY_BIRD_ANNOUNCES "BIRD announces"
-#define NEIGHBOR_WHY_BFD_OFF "BFD is off"
-#define NEIGHBOR_WHY_BFD_DOWN "BFD is down"
 
 /* A router to which a node announces VIPs by BGP, as the node reported it. */
 struct neighbor

@@ -1,4 +1,5 @@
-/* Applies the entries that concern a pair. See pair.h. */
+/* Applies the log entries that set or withdraw a pair's takeover terms, and records takeovers and split
+ * brains. See pair.h. */
 
 #include "table/pair.h"
 
@@ -14,7 +15,7 @@ enum arbiter_kind pair_get_arbiter_kind(const struct pair_terms *terms)
     return terms->arbiter[0] != '\0' ? ARBITER_PROGRAM : ARBITER_NONE;
 }
 
-void pair_update_terms(struct pair_terms *terms, uint64_t index, const struct pair_command *command)
+void pair_update_takeover_terms(struct pair_terms *terms, uint64_t index, const struct pair_command *command)
 {
     switch (command->action) {
     case PAIR_SET_TERMS:
@@ -45,8 +46,9 @@ void apply_pair(const struct apply *apply)
     switch (apply->command->pair.action) {
     case PAIR_SET_TERMS:
     case PAIR_WITHDRAW_TERMS:
-        pair_update_terms(&table->pair, apply->index, &apply->command->pair);
-        /* The terms decide whose acks a lease needs, so rule L5 treats them like a change of the voters. */
+        pair_update_takeover_terms(&table->pair, apply->index, &apply->command->pair);
+        /* The pair's takeover terms decide whose acks a lease needs, so rule L5 treats a change of these
+         * terms like a change of the voters. */
         table->voters_index = apply->index;
         break;
     case PAIR_RECORD_SPLIT_BRAIN:

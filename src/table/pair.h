@@ -1,10 +1,12 @@
 #ifndef VIPD_TABLE_PAIR_H
 #define VIPD_TABLE_PAIR_H
 
-/* The state of a cluster that consists of two voters (docs/design/pairs.md).
+/* The state of a pair, which is a cluster of two voters (docs/design/pairs.md).
  *
- * While the terms of the pair are in force, either node may take over: it becomes the only voter without the
- * other node's consent. The leader withdraws the terms before every ordinary change of the voters. */
+ * A node "takes over" when it becomes the only voter without the other node's consent. The pair's takeover
+ * terms (struct pair_terms) are the conditions for that, such as the arbiter; they are unrelated to Raft's
+ * terms. Either node may take over only while such terms are set. The leader withdraws them before it changes
+ * the voters through Raft. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,7 +17,8 @@
 #define PAIR_FORMAT 6
 #define PAIR_GATEWAY_ARBITER "gateway"
 
-/* Who decides whether a node may take over. A person may do so with every kind. */
+/* Who decides whether a node of a pair may take over. An administrator can start a takeover with any kind of
+ * arbiter. */
 enum arbiter_kind
 {
     ARBITER_NONE = 0,
@@ -25,22 +28,22 @@ enum arbiter_kind
 
 struct pair_terms
 {
-    uint64_t number; /* the log index of the entry that set the terms, or 0 if none are in force */
-    char arbiter[HOOK_PROGRAM_SIZE]; /* the setting `arbiter` at that time */
+    uint64_t number; /* the log index of the entry that set these takeover terms, or 0 if none are set */
+    char arbiter[HOOK_PROGRAM_SIZE]; /* the setting `arbiter` when these terms were set */
 
     /* The following fields are set only for `arbiter=gateway`. */
-    struct addr gateway; /* Its family is 0 if the nodes have no gateway in common. */
+    struct addr gateway; /* the gateway that both nodes have; family 0 if there is none */
     uint32_t promise_ms; /* how long the other node must be absent before a takeover */
 };
 
-/* The last takeover in the cluster. */
+/* The last takeover, in which one node of a pair made itself the only voter. */
 struct takeover
 {
-    uint64_t number; /* the number of the terms under which it happened, or 0 if there was none */
+    uint64_t number; /* the number of the takeover terms that applied, or 0 if there was no takeover */
     uint64_t index;  /* the log index of the takeover */
     uint64_t node;   /* the id of the node that took over */
     bool is_in_history;
-    bool had_split_brain; /* The other node took over, too, and the history has that. */
+    bool had_split_brain; /* The history records that the other node took over too. */
 };
 
 /* The effect of a COMMAND_PAIR. */
@@ -57,12 +60,12 @@ struct pair_command
     struct pair_terms terms; /* for PAIR_SET_TERMS; the number is ignored */
 };
 
-/* Returns the kind of arbiter that decides under the terms. Without a common gateway, that is ARBITER_NONE.
- */
+/* Returns the kind of arbiter that the pair's takeover terms name. Returns ARBITER_NONE for `arbiter=gateway`
+ * if the nodes have no gateway in common. */
 enum arbiter_kind pair_get_arbiter_kind(const struct pair_terms *terms);
 
-/* Changes `terms` as the command at the log index `index` does. The effect depends on no other state, so a
- * node can find the terms in a log that it has not applied. */
-void pair_update_terms(struct pair_terms *terms, uint64_t index, const struct pair_command *command);
+/* Applies the command at the log index `index` to a pair's takeover terms. The effect depends on no other
+ * state, so a node can compute the takeover terms from log entries that it has not applied to its table. */
+void pair_update_takeover_terms(struct pair_terms *terms, uint64_t index, const struct pair_command *command);
 
 #endif

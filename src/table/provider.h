@@ -1,7 +1,8 @@
 #ifndef VIPD_TABLE_PROVIDER_H
 #define VIPD_TABLE_PROVIDER_H
 
-/* Records to which node a provider sends a VIP, so that a move that fails at the provider can be undone. See
+/* Records to which node a cloud provider sends a VIP's traffic, so that a move that fails at the provider can
+ * be undone. The VIP's attach program is the one that calls the provider's API to redirect the traffic. See
  * docs/design/provider-addresses.md. */
 
 #include "table/table.h"
@@ -9,28 +10,46 @@
 /* the first data format with `provider_node`, and with the conflict kinds after CONFLICT_ATTACHING */
 #define PROVIDER_FORMAT 6
 
-struct apply;
+#define ATTACH_TIME_MS 20000 /* An attach program is killed after this time. */
 
-/* Returns whether the kind describes a VIP that its owner holds, and that has news from its provider. */
+struct apply;
+struct conflict_item;
+
+/* Returns whether `kind` only reports on the VIP's attach program, while the owner does hold the VIP:
+ * CONFLICT_RETURNED, CONFLICT_UNCONFIRMED or CONFLICT_REPAIRED. */
 bool provider_is_kind_of_held_vip(enum conflict_kind kind);
 
-/* Returns whether the kind says that the VIP has returned to its owner, whose program has yet to succeed. */
+/* Returns whether `kind` says that the VIP has returned to its previous node after a failed move, and that
+ * its attach program has not succeeded there since. */
 bool provider_is_unconfirmed(enum conflict_kind kind);
 
-/* Returns the slot of the node on which the VIP's program succeeded last, or SLOT_NONE. */
+/* Returns the slot of the node on which the VIP's attach program succeeded last, or SLOT_NONE. */
 int provider_get_node(const struct vip *vip);
 
-/* Returns whether the node could hold the VIP. A drained node could, but not one that shuts down. */
+/* Returns whether the VIP could return to `node` after a move that failed at the cloud provider. It can
+ * return to a drained node, but not to one that is shutting down. */
 bool provider_can_fall_back_to(const struct table *table, int node, const struct vip *vip);
 
-/* Returns whether a move has failed on other nodes, and the VIP is on the node to which it is still sent. */
+/* Returns whether moving the VIP to other nodes has failed, and the VIP is on the node to which the cloud
+ * provider still sends its traffic. */
 bool provider_has_move_failed(const struct vip *vip);
 
-/* Updates a VIP that was just moved. `from` and `from_kind` are its owner and conflict before the move. */
+/* Updates vip->provider_node and the conflict kind of a VIP that was just moved. `from` and `from_kind` are
+ * the VIP's owner and conflict kind before the move. */
 void provider_apply_move(const struct table *table, struct vip *vip, int from, enum conflict_kind from_kind);
 
-/* Applies what the owner's report of `kind` says about the provider, before the VIP's conflict is replaced.
- * Returns true if the report needs no event besides those that this function has added to the history. */
+/* Records the result of the VIP's attach program, which the owner has reported as the conflict kind `kind`.
+ * Must be called before vip->conflict is replaced. Returns true if the caller need not add a history event
+ * for the report. */
 bool provider_apply_report(const struct apply *apply, struct vip *vip, enum conflict_kind kind);
+
+/* Returns the slot of the node that was asked for a dry run of the VIP's program, or SLOT_NONE. */
+int provider_get_dry_run_node(const struct vip *vip);
+
+/* Returns whether the step `item->dry_run` on `node` is about the VIP's last move, and may happen now. */
+bool provider_is_dry_run_step_valid(const struct table *table, int node, const struct conflict_item *item);
+
+/* Applies a step for which provider_is_dry_run_step_valid() is true. */
+void provider_apply_dry_run_step(const struct apply *apply, int node, const struct conflict_item *item);
 
 #endif

@@ -48,7 +48,7 @@ static bool parse_gateway(struct route_words *words, struct vip_route *route, st
     struct route_words lookahead = *words;
 
     /* As in `ip route`, an address family may come between "via" and the address. */
-    route_words_advance(&lookahead);
+    route_words_read_next_word(&lookahead);
     if (route_word_equals(&lookahead, "inet") || route_word_equals(&lookahead, "inet6")) {
         *words = lookahead;
     }
@@ -70,9 +70,9 @@ static bool parse_route_metric_value(struct route_words *words, uint32_t *ret)
 {
     struct route_words lookahead = *words;
 
-    route_words_advance(&lookahead);
+    route_words_read_next_word(&lookahead);
     if (route_word_equals(&lookahead, "lock")) {
-        return route_set_error(&lookahead, "a number ('lock' is not supported)");
+        return route_set_parse_error(&lookahead, "a number ('lock' is not supported)");
     }
     return route_parse_next_number(words, 1, METRIC_MAX, "a number from 1 to 65535", ret);
 }
@@ -80,7 +80,7 @@ static bool parse_route_metric_value(struct route_words *words, uint32_t *ret)
 static bool parse_table_or_vrf(struct route_words *words, struct vip_route *route)
 {
     if (route->table != 0 || route->vrf[0] != '\0') {
-        return route_set_error(words, "only one table or VRF");
+        return route_set_parse_error(words, "only one table or VRF");
     }
     if (route_word_equals(words, "vrf")) {
         return route_parse_next_interface(words, route->vrf);
@@ -90,7 +90,7 @@ static bool parse_table_or_vrf(struct route_words *words, struct vip_route *rout
 
 static bool parse_route_scope(struct route_words *words, struct vip_route *route)
 {
-    if (route_accept_named_number(words, SCOPES, LENGTH(SCOPES), &route->scope)) {
+    if (route_try_parse_next_named_number(words, SCOPES, LENGTH(SCOPES), &route->scope)) {
         return true;
     }
     return route_parse_next_byte(words, 0, "global, site, link or host", &route->scope);
@@ -113,7 +113,7 @@ static bool parse_route_option(struct route_words *words, struct vip_route *rout
         return parse_hop_weight(words, hop);
     }
 
-    int metric = route_word_find(words, METRIC_KEYWORDS, LENGTH(METRIC_KEYWORDS));
+    int metric = route_word_find_in_keywords(words, METRIC_KEYWORDS, LENGTH(METRIC_KEYWORDS));
     if (metric >= 0) {
         return parse_route_metric_value(words, &route->metrics[metric]);
     }
@@ -133,7 +133,8 @@ static bool parse_route_option(struct route_words *words, struct vip_route *rout
     if (route_word_equals(words, "tos") || route_word_equals(words, "dsfield")) {
         return route_parse_next_byte(words, 0, "a number up to 255", &route->tos);
     }
-    return route_set_error(words, "one of via, dev, src, table, vrf, metric, scope, onlink, mtu or nexthop");
+    return route_set_parse_error(words,
+                                 "one of via, dev, src, table, vrf, metric, scope, onlink, mtu or nexthop");
 }
 
 /* Parses everything after a route's destination. The route has either one next hop that is given by plain
@@ -145,10 +146,10 @@ static bool parse_route_options(struct route_words *words, struct vip_route *rou
 
     memset(&plain_hop, 0, sizeof plain_hop);
     plain_hop.weight = 1;
-    for (; !route_words_at_end(words); route_words_advance(words)) {
+    for (; !route_words_at_end(words); route_words_read_next_word(words)) {
         if (route_word_equals(words, "nexthop")) {
             if (route->n_hops == VIP_HOPS_MAX) {
-                return route_set_error(words, "at most 8 next hops");
+                return route_set_parse_error(words, "at most 8 next hops");
             }
             hop = &route->hops[route->n_hops];
             hop->weight = 1;
@@ -163,7 +164,7 @@ static bool parse_route_options(struct route_words *words, struct vip_route *rou
         return true;
     }
     if (route->n_hops > 0) {
-        return route_set_error(words, "via and dev only after a nexthop, in a route that uses nexthop");
+        return route_set_parse_error(words, "via and dev only after a nexthop, in a route that uses nexthop");
     }
     memcpy(&route->hops[0], &plain_hop, sizeof plain_hop);
     route->n_hops = 1;
@@ -173,36 +174,36 @@ static bool parse_route_options(struct route_words *words, struct vip_route *rou
 /* Parses a whole route, starting at the current word. Returns false after recording an error. */
 static bool parse_route(struct route_words *words, struct vip_route *route)
 {
-    int kind = route_word_find(words, KIND_KEYWORDS, LENGTH(KIND_KEYWORDS));
+    int kind = route_word_find_in_keywords(words, KIND_KEYWORDS, LENGTH(KIND_KEYWORDS));
 
     memset(route, 0, sizeof *route);
     route->scope = VIP_SCOPE_UNSPECIFIED;
     if (kind >= 0) {
         route->kind = (uint32_t)kind;
-        route_words_advance(words);
+        route_words_read_next_word(words);
     }
     /* For compatibility with keepalived, the source address may come before the destination. */
     if (route_word_equals(words, "src")) {
         if (!route_parse_next_address(words, 0, &route->source)) {
             return false;
         }
-        route_words_advance(words);
+        route_words_read_next_word(words);
     }
     if (route_word_equals(words, "to")) {
-        route_words_advance(words);
+        route_words_read_next_word(words);
     }
     if (!route_parse_prefix(words, route->source.family, &route->to)) {
         return false;
     }
-    route_words_advance(words);
+    route_words_read_next_word(words);
     if (!parse_route_options(words, route)) {
         return false;
     }
     if (route->kind == VIP_ROUTE_UNICAST && route->n_hops == 0) {
-        return route_set_error(words, "via GATEWAY, or dev INTERFACE");
+        return route_set_parse_error(words, "via GATEWAY, or dev INTERFACE");
     }
     if (route->kind != VIP_ROUTE_UNICAST && route->n_hops > 0) {
-        return route_set_error(words, "neither via nor dev in a route of this type");
+        return route_set_parse_error(words, "neither via nor dev in a route of this type");
     }
     return true;
 }
@@ -213,13 +214,13 @@ static bool parse_route(struct route_words *words, struct vip_route *route)
  */
 static bool begin_tokenizing_list_item(const char *list, struct route_error *error, struct route_words *ret)
 {
-    *ret = route_words_begin(list);
+    *ret = route_words_start_parsing(list);
     ret->error = error;
     if (list[0] == '\0') {
         return false;
     }
     if (route_words_at_end(ret)) {
-        return route_set_error(ret, "a word");
+        return route_set_parse_error(ret, "a word");
     }
     return true;
 }

@@ -14,7 +14,7 @@ static const struct route_named_number IP_PROTOCOLS[] = {
 /* Parses the prefix after "from" or "to", and sets the rule's IP version from it. */
 static bool parse_prefix_selector(struct route_words *words, struct vip_rule *rule, struct prefix *ret)
 {
-    route_words_advance(words);
+    route_words_read_next_word(words);
     if (!route_parse_prefix(words, rule->family, ret)) {
         return false;
     }
@@ -43,19 +43,19 @@ static bool parse_fwmark(struct route_words *words, struct vip_rule *rule)
 {
     static const char EXPECTED[] = "a mark like 0x10 or 0x10/0xff";
 
-    route_words_advance(words);
+    route_words_read_next_word(words);
     const char *end = words->word + strlen(words->word);
     const char *mark_end = words->word + strcspn(words->word, "/");
 
     rule->mask = UINT32_MAX;
     if (!parse_substring_as_number(words->word, mark_end, 0, UINT32_MAX, &rule->mark)) {
-        return route_set_error(words, EXPECTED);
+        return route_set_parse_error(words, EXPECTED);
     }
     if (mark_end == end) {
         return true;
     }
     if (!parse_substring_as_number(mark_end + 1, end, 1, UINT32_MAX, &rule->mask)) {
-        return route_set_error(words, EXPECTED);
+        return route_set_parse_error(words, EXPECTED);
     }
     return true;
 }
@@ -67,7 +67,7 @@ static bool parse_fwmark(struct route_words *words, struct vip_rule *rule)
 static bool parse_number_range(struct route_words *words, uint32_t min, uint32_t max, uint32_t *ret_first,
                                uint32_t *ret_last)
 {
-    route_words_advance(words);
+    route_words_read_next_word(words);
     const char *end = words->word + strlen(words->word);
     const char *first_end = words->word + strcspn(words->word, "-");
 
@@ -87,7 +87,7 @@ static bool parse_port_range(struct route_words *words, struct vip_ports *ret)
     uint32_t last = 0;
 
     if (!parse_number_range(words, 1, UINT16_MAX, &first, &last)) {
-        return route_set_error(words, "a port like 80, or a range like 8000-8999");
+        return route_set_parse_error(words, "a port like 80, or a range like 8000-8999");
     }
     *ret = (struct vip_ports){(uint16_t)first, (uint16_t)last};
     return true;
@@ -96,7 +96,7 @@ static bool parse_port_range(struct route_words *words, struct vip_ports *ret)
 static bool parse_uid_range(struct route_words *words, struct vip_rule *rule)
 {
     if (!parse_number_range(words, 0, UINT32_MAX - 1, &rule->uid_first, &rule->uid_last)) {
-        return route_set_error(words, "a range of user IDs, like 1000-1999");
+        return route_set_parse_error(words, "a range of user IDs, like 1000-1999");
     }
     rule->has_uids = 1;
     return true;
@@ -104,7 +104,7 @@ static bool parse_uid_range(struct route_words *words, struct vip_rule *rule)
 
 static bool parse_ip_protocol(struct route_words *words, struct vip_rule *rule)
 {
-    if (route_accept_named_number(words, IP_PROTOCOLS, LENGTH(IP_PROTOCOLS), &rule->protocol)) {
+    if (route_try_parse_next_named_number(words, IP_PROTOCOLS, LENGTH(IP_PROTOCOLS), &rule->protocol)) {
         return true;
     }
     return route_parse_next_byte(words, 1, "tcp, udp or a protocol number", &rule->protocol);
@@ -169,7 +169,7 @@ static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
     if (route_word_equals(words, "table") || route_word_equals(words, "lookup")) {
         return route_parse_next_table(words, &rule->table);
     }
-    if (route_word_find(words, PRIORITY, LENGTH(PRIORITY)) >= 0) {
+    if (route_word_find_in_keywords(words, PRIORITY, LENGTH(PRIORITY)) >= 0) {
         return route_parse_next_number(words, 1, UINT32_MAX, "a number of at least 1", &rule->priority);
     }
     if (route_word_equals(words, "iif") || route_word_equals(words, "dev")) {
@@ -193,11 +193,12 @@ static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
     if (route_word_equals(words, "dport")) {
         return parse_port_range(words, &rule->dport);
     }
-    if (route_word_find(words, SUPPRESS, LENGTH(SUPPRESS)) >= 0) {
+    if (route_word_find_in_keywords(words, SUPPRESS, LENGTH(SUPPRESS)) >= 0) {
         return parse_suppressed_prefix_length(words, rule);
     }
-    return route_set_error(words, "one of from, to, table, priority, fwmark, iif, oif, ipproto, sport, "
-                                  "dport, uidrange, l3mdev, not, goto, blackhole, unreachable or prohibit");
+    return route_set_parse_error(words,
+                                 "one of from, to, table, priority, fwmark, iif, oif, ipproto, sport, "
+                                 "dport, uidrange, l3mdev, not, goto, blackhole, unreachable or prohibit");
 }
 
 /* Returns whether a rule has a selector that limits it to some packets. */
@@ -250,14 +251,14 @@ bool route_parse_rule(struct route_words *words, struct vip_rule *ret)
 {
     memset(ret, 0, sizeof *ret);
     ret->suppress = -1;
-    for (; !route_words_at_end(words); route_words_advance(words)) {
+    for (; !route_words_at_end(words); route_words_read_next_word(words)) {
         if (!parse_rule_option(words, ret)) {
             return false;
         }
     }
     const char *expected = validate_rule_action(ret);
     if (expected != NULL) {
-        return route_set_error(words, expected);
+        return route_set_parse_error(words, expected);
     }
     return true;
 }

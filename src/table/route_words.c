@@ -12,15 +12,15 @@
 /* These numbers are the kernel's RT_TABLE_DEFAULT and RT_TABLE_MAIN. */
 static const struct route_named_number TABLES[] = {{"default", 253}, {"main", 254}};
 
-struct route_words route_words_begin(const char *item)
+struct route_words route_words_start_parsing(const char *item)
 {
     struct route_words words = {.at = item, .end = item + strcspn(item, ",")};
 
-    route_words_advance(&words);
+    route_words_read_next_word(&words);
     return words;
 }
 
-void route_words_advance(struct route_words *words)
+void route_words_read_next_word(struct route_words *words)
 {
     size_t n = 0;
 
@@ -45,7 +45,7 @@ bool route_word_equals(const struct route_words *words, const char *keyword)
     return streq(words->word, keyword);
 }
 
-int route_word_find(const struct route_words *words, const char *const keywords[], size_t n)
+int route_word_find_in_keywords(const struct route_words *words, const char *const keywords[], size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (route_word_equals(words, keywords[i])) {
@@ -55,7 +55,7 @@ int route_word_find(const struct route_words *words, const char *const keywords[
     return -1;
 }
 
-bool route_set_error(struct route_words *words, const char *expected)
+bool route_set_parse_error(struct route_words *words, const char *expected)
 {
     if (words->error != NULL) {
         size_t n = strnlen(words->word, sizeof words->error->word - 1);
@@ -69,35 +69,35 @@ bool route_set_error(struct route_words *words, const char *expected)
 bool route_parse_next_number(struct route_words *words, uint32_t min, uint32_t max, const char *expected,
                              uint32_t *ret)
 {
-    route_words_advance(words);
+    route_words_read_next_word(words);
     bool is_hex = strncmp(words->word, "0x", 2) == 0;
     const char *digits = is_hex ? words->word + 2 : words->word;
     char *end = NULL;
 
     /* This test rejects an empty word, and a sign that strtoull() would accept. */
     if (strspn(digits, "0123456789abcdefABCDEF") == 0) {
-        return route_set_error(words, expected);
+        return route_set_parse_error(words, expected);
     }
     if (strlen(digits) > NUMBER_DIGITS_MAX) {
-        return route_set_error(words, expected);
+        return route_set_parse_error(words, expected);
     }
     unsigned long long value = strtoull(digits, &end, is_hex ? 16 : 10);
     if (*end != '\0') {
-        return route_set_error(words, expected);
+        return route_set_parse_error(words, expected);
     }
     if (value < min || value > max) {
-        return route_set_error(words, expected);
+        return route_set_parse_error(words, expected);
     }
     *ret = (uint32_t)value;
     return true;
 }
 
-bool route_accept_named_number(struct route_words *words, const struct route_named_number names[], size_t n,
-                               uint8_t *ret)
+bool route_try_parse_next_named_number(struct route_words *words, const struct route_named_number names[],
+                                       size_t n, uint8_t *ret)
 {
     struct route_words lookahead = *words;
 
-    route_words_advance(&lookahead);
+    route_words_read_next_word(&lookahead);
     FOR_FIRST(named, names, n) {
         if (route_word_equals(&lookahead, named->name)) {
             *words = lookahead;
@@ -123,7 +123,7 @@ bool route_parse_next_table(struct route_words *words, uint32_t *ret)
 {
     uint8_t named = 0;
 
-    if (route_accept_named_number(words, TABLES, LENGTH(TABLES), &named)) {
+    if (route_try_parse_next_named_number(words, TABLES, LENGTH(TABLES), &named)) {
         *ret = named;
         return true;
     }
@@ -135,12 +135,12 @@ bool route_parse_next_interface(struct route_words *words, char ret[DEV_SIZE])
 {
     static const char EXPECTED[] = "an interface name";
 
-    route_words_advance(words);
+    route_words_read_next_word(words);
     if (route_words_at_end(words) || strchr(words->word, '/') != NULL) {
-        return route_set_error(words, EXPECTED);
+        return route_set_parse_error(words, EXPECTED);
     }
     if (!text_copy_padded(ret, DEV_SIZE, words->word, strlen(words->word))) {
-        return route_set_error(words, EXPECTED);
+        return route_set_parse_error(words, EXPECTED);
     }
     return true;
 }
@@ -149,13 +149,13 @@ bool route_parse_next_address(struct route_words *words, uint8_t family, struct 
 {
     struct addr addr;
 
-    route_words_advance(words);
+    route_words_read_next_word(words);
     if (addr_parse(words->word, &addr) != 0) {
-        return route_set_error(words, "an address");
+        return route_set_parse_error(words, "an address");
     }
     if (family != 0 && addr.family != family) {
-        return route_set_error(words, family == 4 ? "an IPv4 address, to match the other addresses"
-                                                  : "an IPv6 address, to match the other addresses");
+        return route_set_parse_error(words, family == 4 ? "an IPv4 address, to match the other addresses"
+                                                        : "an IPv6 address, to match the other addresses");
     }
     *ret = addr;
     return true;
@@ -166,16 +166,16 @@ bool route_parse_prefix(struct route_words *words, uint8_t family, struct prefix
     static const char *const MATCH_ALL[] = {"default", "all", "any"};
     struct prefix prefix;
 
-    if (route_word_find(words, MATCH_ALL, LENGTH(MATCH_ALL)) >= 0) {
+    if (route_word_find_in_keywords(words, MATCH_ALL, LENGTH(MATCH_ALL)) >= 0) {
         *ret = (struct prefix){.addr.family = family};
         return true;
     }
     if (prefix_parse(words->word, &prefix, NULL) != 0) {
-        return route_set_error(words, "a network, like 192.0.2.0/24, or default");
+        return route_set_parse_error(words, "a network, like 192.0.2.0/24, or default");
     }
     if (family != 0 && prefix.addr.family != family) {
-        return route_set_error(words, family == 4 ? "an IPv4 network, to match the other addresses"
-                                                  : "an IPv6 network, to match the other addresses");
+        return route_set_parse_error(words, family == 4 ? "an IPv4 network, to match the other addresses"
+                                                        : "an IPv6 network, to match the other addresses");
     }
     *ret = prefix_network(prefix);
     return true;

@@ -19,10 +19,10 @@ struct route_words
 };
 
 /* Returns a tokenizer for the first item of a comma-separated list, positioned at the item's first word. */
-struct route_words route_words_begin(const char *item);
+struct route_words route_words_start_parsing(const char *item);
 
 /* Advances to the next word. At the end of the item, the current word becomes empty. */
-void route_words_advance(struct route_words *words);
+void route_words_read_next_word(struct route_words *words);
 
 /* Returns whether the tokenizer has passed the last word of the item. */
 bool route_words_at_end(const struct route_words *words);
@@ -31,13 +31,13 @@ bool route_words_at_end(const struct route_words *words);
 bool route_word_equals(const struct route_words *words, const char *keyword);
 
 /* Returns the index of the current word in an array of `n` keywords, or -1 if it is not in the array. */
-int route_word_find(const struct route_words *words, const char *const keywords[], size_t n);
+int route_word_find_in_keywords(const struct route_words *words, const char *const keywords[], size_t n);
 
 /*
  * Records a syntax error at the current word. Always returns false, so that a parser can fail with `return
  * route_set_error(...)`.
  */
-bool route_set_error(struct route_words *words, const char *expected);
+bool route_set_parse_error(struct route_words *words, const char *expected);
 
 /* A keyword that stands for a number, such as "tcp" for the IP protocol 6. */
 struct route_named_number
@@ -48,8 +48,8 @@ struct route_named_number
 
 /* Consumes the next word if it is one of `n` names, and stores its number in *ret. Otherwise returns false,
  * without advancing or recording an error. */
-bool route_accept_named_number(struct route_words *words, const struct route_named_number names[], size_t n,
-                               uint8_t *ret);
+bool route_try_parse_next_named_number(struct route_words *words, const struct route_named_number names[],
+                                       size_t n, uint8_t *ret);
 
 /* Parses the next word as a decimal or hexadecimal ("0x") number from `min` to `max`. */
 bool route_parse_next_number(struct route_words *words, uint32_t min, uint32_t max, const char *expected,

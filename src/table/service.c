@@ -61,7 +61,7 @@ uint32_t service_get_backends_of_family(const struct service *service, unsigned 
     return backends;
 }
 
-uint32_t service_get_backups(const struct service *service)
+uint32_t service_get_backup_backends(const struct service *service)
 {
     uint32_t backups = 0;
 
@@ -73,10 +73,10 @@ uint32_t service_get_backups(const struct service *service)
     return backups;
 }
 
-uint32_t service_get_min_format(const struct service *service)
+uint32_t service_get_min_data_format(const struct service *service)
 {
     if (service->refuse || service->check.role || service->check.kind == SERVICE_CHECK_HTTPS ||
-        service_get_backups(service) != 0) {
+        service_get_backup_backends(service) != 0) {
         return FORMAT_WITH_BACKUPS;
     }
     return FORMAT_WITH_SERVICES;
@@ -103,13 +103,14 @@ bool service_all_backends_failed(const struct service *service, const struct ser
     return candidates != 0 && (candidates & ~health->failing) == 0;
 }
 
-uint32_t service_find_role_holders(const struct service *service, const struct service_health *health,
-                                   unsigned family)
+uint32_t service_find_backends_passing_role_check(const struct service *service,
+                                                  const struct service_health *health, unsigned family)
 {
     if (!service->check.role) {
         return 0;
     }
-    return health->passing & service_get_backends_of_family(service, family) & ~service_get_backups(service);
+    return health->passing & service_get_backends_of_family(service, family) &
+           ~service_get_backup_backends(service);
 }
 
 uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health)
@@ -117,14 +118,15 @@ uint32_t service_find_standby_backends(const struct service *service, const stru
     uint32_t standby = 0;
 
     FOR_ALL(family, FAMILIES) {
-        if (service_find_role_holders(service, health, *family) != 0) {
+        if (service_find_backends_passing_role_check(service, health, *family) != 0) {
             standby |= health->failing & service_get_backends_of_family(service, *family);
         }
     }
     return standby;
 }
 
-bool service_find_alarm(const struct service *service, const struct service_health *health, enum alarm *ret)
+bool service_compute_alarm_state(const struct service *service, const struct service_health *health,
+                                 enum alarm *ret)
 {
     enum alarm alarm = ALARM_OFF;
     bool is_known = true;
@@ -132,7 +134,7 @@ bool service_find_alarm(const struct service *service, const struct service_heal
     FOR_ALL(family, FAMILIES) {
         uint32_t backends = service_get_backends_of_family(service, *family);
 
-        if (__builtin_popcount(service_find_role_holders(service, health, *family)) > 1) {
+        if (__builtin_popcount(service_find_backends_passing_role_check(service, health, *family)) > 1) {
             *ret = ALARM_SEVERAL_PASS;
             return true;
         }
@@ -165,7 +167,7 @@ uint32_t service_get_recorded_failures(const struct service *service)
 /*
  * Returns whether backend `i` passes its health check. A backend that has no result yet counts as healthy
  * only if it was created together with the service, and this node was already running then (health->fresh).
- * That does not apply to a service that refuses clients or has a role check.
+ * In a service with `refuse` or a role check (table/role.h), such a backend never counts as healthy.
  */
 static bool is_backend_healthy(const struct service *service, const struct service_health *health, int i)
 {
@@ -185,7 +187,7 @@ static uint32_t select_backends_of_family(const struct service *service, const s
 {
     uint32_t candidates =
         service_get_non_draining_backends(service) & service_get_backends_of_family(service, family);
-    uint32_t ordinary = candidates & ~service_get_backups(service);
+    uint32_t ordinary = candidates & ~service_get_backup_backends(service);
     uint32_t healthy = 0;
 
     FOR_BITS(i, candidates) {
@@ -196,7 +198,8 @@ static uint32_t select_backends_of_family(const struct service *service, const s
     if ((healthy & ordinary) != 0) {
         return healthy & ordinary;
     }
-    /* After a node's start, a backup may have its first result before the ordinary backends have theirs. */
+    /* After a node's start, a backup backend may have its first check result before the other backends have
+     * theirs. */
     bool awaits_first_results = ordinary != 0 && (ordinary & health->failing) == 0;
     if (healthy != 0 && !awaits_first_results) {
         return healthy;
@@ -235,8 +238,9 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
         return false;
     }
-    /* For the same reason, a UDP flow leaves a backup when an ordinary backend passes again. */
-    uint32_t ordinary = undrained & same_family & ~service_get_backups(service);
+    /* A UDP flow may never expire, so it is moved off a backup backend when a non-backup backend passes its
+     * check again. */
+    uint32_t ordinary = undrained & same_family & ~service_get_backup_backends(service);
     if (service->protocol == SERVICE_UDP && service->backends[i].backup &&
         (ordinary & health->passing) != 0) {
         return false;
@@ -291,8 +295,8 @@ static bool have_same_backend_addresses(const struct service *a, const struct se
     return true;
 }
 
-const struct service *service_find_shared_hash_source(const struct table *table,
-                                                      const struct service *service)
+const struct service *service_find_oldest_with_shared_hash(const struct table *table,
+                                                           const struct service *service)
 {
     const struct service *oldest = service;
 
@@ -308,7 +312,7 @@ const struct service *service_find_shared_hash_source(const struct table *table,
     return oldest;
 }
 
-uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend)
+uint8_t service_get_backend_hash_position(const struct service *chooser, const struct backend *backend)
 {
     const struct backend *same = find_unique_backend_by_address(chooser, &backend->at.addr);
 

@@ -4,8 +4,8 @@
 /* A service balances the traffic to some ports of some VIPs over a pool of backends.
  *
  * The replicated table stores the configuration of a service. Each node checks the backends itself, and
- * forwards by its own results (struct service_health). The table records only those of the VIP's owner, for
- * the history. */
+ * forwards by its own results (struct service_health). The table records only the check results of the VIP's
+ * owner, for the history. */
 
 #include "base/addr.h"
 #include "table/alarm.h"
@@ -52,7 +52,9 @@ struct service_check
     uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
     char ca[NAME_SIZE]; /* the file in checks-dir with the certificates that HTTPS trusts, or "" */
     bool insecure;      /* HTTPS does not verify the backend's certificate. */
-    bool role; /* The check asks for a role, so exactly one ordinary backend of each family should pass. */
+    /* The check tests for a role such as primary, so exactly one non-backup backend of each family should
+     * pass. */
+    bool role;
 };
 
 #define BACKEND_WEIGHT_DEFAULT 100
@@ -65,8 +67,8 @@ struct backend
     uint16_t weight; /* the backend's relative share of the clients, from 1 to BACKEND_WEIGHT_MAX */
     bool draining;   /* A draining backend keeps its flows, but gets no new ones. */
     bool backup;     /* A backup gets new flows only while the other backends fail. */
-    bool has_failed; /* The last result that the leader has recorded is a failure. Forwarding does not use it.
-                      */
+    /* The last check result that the leader has recorded is a failure. Forwarding ignores this flag. */
+    bool has_failed;
     /*
      * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
      * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
@@ -89,7 +91,9 @@ struct service
      * backend that is draining.
      */
     bool keep;
-    bool refuse; /* If no backend passes its check, clients are refused. Otherwise all backends are used. */
+    /* If this is set, clients are refused while no backend passes its check. If it is not, all backends are
+     * used then. */
+    bool refuse;
     uint8_t n_vips;
     uint8_t n_ports;
     uint8_t n_allow;
@@ -122,9 +126,9 @@ struct service_health
 /*
  * Returns the bitmap of the backends that get new flows, which may be 0.
  *
- * Draining backends get none. Within an address family, new flows go to the healthy ordinary backends, or
- * else to the healthy backups. If there are none either, they go to all backends, or to none if the service
- * has `refuse` set. Unless `ret_all_failed` is NULL, it is set to whether
+ * Draining backends get none. Within an address family, new flows go to the healthy backends that are not
+ * backups, or else to the healthy backups. If no backend is healthy, they go to all backends, or to none if
+ * the service has `refuse` set. Unless `ret_all_failed` is NULL, it is set to whether
  * service_all_backends_failed() is true for IPv4 or IPv6.
  */
 uint32_t service_select_backends_for_new_flows(const struct service *service,
@@ -136,6 +140,6 @@ uint32_t service_select_backends_keeping_flows(const struct service *service,
                                                const struct service_health *health);
 
 /* Returns the first data format that can store the service. */
-uint32_t service_get_min_format(const struct service *service);
+uint32_t service_get_min_data_format(const struct service *service);
 
 #endif

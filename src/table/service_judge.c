@@ -27,7 +27,7 @@ static bool validate_service_list_lengths(const struct service *service, struct 
             outcome, OUTCOME_LIMIT,
             "a service can have at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
     }
-    if (__builtin_popcount(service_get_backups(service)) == service->n_backends) {
+    if (__builtin_popcount(service_get_backup_backends(service)) == service->n_backends) {
         return detail_say(outcome, OUTCOME_INVALID, "a service needs a backend that is not a backup");
     }
     return true;
@@ -324,8 +324,9 @@ static bool forwards_to_service_port(const struct service *a, const struct backe
     return find_common_port(a, b) != 0;
 }
 
-const struct backend *service_find_chained_backend(const struct service *a, const struct service *b,
-                                                   const struct addr *vip)
+const struct backend *service_find_backend_that_is_other_service(const struct service *a,
+                                                                 const struct service *b,
+                                                                 const struct addr *vip)
 {
     if (a->protocol != b->protocol) {
         return NULL;

@@ -28,8 +28,9 @@ uint16_t service_find_port_conflict(const struct service *a, const struct servic
  * `b`, or NULL if there is none. Through such a backend `a` would forward to `b`, and packets would loop if
  * `b` forwarded back to `a`.
  */
-const struct backend *service_find_chained_backend(const struct service *a, const struct service *b,
-                                                   const struct addr *vip);
+const struct backend *service_find_backend_that_is_other_service(const struct service *a,
+                                                                 const struct service *b,
+                                                                 const struct addr *vip);
 
 /* Sets `outcome` to a conflict, with a message such as "port 443/tcp of VIP web is used by service shop". */
 void service_report_port_conflict(struct outcome *outcome, const struct service *other, uint16_t port,

@@ -22,23 +22,26 @@ uint32_t service_get_backends_of_family(const struct service *service, unsigned 
 uint32_t service_get_non_draining_backends(const struct service *service);
 
 /* Returns the bitmap of the configured backends that are backups. */
-uint32_t service_get_backups(const struct service *service);
+uint32_t service_get_backup_backends(const struct service *service);
 
 /* Returns whether the address family has backends that are not draining, and all of those fail their
  * checks. */
 bool service_all_backends_failed(const struct service *service, const struct service_health *health,
                                  unsigned family);
 
-/* Returns the bitmap of the backends of one address family that have the role for which the service's check
- * asks. Returns 0 if it asks for none. */
-uint32_t service_find_role_holders(const struct service *service, const struct service_health *health,
-                                   unsigned family);
+/* For a service whose health check tests for a role, such as that of a database's primary, returns the bitmap
+ * of the backends of one address family that have the role. Returns 0 for any other service. */
+uint32_t service_find_backends_passing_role_check(const struct service *service,
+                                                  const struct service_health *health, unsigned family);
 
-/* Returns the bitmap of the backends that fail the service's role check, while another one has the role. */
+/* For a service whose health check tests for a role, such as that of a database's primary, returns the bitmap
+ * of the backends that lack the role while another backend has it. */
 uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health);
 
-/* Stores the service's alarm in `*ret`. Returns false if there are too few results to decide on one. */
-bool service_find_alarm(const struct service *service, const struct service_health *health, enum alarm *ret);
+/* Stores in `*ret` the service's alarm (table/alarm.h): whether all its backends fail their check, or several
+ * have a role that only one should have. Returns false if there are too few check results to decide. */
+bool service_compute_alarm_state(const struct service *service, const struct service_health *health,
+                                 enum alarm *ret);
 
 /* Returns the bitmap of the backends that have `has_failed` set. */
 uint32_t service_get_recorded_failures(const struct service *service);
@@ -52,13 +55,13 @@ struct table;
  * ports. They therefore all use the seed and positions of the oldest such service. For any other service,
  * the result is `service` itself.
  */
-const struct service *service_find_shared_hash_source(const struct table *table,
-                                                      const struct service *service);
+const struct service *service_find_oldest_with_shared_hash(const struct table *table,
+                                                           const struct service *service);
 
 /*
  * Returns the position (backend.place) that the hash uses for a backend. `chooser` is the result of
- * service_find_shared_hash_source() for the backend's service.
+ * service_find_oldest_with_shared_hash() for the backend's service.
  */
-uint8_t service_get_backend_position(const struct service *chooser, const struct backend *backend);
+uint8_t service_get_backend_hash_position(const struct service *chooser, const struct backend *backend);
 
 #endif

@@ -296,7 +296,7 @@ static const char *add_backend(struct service *service, const char *text)
     return add_weighted_backend(service, text, BACKEND_WEIGHT_DEFAULT);
 }
 
-static const char *add_backup(struct service *backups, const char *text)
+static const char *add_backup_backend(struct service *backups, const char *text)
 {
     if (backups->n_backends == 0 && strcasecmp(text, "none") == 0) {
         return NULL;
@@ -320,7 +320,7 @@ static void replace_backup_flags(struct service *service, uint32_t kept)
     service->n_backends = n;
 }
 
-const char *service_set_backups(struct service *service, const struct service *backups)
+const char *service_set_backup_backends(struct service *service, const struct service *backups)
 {
     uint32_t existing = 0; /* Bit i stands for service->backends[i]. */
     uint32_t missing = 0;  /* Bit i stands for backups->backends[i]. */
@@ -355,7 +355,7 @@ const char *service_set_backups(struct service *service, const struct service *b
     return NULL;
 }
 
-const char *service_inherit_backups(struct service *service, const struct service *old)
+const char *service_inherit_backup_backends(struct service *service, const struct service *old)
 {
     FOR_FIRST(backend, old->backends, old->n_backends) {
         const struct endpoint served = {.addr = backend->at.addr,
@@ -406,7 +406,7 @@ static const char *add_allowed_network(struct service *service, const char *text
     return NULL;
 }
 
-void service_clear_list(struct service *service, int attribute)
+void service_clear_list_attribute(struct service *service, int attribute)
 {
     switch ((enum service_attribute_index)attribute) {
     case SERVICE_PORTS:
@@ -511,7 +511,7 @@ static const char *set_backend_health_check(struct service_check *check, enum se
 
     switch (kind) {
     case SERVICE_CHECK_PORT:
-        break; /* This is the default kind, which no attribute selects. */
+        break; /* SERVICE_CHECK_PORT is the default, and no attribute selects it. */
     case SERVICE_CHECK_TCP:
         if (!streq(text, "true") && text[0] != '\0') {
             return "is not expected here: tcp connects to the backend's port; use 'port' to test a different "
@@ -600,7 +600,7 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     case SERVICE_TO:
         return parse_comma_separated_items(service, attribute, add_backend, text, ret_invalid_item);
     case SERVICE_BACKUP:
-        return parse_comma_separated_items(service, attribute, add_backup, text, ret_invalid_item);
+        return parse_comma_separated_items(service, attribute, add_backup_backend, text, ret_invalid_item);
     case SERVICE_ALLOW:
         return add_allowed_networks(service, text, ret_invalid_item);
     case SERVICE_HTTP:
@@ -629,7 +629,8 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     case SERVICE_VIPS:
     case SERVICE_CHECK:
         return set_number_attribute(service, row, text);
-    /* These attributes have types that other objects have too, and the parsers of those types handle them. */
+    /* The types of these attributes are not specific to services, so the general parsers for those types
+     * handle them. */
     case SERVICE_CA:
     case SERVICE_INSECURE:
     case SERVICE_ROLE:
@@ -639,7 +640,7 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
     abort();
 }
 
-void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given)
+void service_adjust_health_check_defaults(struct service *service, bool every_given, bool timeout_given)
 {
     struct service_check *check = &service->check;
 

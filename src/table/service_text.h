@@ -50,13 +50,14 @@ void service_init_defaults(struct service *service);
 
 /*
  * Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
- * existing ones; call service_clear_list() first to replace them.
+ * existing ones; call service_clear_list_attribute() first to replace them.
  *
  * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
  * string, which describes the valid values, or a phrase such as "is no port ...", which is meant to follow
  * the rejected text.
  *
- * SERVICE_BACKUP is parsed into a separate, empty service, which is then passed to service_set_backups().
+ * SERVICE_BACKUP is parsed into a separate, empty service, which is then passed to
+ * service_set_backup_backends().
  */
 const char *service_parse_attribute(struct service *service, int attribute, const char *text);
 
@@ -66,25 +67,25 @@ const char *service_parse_attribute_locating_error(struct service *service, int 
                                                    const char **ret_invalid_item);
 
 /*
- * Makes the backends of `backups` the backups of `service`, and removes its other backups. A backup that
- * `service` has as a backend already keeps its port and its weight, unless `backups` gives one. Returns NULL,
- * or a message about the backups.
+ * Replaces the backup backends of `service` by the backends that `backups` lists. A backend that `service`
+ * already has keeps its port, and keeps its weight if `backups` gives none. Returns NULL on success, or an
+ * error message.
  */
-const char *service_set_backups(struct service *service, const struct service *backups);
+const char *service_set_backup_backends(struct service *service, const struct service *backups);
 
-/* Adds the backups of `old` that are no backends of `service`. Returns NULL, or a message about the backups.
- */
-const char *service_inherit_backups(struct service *service, const struct service *old);
+/* Copies the backup backends of `old` to `service`, except those that `service` already has as backends.
+ * Returns NULL on success, or an error message. */
+const char *service_inherit_backup_backends(struct service *service, const struct service *old);
 
 /* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
-void service_clear_list(struct service *service, int attribute);
+void service_clear_list_attribute(struct service *service, int attribute);
 
 /*
  * Adjusts the health check's interval and timeout where the user has not given them. Call it after all
  * attributes have been parsed. A check that runs a program gets at least the minimum interval for such
  * checks, and the timeout is limited to the interval.
  */
-void service_adjust_check_defaults(struct service *service, bool every_given, bool timeout_given);
+void service_adjust_health_check_defaults(struct service *service, bool every_given, bool timeout_given);
 
 /* Parses a backend's address with an optional port, such as "10.0.0.11", "10.0.0.11:8443", "2001:db8::1" or
  * "[2001:db8::1]:80". Returns false if the string is invalid. */

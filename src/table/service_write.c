@@ -26,12 +26,12 @@ static void write_ports(const struct service *service, struct buffer *to)
     buffer_append(to, "]");
 }
 
-/* Writes either the backups or the ordinary backends. */
+/* Writes the service's backup backends if `backups` is true, and otherwise its other backends. */
 static void write_backends(const struct service *service, bool backups, struct buffer *to)
 {
     const char *separator = "";
 
-    if (backups && service_get_backups(service) == 0) {
+    if (backups && service_get_backup_backends(service) == 0) {
         return;
     }
     buffer_append(to, "{");
@@ -72,7 +72,7 @@ static void write_check_kind_attribute(const struct service_check *check, int at
 {
     switch (check->kind) {
     case SERVICE_CHECK_PORT:
-        break; /* This is the default kind, which no attribute selects. */
+        break; /* SERVICE_CHECK_PORT is the default, and no attribute selects it. */
     case SERVICE_CHECK_TCP:
         if (attribute == SERVICE_CONNECT) {
             buffer_append(to, "true");
@@ -166,8 +166,8 @@ void service_format_attribute(const struct service *service, int attribute, char
     }
 }
 
-/* Returns the index of the first backup or ordinary backend from `index` on, or n_backends if there is none.
- */
+/* Returns the index of the first backend from `index` on whose backup flag equals `backup`, or n_backends if
+ * there is none. */
 static int find_next_backend(const struct service *service, bool backup, int index)
 {
     while (index < service->n_backends && service->backends[index].backup != backup) {
@@ -176,7 +176,8 @@ static int find_next_backend(const struct service *service, bool backup, int ind
     return index;
 }
 
-/* Compares either the backups or the ordinary backends of two services. */
+/* Returns whether two services have the same backup backends or, if `backups` is false, the same other
+ * backends. */
 static bool are_backend_lists_equal(const struct service *a, const struct service *b, bool backups)
 {
     int i = find_next_backend(a, backups, 0);

@@ -97,7 +97,7 @@ bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING
     return true;
 }
 
-uint32_t timing_get_max_delay_ms(const struct timing *timing)
+uint32_t timing_get_max_tolerated_delay_ms(const struct timing *timing)
 {
     /*
      * A node is suspected after suspect_ms without a heartbeat. Even without any delay, heartbeats are
@@ -108,7 +108,7 @@ uint32_t timing_get_max_delay_ms(const struct timing *timing)
 
 uint32_t timing_get_safe_delay_ms(const struct timing *timing)
 {
-    return timing_get_max_delay_ms(timing) / 2;
+    return timing_get_max_tolerated_delay_ms(timing) / 2;
 }
 
 const struct timing *timing_find_profile(const char *name)

@@ -56,9 +56,10 @@ struct timing_range timing_range_default(void);
 bool timing_range_is_valid(const struct timing_range *range, char ret_why[TIMING_ERROR_SIZE]);
 
 /* Returns how long a node or its heartbeats can be delayed before the node is considered dead. */
-uint32_t timing_get_max_delay_ms(const struct timing *timing);
+uint32_t timing_get_max_tolerated_delay_ms(const struct timing *timing);
 
-/* Returns the delay that a timing tolerates with a safety factor of two: half of timing_get_max_delay_ms().
+/* Returns the delay that a timing tolerates with a safety factor of two: half of
+ * timing_get_max_tolerated_delay_ms().
  */
 uint32_t timing_get_safe_delay_ms(const struct timing *timing);
 

@@ -1,10 +1,10 @@
-/* Parses the lists of units that follow VIPs, and validates that each unit follows only one VIP. */
+/* Parses the VIPs' lists of systemd units, and validates that each unit belongs to only one VIP. */
 
 #include "table/units.h"
 
 #include "table/vip_texts.h"
 
-/* The VIPs with units that a validation has seen so far. */
+/* The lists of systemd units that have been validated so far, and the names of their VIPs. */
 struct unit_census
 {
     unsigned n_units;
@@ -62,10 +62,10 @@ bool units_follow_vip(const struct table *table, const struct vip *vip)
     return units_get_list(table, vip)[0] != '\0';
 }
 
-/* Adds one VIP's units to the census. Returns false, with the outcome set, if they conflict or are too many.
- */
-static bool count_units(const struct apply *apply, struct unit_census *census, const char *vip_name,
-                        const char *list)
+/* Adds one VIP's systemd units to `census`. Returns false, with the command's outcome set, if another VIP has
+ * one of these units or the cluster would have more than UNITS_MAX. */
+static bool validate_and_count_vip_units(const struct apply *apply, struct unit_census *census,
+                                         const char *vip_name, const char *list)
 {
     char name[UNIT_NAME_SIZE];
     unsigned n_units_before = census->n_units;
@@ -93,16 +93,17 @@ static bool count_units(const struct apply *apply, struct unit_census *census, c
     return true;
 }
 
-/* Adds the units of the table's VIPs to the census, except for the slots in the bit set `skipped`. */
-static bool count_units_in_table(const struct apply *apply, struct unit_census *census,
-                                 const uint64_t skipped[VIPS_MAX / 64])
+/* Adds the systemd units of the table's VIPs to `census`, except for the VIP slots in the bit set `skipped`.
+ * Returns false, with the command's outcome set, if a unit occurs twice or there are too many. */
+static bool validate_and_count_table_units(const struct apply *apply, struct unit_census *census,
+                                           const uint64_t skipped[VIPS_MAX / 64])
 {
     for (int slot = 0; slot < apply->table->vips_end; slot++) {
         const struct vip *vip = &apply->table->vips[slot];
         if (!vip_is_there(vip) || bitset_test(skipped, slot)) {
             continue;
         }
-        if (!count_units(apply, census, vip->name, units_get_list(apply->table, vip))) {
+        if (!validate_and_count_vip_units(apply, census, vip->name, units_get_list(apply->table, vip))) {
             return false;
         }
     }
@@ -118,7 +119,8 @@ bool units_validate_for_vip(const struct apply *apply, int slot, const char *lis
     uint64_t skipped[VIPS_MAX / 64] = {0};
 
     bitset_assign(skipped, slot, true);
-    return count_units_in_table(apply, &census, skipped) && count_units(apply, &census, "", list);
+    return validate_and_count_table_units(apply, &census, skipped) &&
+           validate_and_count_vip_units(apply, &census, "", list);
 }
 
 bool units_validate_for_document(const struct apply *apply)
@@ -140,9 +142,9 @@ bool units_validate_for_document(const struct apply *apply)
             name = apply->table->vips[item->slot].name;
         }
         bitset_assign(replaced, item->slot, true);
-        if (!count_units(apply, &census, name, item->spec.texts.unit)) {
+        if (!validate_and_count_vip_units(apply, &census, name, item->spec.texts.unit)) {
             return false;
         }
     }
-    return census.n_units == 0 || count_units_in_table(apply, &census, replaced);
+    return census.n_units == 0 || validate_and_count_table_units(apply, &census, replaced);
 }

@@ -63,6 +63,11 @@ uint32_t format_since(enum command_type type)
     return type > COMMAND_LAST ? format_since(COMMAND_LAST) : 1;
 }
 
+bool format_is_newest(const struct table *table)
+{
+    return table->format >= FORMAT_LAST;
+}
+
 uint32_t format_common(const struct table *table, int *ret_node)
 {
     uint32_t common = UINT32_MAX;

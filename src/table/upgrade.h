@@ -13,6 +13,9 @@
 /* The lowest format that has commands of the type. */
 uint32_t format_since(enum command_type type);
 
+/* Returns whether the cluster already uses the newest data format that this version reads. */
+bool format_is_newest(const struct table *table);
+
 /* The highest format that every node of the table reads, by its own report, but not below the table's. `ret_node` gets the
  * slot of a node that reads no higher one, or has not reported yet; SLOT_NONE when the table has no node. */
 uint32_t format_common(const struct table *table, int *ret_node);

@@ -28,6 +28,26 @@ enum reason
 #define REASONS_N 10
 ASSERT_ENUM_COUNT(reason, REASONS_N);
 
+/* Returns whether a move with this reason is planned. Such a move may wait for its target, because the VIP works on its owner. */
+static inline bool reason_is_planned(enum reason reason)
+{
+    switch (reason) {
+    case REASON_DRAIN:
+    case REASON_MANUAL:
+    case REASON_REBALANCE:
+    case REASON_PREFER:
+    case REASON_RETURN:
+        return true;
+    case REASON_NEW:
+    case REASON_CRASH:
+    case REASON_DISABLED:
+    case REASON_DELETED:
+    case REASON_HEALTH:
+        return false;
+    }
+    return false;
+}
+
 struct prefer
 {
     int8_t node; /* slot */
@@ -144,6 +164,16 @@ static inline bool conflict_is_refusal(enum conflict_kind kind)
     return kind == CONFLICT_REFUSED || kind == CONFLICT_REFUSED_LONG;
 }
 
+/* The steps of a dry run of the attach program, which precedes a planned move (docs/design/provider-addresses.md). */
+enum dry_run_step
+{
+    DRY_RUN_NONE = 0,
+    DRY_RUN_REQUESTED, /* The leader proposes this step and the next one. */
+    DRY_RUN_CANCELLED,
+    DRY_RUN_PASSED, /* The target of the move reports this step or the next one. */
+    DRY_RUN_FAILED,
+};
+
 /* How the program of `attach` failed, above every errno; with its exit status, where it has one. */
 #define ATTACH_EXITED 0x1000
 #define ATTACH_ENDED 0x2000 /* by a signal, or for writing too much */
@@ -247,6 +277,8 @@ struct vip
     uint8_t silence; /* why it is not reached where it is, as history was told (enum reach in ownership/message.h); 0 = it is, or nobody knows */
     uint8_t home; /* one more than the slot of the node that a maintenance took it from, as long as it is to go back there; 0 = none */
     uint8_t provider_node; /* one more than the slot of the node on which the program of `attach` succeeded last; 0 = none */
+    uint8_t dry_run_node;  /* one more than the slot of the node that was asked for a dry run of that program; 0 = none */
+    bool has_dry_run_passed;
 };
 
 /* A user can see it: of one that was deleted only the address is still there. */

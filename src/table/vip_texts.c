@@ -19,7 +19,7 @@
 _Static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's tag fits into a byte");
 
 /* Returns the size in bytes of the record that begins at `offset`. */
-static uint32_t get_record_size(const struct text_store *store, uint32_t offset)
+static uint32_t get_strings_record_size(const struct text_store *store, uint32_t offset)
 {
     uint32_t end = offset + VIP_TEXTS_HEAD;
 
@@ -29,7 +29,7 @@ static uint32_t get_record_size(const struct text_store *store, uint32_t offset)
     return end + 1 - offset;
 }
 
-static int get_record_vip_slot(const struct text_store *store, uint32_t offset)
+static int get_vip_slot_of_strings_record(const struct text_store *store, uint32_t offset)
 {
     uint16_t slot;
 
@@ -44,8 +44,8 @@ static void compact_string_buffer(struct text_store *store)
     uint32_t offset = FIRST_RECORD_OFFSET;
 
     while (offset < store->end) {
-        int slot = get_record_vip_slot(store, offset);
-        uint32_t size = get_record_size(store, offset);
+        int slot = get_vip_slot_of_strings_record(store, offset);
+        uint32_t size = get_strings_record_size(store, offset);
         if (store->at[slot] == offset) {
             memmove(&store->bytes[to], &store->bytes[offset], size);
             store->at[slot] = to;
@@ -85,6 +85,11 @@ const char *table_get_vip_string(const struct table *table, const struct vip *vi
         return "";
     }
     return find_vip_string(&table->texts, slot, (int)(attribute_find_by_bit(bit) - VIP_ATTRIBUTES));
+}
+
+bool table_has_vip_strings(const struct table *table)
+{
+    return table->texts.end > FIRST_RECORD_OFFSET + table->texts.replaced;
 }
 
 struct vip_texts table_get_vip_strings(const struct table *table, int slot)
@@ -152,7 +157,7 @@ bool table_set_vip_strings(struct table *table, int slot, const struct vip_texts
     uint32_t old_size = 0;
 
     if (old_offset != 0) {
-        old_size = get_record_size(store, old_offset);
+        old_size = get_strings_record_size(store, old_offset);
     }
     if (size == old_size && memcmp(record, &store->bytes[old_offset], size) == 0) {
         return false;

@@ -1,10 +1,11 @@
 #ifndef VIPD_TABLE_VIP_TEXTS_H
 #define VIPD_TABLE_VIP_TEXTS_H
 
-/* This module stores the string attributes of VIPs: their routes, rules and tracked interfaces.
+/* This module stores the string attributes of VIPs: their routes, rules, tracked interfaces, systemd units
+ * and BGP communities.
  *
- * Few VIPs have any, so the strings are packed into one buffer outside struct vip
- * (docs/design/process.md). They are addressed by offsets, which stay valid in a copy of the whole table. */
+ * Few VIPs have any, so the strings are packed into one buffer outside struct vip (docs/design/process.md).
+ * They are addressed by offsets, which stay valid in a copy of the whole table. */
 
 #include "table/attribute.h"
 
@@ -12,6 +13,9 @@
  * attribute is not set, or if `vip` does not point into the table. The string is valid until the table
  * changes. */
 const char *table_get_vip_string(const struct table *table, const struct vip *vip, uint32_t bit);
+
+/* Returns whether any VIP has a string attribute. If none has, a search of all VIPs for one is needless. */
+bool table_has_vip_strings(const struct table *table);
 
 /* Returns a copy of all string attributes of the VIP in `slot`. */
 struct vip_texts table_get_vip_strings(const struct table *table, int slot);

@@ -29,7 +29,8 @@ enum flows_datagram_type
     TYPE_MARK_REQUEST = 1,
     TYPE_MARK_REPLY = 2,
 };
-#define TYPES_PER_SUBJECT 3 /* The types of FLOWS_OF_SOCKETS follow those of FLOWS_OF_SERVICES. */
+/* The datagram types of FLOWS_OF_SOCKETS are those of FLOWS_OF_SERVICES plus this number. */
+#define TYPES_PER_SUBJECT 3
 
 enum flow_flag
 {
@@ -169,17 +170,18 @@ bool flows_is_flow_datagram(const void *bytes, size_t len)
     return memcmp(bytes, MAGIC, sizeof MAGIC) == 0;
 }
 
-enum flows_subject flows_get_subject(const void *bytes)
+enum flows_subject flows_get_datagram_content_kind(const void *bytes)
 {
     const uint8_t *datagram = bytes;
 
     return datagram[TYPE_OFFSET] < TYPES_PER_SUBJECT ? FLOWS_OF_SERVICES : FLOWS_OF_SOCKETS;
 }
 
-/* Returns the datagram's type within its subject. An unknown type gives no value of flows_datagram_type. */
-static unsigned get_type(const uint8_t *datagram)
+/* Returns whether the datagram carries flows, a mark request or a mark reply, as a value of enum
+ * flows_datagram_type. For an unknown type the result is outside that enum. */
+static unsigned get_datagram_type(const uint8_t *datagram)
 {
-    return datagram[TYPE_OFFSET] - flows_get_subject(datagram) * TYPES_PER_SUBJECT;
+    return datagram[TYPE_OFFSET] - flows_get_datagram_content_kind(datagram) * TYPES_PER_SUBJECT;
 }
 
 /* Returns whether the datagram has a complete header with this version's format and the given cluster id. */
@@ -204,7 +206,7 @@ int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct fl
     if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    unsigned type = get_type(datagram);
+    unsigned type = get_datagram_type(datagram);
     if (type != TYPE_MARK_REQUEST && type != TYPE_MARK_REPLY) {
         return -EBADMSG;
     }
@@ -212,7 +214,7 @@ int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct fl
         return -EBADMSG;
     }
     const uint8_t *at = datagram + HEADER_BYTES;
-    ret->subject = flows_get_subject(datagram);
+    ret->subject = flows_get_datagram_content_kind(datagram);
     ret->answer = type == TYPE_MARK_REPLY;
     ret->copy = (uint32_t)big_endian_consume(&at, 4);
     ret->sent = (uint32_t)big_endian_consume(&at, 4);
@@ -262,7 +264,7 @@ int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_co
     if (!has_valid_header(datagram, len, cluster)) {
         return -EBADMSG;
     }
-    if (get_type(datagram) != TYPE_FLOWS) {
+    if (get_datagram_type(datagram) != TYPE_FLOWS) {
         return -EBADMSG;
     }
     size_t n = (size_t)big_endian_get(datagram + COUNT_OFFSET, 2);

@@ -18,12 +18,14 @@
 
 #include "wire/heartbeat.h" /* for DATAGRAM_MAX */
 
-/* What a datagram synchronises. Each subject has its own sessions. */
+/* What a datagram synchronises: the flows of services, or TCP sockets. The two are synchronised independently
+ * of each other. */
 enum flows_subject
 {
     FLOWS_OF_SERVICES,
-    /* The TCP sockets of the sender's own processes (docs/design/tickles.md). A flow's `port` is then its
-     * index in the sender's table, and `ended` says that this entry is empty. */
+    /* The TCP sockets of the sender's own processes (docs/design/tickles.md). For these, flow_copy.port is
+     * the socket's index in the sender's table of sockets, and flow_copy.ended says that this table entry is
+     * empty. */
     FLOWS_OF_SOCKETS,
 };
 
@@ -52,7 +54,8 @@ size_t flows_queue_update(struct flow_copy *flows, size_t n, const struct flow_c
 size_t flows_encode(const struct flow_copy *flows, size_t n, uint64_t cluster, uint8_t ret[DATAGRAM_MAX],
                     size_t *ret_taken);
 
-/* Does the same as flows_encode() for FLOWS_OF_SOCKETS. */
+/* Encodes a datagram like flows_encode(), but with TCP sockets of this node's processes (FLOWS_OF_SOCKETS)
+ * instead of flows of services. */
 size_t flows_encode_sockets(const struct flow_copy *flows, size_t n, uint64_t cluster,
                             uint8_t ret[DATAGRAM_MAX], size_t *ret_taken);
 
@@ -81,11 +84,13 @@ NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster,
  * a heartbeat. */
 bool flows_is_flow_datagram(const void *bytes, size_t len);
 
-/* Returns the subject of a datagram for which flows_is_flow_datagram() is true. */
-enum flows_subject flows_get_subject(const void *bytes);
+/* Returns whether a datagram synchronises flows of services or TCP sockets. flows_is_flow_datagram() must be
+ * true for the datagram. */
+enum flows_subject flows_get_datagram_content_kind(const void *bytes);
 
-/* Decodes a datagram with flows of either subject, and stores their number in *ret_n. Returns 0, or -EBADMSG
- * if the datagram is from another cluster, has another format, is truncated, or has trailing bytes. */
+/* Decodes a datagram with flows of services or with TCP sockets, and stores their number in *ret_n. Returns
+ * 0, or -EBADMSG if the datagram is from another cluster, has another format, is truncated, or has trailing
+ * bytes. */
 NODISCARD int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX],
                            size_t *ret_n);
 

@@ -202,7 +202,7 @@ static int parse_fragmented_token(const char *text, struct invitation *ret)
     return err;
 }
 
-int invitation_find(const char *text, struct invitation *ret)
+int invitation_find_in_text(const char *text, struct invitation *ret)
 {
     int err = -EINVAL;
     const char *prefix = strstr(text, INVITATION_PREFIX);

@@ -66,6 +66,6 @@ NODISCARD int invitation_parse(const char *text, struct invitation *ret);
 /* Finds and decodes the first valid token in pasted text. The token may be surrounded by other words, and be
  * interrupted by quotes, line breaks or the quotation marks of a mail. Returns 0, or an error of
  * invitation_parse(). */
-NODISCARD int invitation_find(const char *text, struct invitation *ret);
+NODISCARD int invitation_find_in_text(const char *text, struct invitation *ret);
 
 #endif

@@ -130,6 +130,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT(vip, stale_shorter_paths, .since = 6),
     UINT(vip, refused_by_unit, .since = 6),
     UINT_UPTO(vip, provider_node, NODES_MAX, .since = 6),
+    UINT_UPTO(vip, dry_run_node, NODES_MAX, .since = 6),
+    BOOL(vip, has_dry_run_passed, .since = 6),
     UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6));
 
 FIELDS(SNAPSHOT_HISTORY,

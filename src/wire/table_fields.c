@@ -133,7 +133,8 @@ FIELDS(NEIGHBOR_FIELDS,
     BOOL(neighbor, details.is_gateway, .since = 6),
     BOOL(neighbor, details.is_restarting, .since = 6),
     BOOL(neighbor, details.uses_host_daemon, .since = 6),
-    BOOL(neighbor, details.has_password, .since = 6));
+    BOOL(neighbor, details.has_password, .since = 6),
+    UINT_UPTO(neighbor, details.fault, NEIGHBOR_FAULTS_N - 1, .since = 6));
 
 FIELDS(KERNEL_ERROR_FIELDS,
     OTHER(kernel_error, vip, required_address),
@@ -165,7 +166,8 @@ FIELDS(CONFLICT_FIELDS,
     UINT(conflict_item, moved),
     UINT_UPTO(conflict_item, kind, CONFLICT_KINDS_N - 1),
     OTHER(conflict_item, mac, mac),
-    UINT(conflict_item, error));
+    UINT(conflict_item, error),
+    UINT_UPTO(conflict_item, dry_run, DRY_RUN_FAILED, .since = 6));
 
 FIELDS(RECEIVER_FIELDS,
     TEXT(receiver, name),

@@ -22,7 +22,7 @@ enum
 
 static char keys[BATCH * KEY_MAX], values[BATCH * VALUE_MAX];
 
-static int64_t now_ns(void)
+static int64_t get_time_ns(void)
 {
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);
@@ -58,11 +58,11 @@ int main(int argc, char **argv)
     }
     const struct timespec pause = {.tv_nsec = 5000000};
     long wanted = strtol(argv[2], NULL, 10), found;
-    int64_t end = now_ns() + (int64_t)strtol(argv[3], NULL, 10) * 1000000000, now;
-    while ((found = count_map_entries(fd)) >= 0 && found < wanted && now_ns() < end) {
+    int64_t end = get_time_ns() + (int64_t)strtol(argv[3], NULL, 10) * 1000000000, now;
+    while ((found = count_map_entries(fd)) >= 0 && found < wanted && get_time_ns() < end) {
         nanosleep(&pause, NULL);
     }
-    now = now_ns();
+    now = get_time_ns();
     printf("%ld %lld\n", found, found >= wanted ? (long long)now : 0LL);
     return found < 0;
 }

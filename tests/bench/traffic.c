@@ -88,16 +88,16 @@ static void exit_with_errno(const char *what)
     exit(1);
 }
 
-static int64_t now_ns(clockid_t clock)
+static int64_t read_clock_ns(clockid_t clock)
 {
     struct timespec t;
     clock_gettime(clock, &t);
     return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
-static int64_t now_ms(void)
+static int64_t get_time_ms(void)
 {
-    return now_ns(CLOCK_MONOTONIC) / 1000000;
+    return read_clock_ns(CLOCK_MONOTONIC) / 1000000;
 }
 
 static struct sockaddr_in parse_socket_address(const char *address, const char *port)
@@ -149,7 +149,7 @@ static void process_data_from_client(int fd, const char *bytes, size_t size)
     if (!c->kind) {
         c->kind = *bytes++;
         size--;
-        c->due_ms = c->kind == DOWNLOAD ? now_ms() : 0;
+        c->due_ms = c->kind == DOWNLOAD ? get_time_ms() : 0;
     }
     c->bytes += size;
     if (c->kind == STREAMING) {
@@ -157,7 +157,7 @@ static void process_data_from_client(int fd, const char *bytes, size_t size)
     } else if (size && (c->kind == PING || c->kind == IDLE)) {
         send_without_blocking(fd, bytes, size);
     } else if (size && c->kind == SLOW) {
-        c->due_ms = now_ms() + SLOW_MS;
+        c->due_ms = get_time_ms() + SLOW_MS;
     } else if (size && c->kind == UPLOAD && bytes[size - 1] == ASK) {
         send_without_blocking(fd, &c->bytes, MESSAGE_SIZE);
     }
@@ -170,7 +170,7 @@ static void send_scheduled_server_data(int fd, int64_t now)
     send_without_blocking(fd, buffer, c->kind == DOWNLOAD ? CHUNK_SIZE : MESSAGE_SIZE);
 }
 
-static int listen_at(const char *port)
+static int listen_on_tcp_port(const char *port)
 {
     struct sockaddr_in any = parse_socket_address("0.0.0.0", port);
     int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
@@ -184,7 +184,7 @@ static int listen_at(const char *port)
 
 static void run_server(const char *port)
 {
-    int listener = listen_at(port);
+    int listener = listen_on_tcp_port(port);
     struct epoll_event events[EVENTS_MAX];
     bool ticks = false;
     for (int64_t last = 0;;) {
@@ -206,7 +206,7 @@ static void run_server(const char *port)
                 close_connection(fd);
             }
         }
-        int64_t now = ticks ? now_ms() : 0;
+        int64_t now = ticks ? get_time_ms() : 0;
         for (int fd = 0; ticks && now >= last + TICK_MS && fd < fds_end; fd++) {
             if (connections[fd].due_ms && connections[fd].due_ms <= now) {
                 send_scheduled_server_data(fd, now);
@@ -225,7 +225,7 @@ static void run_server(const char *port)
 static int64_t slowest_ms, slowest_before_ms;
 static int n_late, ping_ms = PING_MS;
 
-static int connect_from(const char *source, const struct sockaddr_in *to)
+static int connect_from_source_address(const char *source, const struct sockaddr_in *to)
 {
     struct sockaddr_in from = parse_socket_address(source, "0");
     int one = 1, fd = socket(AF_INET, SOCK_STREAM, 0);
@@ -249,7 +249,7 @@ static void send_request(int fd, int64_t now)
 static void start_client_connection(int fd, char kind, int number)
 {
     struct connection *c = &connections[fd];
-    int64_t now = now_ms();
+    int64_t now = get_time_ms();
     *c = (struct connection){.kind = kind, .received_ms = now};
     send_without_blocking(fd, &kind, 1);
     if (kind == IDLE || kind == SLOW) {
@@ -262,7 +262,7 @@ static void start_client_connection(int fd, char kind, int number)
 static void process_data_from_server(int fd, const char *bytes, size_t size, int64_t event_ms)
 {
     struct connection *c = &connections[fd];
-    int64_t now = now_ms();
+    int64_t now = get_time_ms();
     bool old = event_ms && c->sent_ms < event_ms;
     c->received_ms = now;
     c->waits = false;
@@ -319,14 +319,14 @@ static void send_on_all_due_client_connections(int64_t now, int64_t event_ms)
 static int64_t run_client_loop(int64_t until, int64_t event_ms)
 {
     struct epoll_event events[EVENTS_MAX];
-    while (now_ms() < until) {
+    while (get_time_ms() < until) {
         int n = epoll_wait(epoll_fd, events, EVENTS_MAX, TICK_MS);
         for (int i = 0; i < n; i++) {
             int fd = events[i].data.fd;
             ssize_t size =
                 fd ? recv(fd, buffer, sizeof buffer, MSG_DONTWAIT) : read(fd, buffer, sizeof buffer);
             if (fd == 0) {
-                return size > 0 ? now_ms() : -1;
+                return size > 0 ? get_time_ms() : -1;
             }
             if (size > 0) {
                 process_data_from_server(fd, buffer, (size_t)size, event_ms);
@@ -334,7 +334,7 @@ static int64_t run_client_loop(int64_t until, int64_t event_ms)
                 close_connection(fd);
             }
         }
-        send_on_all_due_client_connections(now_ms(), event_ms);
+        send_on_all_due_client_connections(get_time_ms(), event_ms);
     }
     return 0;
 }
@@ -342,7 +342,7 @@ static int64_t run_client_loop(int64_t until, int64_t event_ms)
 static void print_surviving_connections(int each)
 {
     int alive[KINDS_N] = {0};
-    int64_t now = now_ms();
+    int64_t now = get_time_ms();
     for (int fd = 0; fd < fds_end; fd++) {
         const struct connection *c = &connections[fd];
         const char *kind = c->kind ? memchr(kinds, c->kind, KINDS_N) : NULL;
@@ -366,11 +366,11 @@ static void run_connection_survival_test(const char *address, const char *port, 
     struct sockaddr_in to = parse_socket_address(address, port);
     add_to_epoll(0);
     for (int i = 0; i < each * KINDS_N; i++) {
-        int fd = connect_from(sources[i % n_sources], &to);
+        int fd = connect_from_source_address(sources[i % n_sources], &to);
         add_to_epoll(fd);
         start_client_connection(fd, kinds[i % KINDS_N], i);
     }
-    (void)run_client_loop(now_ms() + PING_MS, 0);
+    (void)run_client_loop(get_time_ms() + PING_MS, 0);
     slowest_before_ms = 0; /* Latency while the connections were being opened does not count. */
     printf("ready\n");
     fflush(stdout);
@@ -415,17 +415,18 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
         exit_with_errno("memory");
     }
     const char hello[MESSAGE_SIZE + 1] = {
-        streams ? STREAMING : PING}; /* A first request follows the kind at once, as with a browser. */
+        /* The first request follows the byte that selects the kind of connection. */
+        streams ? STREAMING : PING};
     if (!connects) {
-        fd = connect_from("0.0.0.0", to);
+        fd = connect_from_source_address("0.0.0.0", to);
         send_without_blocking(fd, hello, streams ? 1 : sizeof hello);
         receive_exactly(fd, MESSAGE_SIZE);
     }
-    int64_t began = now_ns(CLOCK_PROCESS_CPUTIME_ID), first = now_ns(CLOCK_MONOTONIC);
+    int64_t began = read_clock_ns(CLOCK_PROCESS_CPUTIME_ID), first = read_clock_ns(CLOCK_MONOTONIC);
     for (int i = 0; i < count; i++) {
-        int64_t since = now_ns(CLOCK_MONOTONIC);
+        int64_t since = read_clock_ns(CLOCK_MONOTONIC);
         if (connects) {
-            fd = connect_from("0.0.0.0", to);
+            fd = connect_from_source_address("0.0.0.0", to);
             send_without_blocking(fd, hello, sizeof hello);
         } else if (!streams) {
             send_without_blocking(fd, &since, MESSAGE_SIZE);
@@ -434,9 +435,10 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
         if (connects) {
             (void)close(fd);
         }
-        took[i] = now_ns(CLOCK_MONOTONIC) - since;
+        took[i] = read_clock_ns(CLOCK_MONOTONIC) - since;
     }
-    int64_t cpu = now_ns(CLOCK_PROCESS_CPUTIME_ID) - began, all = now_ns(CLOCK_MONOTONIC) - first;
+    int64_t cpu = read_clock_ns(CLOCK_PROCESS_CPUTIME_ID) - began,
+            all = read_clock_ns(CLOCK_MONOTONIC) - first;
     qsort(took, (size_t)count, sizeof *took, compare_durations);
     printf("{\"cpu_ns\": %lld, \"p10_ns\": %lld, \"mean_ns\": %lld}\n", (long long)cpu,
            (long long)took[count / 10], (long long)all / count);

@@ -96,6 +96,7 @@ class Aws:
         self.stale_tables = None  # what DescribeRouteTables shows instead of the present tables
         self.has_two_interfaces = False
         self.has_role = True
+        self.is_read_only = False  # whether dry runs find that the permission to write is missing
 
     @staticmethod
     def is_signed(headers, body):
@@ -126,6 +127,10 @@ class Aws:
     def write(self, call):
         table = self.tables[call["RouteTableId"]]
         address = (call.get("DestinationCidrBlock") or call["DestinationIpv6CidrBlock"]).partition("/")[0]
+        if call.get("DryRun") == "true":
+            if self.is_read_only:
+                return aws_error("UnauthorizedOperation", "You are not authorized to perform this operation", 403)
+            return aws_error("DryRunOperation", "Request would have succeeded, but DryRun flag is set", 412)
         if "InstanceId" in call and self.has_two_interfaces:
             return aws_error("InvalidInstanceID", "There are multiple interfaces attached to the instance")
         if call["Action"] == "CreateRoute" and address in table:

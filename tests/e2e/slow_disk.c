@@ -11,7 +11,7 @@
 
 #define SLOWEST_MS 200
 
-static int64_t now_ms(void)
+static int64_t get_time_ms(void)
 {
     struct timespec now;
 
@@ -26,9 +26,10 @@ int fdatasync(int fd)
     struct statfs system;
     int is_disk = fstatfs(fd, &system) == 0 && system.f_type != TMPFS_MAGIC;
 
-    if (is_disk && now_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw && draw[0] % 2 == 0) {
+    if (is_disk && get_time_ms() >= due_ms && getrandom(draw, sizeof draw, 0) == sizeof draw &&
+        draw[0] % 2 == 0) {
         usleep(draw[1] % SLOWEST_MS * 1000);
-        due_ms = now_ms() + draw[2] % (SLOWEST_MS / 4);
+        due_ms = get_time_ms() + draw[2] % (SLOWEST_MS / 4);
     }
     return (int)syscall(SYS_fdatasync, fd);
 }

@@ -285,14 +285,17 @@ def test_large_pending_requests_take_little_memory(cluster):
 
 def test_new_vip_gets_its_owner_in_the_same_log_entry():
     """This test needs a new cluster. In the shared one, other tests have stopped nodes, and VIPs may move
-    again when the hold-down of such a node ends."""
+    again when the hold-down of such a node ends.
+
+    The leader chooses the owners again if another log entry changes the table in the meantime. So the test
+    first waits for the reports that the nodes send once their subnet has a VIP."""
     with Cluster(3, profile=CALM) as cluster:
-        node = start_cluster_with_vip(cluster).any()
-
-        def all_nodes_got_a_reply_from_their_subnet():
-            return not any("has replied" in row["because"] for row in node.vipctl("explain", "vip", "web")["nodes"])
-
-        wait_until(all_nodes_got_a_reply_from_their_subnet, 30, "every node has reported that its subnet answers it")
+        for member in cluster:
+            member.extra["log"] = "debug"
+        cluster.start().wait_formed()
+        cluster.add_vip(cluster.vip4(0), "--name", "web")
+        cluster.wait_subnet_reported("web")
+        node = cluster.any()
         added = node.vipctl("vip", "add", cluster.vip4(7), cluster.vip4(8), "--wait")
         names = [row["name"] for row in added["vips"]]
         for name in names:

@@ -41,15 +41,28 @@ def wait_for_message(node, command, message):
     wait_until(lambda: message in run_unwrapped(node, *command)[1], WAIT_S, f"{command} says: {message}", every=0.2)
 
 
-@pytest.mark.parametrize("program,change", [("hcloud", ("vip", "move", "web", "--to", "b")), ("aws-route", ("drain", "a"))])
-def test_vip_stays_during_an_outage_of_the_api_and_moves_after_it(cloud, program, change):
+def remove_dry_run(cloud, program):
+    """Makes the program one that moves the address on every event, as those of vipd 0.5 do."""
+    for node in cloud:
+        path = node.folder / "hooks.d" / program
+        path.write_text(path.read_text().replace("dry-run", "unknown"))
+
+
+@pytest.mark.parametrize(
+    "program,change,has_dry_run",
+    [("hcloud", ("vip", "move", "web", "--to", "b"), True), ("aws-route", ("drain", "a"), True), ("aws-route", ("drain", "a"), False)],
+)
+def test_vip_stays_during_an_outage_of_the_api_and_moves_after_it(cloud, program, change, has_dry_run):
+    """Without a dry run, the VIP moves and returns. With one, its owner never releases it."""
+    if not has_dry_run:
+        remove_dry_run(cloud, program)
     add_web_on_a(cloud, program)
     n_moves = len(list_events(cloud, "move"))
     cloud.unserved = {"a", "b", "c"}
     assert run_unwrapped(cloud["c"], *change, "--wait", "--timeout", "6s")[0] == TIMED_OUT
     wait_for_message(cloud["c"], ["status"], f"VIP web stays on a, because program {program} failed on b; it fails on a as well")
     assert cloud.wait_held("web")[0].name == "a" and cloud.answers_ping()
-    assert len(list_events(cloud, "move")) == n_moves + 2
+    assert len(list_events(cloud, "move")) == n_moves + (0 if has_dry_run else 2)
 
     cloud.unserved = set()
     assert cloud.wait_held("web", but=["a"], timeout=WAIT_S)[0].name == "b"
@@ -59,11 +72,13 @@ def test_vip_stays_during_an_outage_of_the_api_and_moves_after_it(cloud, program
 
 def test_move_to_a_node_whose_program_fails_is_given_up(cloud):
     add_web_on_a(cloud)
+    moved = cloud.vip("web")["moved"]
     cloud.unserved = {"b"}
     code, message = run_unwrapped(cloud["c"], "vip", "move", "web", "--to", "b", "--wait", "--timeout", f"{WAIT_S}s")
     assert code == TIMED_OUT and "could not be carried out: VIP web stays on a, because program aws-route failed on b" in message
     assert cloud.wait_held("web")[0].name == "a" and cloud.answers_ping()
-    assert cloud.vip("web").get("pinned") is None
+    assert cloud.vip("web").get("pinned") is None and cloud.vip("web")["moved"] == moved
+    assert "HTTP status 503" in run_unwrapped(cloud["b"], "doctor")[1]
 
     cloud.unserved = set()
     cloud["c"].vipctl("vip", "move", "web", "--to", "b", "--wait")
@@ -77,13 +92,31 @@ def test_drain_uses_the_node_whose_program_works(cloud):
     assert cloud.at[VIP] == "c" and cloud.wait_held("web")[0].name == "c"
 
 
-def test_group_returns_together_when_no_node_can_take_it(cloud):
+@pytest.mark.parametrize("has_dry_run", [True, False])
+def test_group_stays_together_when_no_node_can_take_it(cloud, has_dry_run):
+    if not has_dry_run:
+        remove_dry_run(cloud, "aws-route")
     add_web_on_a(cloud, "aws-route", "--group", "site")
     cloud["a"].vipctl("vip", "add", MATE, "--name", "mate", "--group", "site", "--wait")
+    moved = cloud.vip("mate")["moved"]
     cloud.unserved = {"b", "c"}
     code, message = run_unwrapped(cloud["c"], "drain", "a", "--wait", "--timeout", f"{WAIT_S}s")
     assert code == TIMED_OUT and "could not be carried out: VIP web stays on a, because program aws-route failed on b, c" in message
     assert [node.name for node in cloud.wait_held("web", "mate")] == ["a", "a"] and cloud.answers_ping()
+    assert (cloud.vip("mate")["moved"] == moved) == has_dry_run
+
+
+def test_owner_that_fails_during_a_slow_dry_run_is_replaced_at_once(cloud):
+    add_web_on_a(cloud)
+    started = cloud.folder / "dry-run-has-started"
+    program = f'#!/bin/sh\n# vipd: supports dry-run\n[ $VIPD_EVENT != dry-run ] || {{ touch {started}; exec sleep 60; }}\n'
+    cloud.install_program(cloud["b"], "aws-route", program)
+    cloud["c"].vipctl("vip", "move", "web", "--to", "b")
+    wait_until(started.exists, WAIT_S, "b has started its dry run")
+    wait_for_message(cloud["c"], ["vip", "move", "web", "--to", "b", "--wait", "--timeout", "1s"], "after a dry run of program aws-route")
+    cloud["a"].kill()
+    assert cloud.wait_held("web", but=["a"], timeout=WAIT_S)[0].name == "b"
+    assert "attach-failed" not in cloud["b"].log_text()  # The dry run was killed, and did not reach its timeout.
 
 
 def test_vip_leaves_a_node_that_alone_cannot_use_the_api(cloud):

@@ -159,6 +159,20 @@ def test_error_of_the_provider_is_one_sentence(cloud, program, reply, message):
     assert message in run_program(cloud["a"], program).stderr
 
 
+@pytest.mark.parametrize("program", ["hcloud", "aws-route"])
+def test_dry_run_asks_the_api_and_changes_nothing(cloud, program):
+    run_successfully(cloud["a"], program)
+    run_successfully(cloud["b"], program, "dry-run", reason="planned")
+    assert cloud.at[VIP] == "a"
+    cloud.unserved = {"b"}
+    assert "503" in run_program(cloud["b"], program, "dry-run", reason="planned").stderr
+
+
+def test_dry_run_of_aws_route_finds_a_missing_permission(cloud):
+    cloud.aws.is_read_only = True
+    assert "UnauthorizedOperation" in run_program(cloud["b"], "aws-route", "dry-run").stderr
+
+
 def test_missing_setting_is_named(cloud):
     cloud.configure_hcloud(cloud["a"], "")
     cloud.configure_aws_route(cloud["a"], "table=rtb-1\nkey=KEY\n")

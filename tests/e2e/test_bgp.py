@@ -298,6 +298,7 @@ def test_stopped_bird_is_reported(fabric):
         wait_new_owner(fabric, "web", "b")
         for command in (("status",), ("doctor",), ("explain", "node", "b"), ("explain", "vip", "web")):
             assert "BIRD does not run" in run_vipctl_unwrapped(fabric, *command), command
+        assert {row["cause"] for row in fabric["a"].vipctl("bgp")["rows"] if row["node"] == "b"} == {"bird-not-running"}
     finally:
         fabric.start_birds()
 
@@ -341,7 +342,13 @@ def test_vips_stay_where_they_are_while_the_only_router_reboots(fabric):
         said = run_vipctl_unwrapped(fabric, command)
         assert "node b has no BGP session with router 10.77.0.250" in said and "vipctl bgp" in said
     assert fabric["a"].vipctl_raw("vip", "move", "web", "--to", "c").returncode != 0
+
+    # The router accepts node c first, and the owners only after the cluster knows of that session.
+    (fabric.folder / "router.conf").write_text(ROUTER.replace("as 65100;", "as 65100; disabled;"))
     fabric.start_bird(fabric.client, fabric.folder / "router.conf", fabric.folder / "router.ctl")
+    wait_until(lambda: "up" in {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]}, 60, "node c has a session")
+    (fabric.folder / "router.conf").write_text(ROUTER)
+    assert "Reconfigur" in run("birdc", "-s", fabric.folder / "router.ctl", "configure").stdout
     wait_until(lambda: {row["state"] for row in fabric["a"].vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
     wait_until(lambda: fabric.answers_ping(VIP), 60, "the client gets answers")
     assert [fabric.vip(name)["moved"] for name in ("web", "six")] == before

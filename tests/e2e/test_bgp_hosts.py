@@ -65,7 +65,9 @@ def test_start_removes_the_routes_that_a_crashed_daemon_left(network):
     add_vip_on(network, VIP6, "six", "a")
     network["a"].kill()
     network.wait_held("web", "six", but=["a"], timeout=60)
-    wait_until(lambda: list_path_lengths(network, VIP6) == [6, 11], 30, "the new owner's path is the shorter one")
+    for address in (VIP, VIP6):
+        wait_until(lambda asked=address: list_path_lengths(network, asked) == [6, 11], 30, "the old route is there, and has lost")
+    network.wait_answers(VIP, VIP6)
     network["a"].start()
     wait_until(lambda: not list_announced(network["a"]), 30, "the routes are gone")
     for address in (VIP, VIP6):
@@ -204,6 +206,7 @@ def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
     extra.write_text("no such option;\n")
     network.any().vipctl("settings", "set", "bgp.communities=1:1")
     wait_until(lambda: "BIRD rejects extra.conf:1" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names the line")
+    assert network.get_sessions("c")[0]["cause"] == "bird-config-rejected"
     extra.write_text('description "from the included file";\n')
     wait_until(lambda: network["a"].vipctl_raw("doctor").returncode == 0, 30, "doctor is content")
     assert "from the included file" in run("birdc", "-s", network["c"].data / "bgp" / "bird.ctl", "show", "protocols", "all").stdout
@@ -219,7 +222,7 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
     run(*birdc, "disable", "vips4")
     try:
         wait_until(lambda: "BIRD announces only 0 of 1 routes" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names it")
-        assert network.get_sessions("a")[0]["vips"] == 0
+        assert network.get_sessions("a")[0]["vips"] == 0 and network.get_sessions("a")[0]["cause"] == "bird-routes-missing"
         wait_until(lambda: 'faulty{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, 30, "the metric")
     finally:
         run(*birdc, "enable", "vips4")
@@ -229,9 +232,17 @@ def test_bfd_that_the_router_does_not_answer_is_reported(network):
     network.any().vipctl("settings", "set", "bgp.bfd=on")
     try:
         wait_until(lambda: "router 10.77.0.250: BFD is down" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names it")
+        assert "bfd-down" in {row.get("cause") for row in network.get_sessions()}
         assert " neighbor 10.77.0.1 bfd\n" in network["a"].vipctl_raw("bgp", "router").stdout
         network.restart_router(PLAIN_ROUTER.replace(f"as {AS};", f"as {AS}; bfd on;") + "protocol bfd { }\n")
         wait_until(lambda: {row.get("bfd") for row in network.get_sessions()} == {"up"}, 60, "BFD is up")
+
+        # BIRD 3.1 can crash if the protocol and the sessions' option leave its file together.
+        started = time.monotonic()
+        network.any().vipctl("settings", "set", "bgp.bfd=off")
+        config = network["a"].data / "bgp" / "bird.conf"
+        wait_until(lambda: "protocol bfd" not in config.read_text(), 30, "the file has no BFD")
+        assert time.monotonic() - started > 1.5
     finally:
         network.any().vipctl("settings", "set", "bgp.bfd=off")
         network.restart_router(PLAIN_ROUTER)
@@ -248,7 +259,7 @@ def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):
     try:
         wait_until(lambda: count_bfd_sockets() == 1, 30, "the host's BIRD has the port")
         a.vipctl("settings", "set", "bgp.bfd=on")
-        wait_until(lambda: "another daemon uses its UDP port" in network.get_sessions("a")[0].get("why", ""), 30, "that is reported")
+        wait_until(lambda: network.get_sessions("a")[0].get("cause") == "bfd-port-in-use", 30, "that is reported")
         assert count_bfd_sockets() == 1
         wait_until(lambda: [row.get("bfd") for row in network.get_sessions("b")] == ["down", "down"], 30, "b tries BFD")
     finally:
@@ -269,6 +280,17 @@ def test_sessions_of_the_previous_version_keep_their_options_while_the_node_has_
     assert "kernel table" not in config.read_text()
     network.any().vipctl("vip", "del", "web", "--wait")
     wait_until(lambda: "port 7479" in config.read_text(), 30, "the file has the present options")
+
+
+def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
+    add_vip_on(network, VIP, "web", "a")
+    moved = network.vip("web")["moved"]
+    assert "resets all BGP sessions" in network["b"].vipctl_raw("settings", "set", "bgp.hold=57s").stderr
+    wait_until(lambda: len(re.findall(r"Hold timer: +\S+/57\n", network.ask_router("show", "protocols", "all"))) == 6, 60, "new sessions")
+    network.wait_sessions_up(6)
+    network.wait_answers(VIP)
+    assert network.vip("web")["moved"] == moved
+    assert network["b"].vipctl_raw("settings", "set", "bgp.hold=57s").stderr == ""
 
 
 def test_sessions_end_when_the_as_number_is_removed(network):

@@ -50,6 +50,8 @@ def test_router_lines_work_for_both_families_with_a_password_and_prefixes(kind):
         network.start_with_bgp()
         network.any().vipctl("vip", "add", "10.8.0.1", "--bgp", "--every-node", "--nodes", "b", "--force")
         paste_router_lines(network, kind, "10.9.0.0/24", "fd99::/64")
+        lines = network["a"].vipctl_raw("bgp", "router").stdout
+        assert all(words in lines for words in ("maximum-paths", "multipath-relax", "merge paths on", "no ip redirects"))
         network.wait_sessions_up(4)
         network.wait_held("10.8.0.1")
         add_vips(network, VIP, VIP6)
@@ -117,6 +119,35 @@ def test_ipv6_gateway_without_a_session_is_no_problem_while_no_vip_needs_it():
         assert "BGP" not in a.vipctl_raw("status").stdout + a.vipctl_raw("doctor").stdout
         a.vipctl("vip", "add", VIP6, "--bgp", "--force")
         assert "no BGP session with router fe80::1" in " ".join(a.vipctl_raw("doctor").stdout.split())
+
+
+def test_advice_names_the_password_and_ibgp_as_reasons_for_a_missing_session():
+    with SilentNetwork(2, profile=CALM) as network:
+        channel = "passive on; ipv4 { import all; export none; };"
+        network.restart_router(
+            f'{BIRD_BASE}protocol bgp a {{ local as {ROUTER_AS}; neighbor 10.77.0.1 as {AS}; password "secret"; {channel} }}\n'
+            f"protocol bgp b {{ local as {AS}; neighbor 10.77.0.2 as {AS}; {channel} }}\n"
+        )
+        network.start_with_bgp()
+        for name, word in (("a", "password"), ("b", "iBGP")):
+            wait_until(
+                lambda at=name, wanted=word: any(wanted in row.get("advice", "") for row in network.get_sessions(at)[:1]),
+                30,
+                f"the advice for {name} names {word}",
+            )
+
+
+def test_echo_false_prevents_the_false_alarm_of_a_router_that_ignores_vips():
+    """The router forwards the VIPs' packets, but does not reply to them itself."""
+    with Network(2, profile=CALM) as network:
+        network["a"].extra["bgp"] = "{echo: false}"
+        ip_batch(["rule add iif lo to 10.9.0.0/24 blackhole"], network.client)
+        network.start_with_bgp().wait_sessions_up(4)
+        for name, address in (("a", VIP), ("b", "10.9.0.51")):
+            network.any().vipctl("vip", "add", address, "--name", f"on-{name}", "--bgp", "--nodes", name, "--wait")
+            network.wait_answers(address)
+        wait_until(lambda: network.vip("on-b")["reached"] is False, 30, "b, which got its VIP later, raises the alarm")
+        assert network.vip("on-a")["reached"] is not False
 
 
 def test_each_node_prints_the_lines_for_its_own_router():

@@ -260,7 +260,9 @@ def test_a_narrow_terminal_breaks_no_word(ready):
             shown = on_terminal(a, columns, *command.split())
             assert columns < 80 or all(len(line) <= columns for line in shown.splitlines()), shown
             assert command.startswith(("history", "events")) or "no node can hold it now" in " ".join(shown.split()), shown
-    assert "  why: no node can hold it now (vipctl explain vip x)\n" in on_terminal(a, 80, "vip", "list")
+    # The reason moves below the row too, if another VIP's reason makes that column too wide.
+    listed = on_terminal(a, 80, "vip", "list").replace("  reason: new, ", "  ")
+    assert "  why: no node can hold it now (vipctl explain vip x)\n" in listed
     found = a.vipctl_raw("doctor").stdout
     assert name in found and all(len(line) <= 80 for line in found.splitlines()), found
     a.vipctl("vip", "del", "x", name, "--wait")

@@ -206,6 +206,26 @@ def test_history_tells_a_pin_from_its_end(cluster):
     assert " pinned to b " in pin and " unpinned " in end
 
 
+def test_tables_use_plain_words_and_json_uses_codes(cluster):
+    a = cluster["a"]
+    a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--wait")
+    owner = a.vipctl("vip", "show", "web")["owner"]
+    assert " node failed" in a.vipctl_raw("plan", "--fail", owner).stdout
+    a.vipctl("vip", "move", "web", "--wait")
+    for command in ("status", "vip list", "vip show web", "history", "explain vip web"):
+        shown = a.vipctl_raw(*command.split()).stdout
+        assert "moved manually" in shown and not re.search(r"\bmanual\b", shown), shown
+    assert " cluster created " in a.vipctl_raw("history").stdout
+    assert a.vipctl("vip", "show", "web")["reason"] == "manual"
+    assert "found" in {row["kind"] for row in a.vipctl("history")}
+
+
+def test_every_kind_has_a_phrase_for_tables():
+    kinds = set(re.findall(r'case HISTORY_\w+:\n +return "([\w-]+)"', TEXTS.read_text()))
+    assert len(kinds) > 30
+    assert kinds - set(re.findall(r'\{"([\w-]+)", "', (TOP / "src/cli/phrases.c").read_text())) == set()
+
+
 def test_every_kind_has_a_sentence():
     """Each has a row in the table of kinds."""
     source = SENTENCES.read_text()

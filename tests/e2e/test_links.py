@@ -34,6 +34,11 @@ def sides(cluster, name):
     return {link["name"]: link["up"] for link in cluster.any().vipctl("node", "show", name)["links"]}
 
 
+def get_placement_reasons(asked, vip):
+    """Returns, for each node's name, why `vipctl explain` says that the node gets or does not get the VIP."""
+    return {each["node"]: each["because"] for each in asked.vipctl("explain", "vip", vip)["nodes"]}
+
+
 def test_an_interface_that_vanishes(cluster):
     node = cluster.any()
     wait_until(lambda: all(sides(cluster, each.name).get(DEV) for each in cluster), SOON, "all have both")
@@ -51,9 +56,9 @@ def test_an_interface_that_vanishes(cluster):
     assert not owner.has("10.99.0.50")
     assert owner.running and asked.vipctl("vip", "show", "plain")["moved"] == started
     assert cluster.owner("plain", at=asked) is owner  # what the other interface carries stays
-    wait_until(lambda: not sides(cluster, owner.name).get(DEV), SOON, "the cluster knows")
-    because = {each["node"]: each["because"] for each in asked.vipctl("explain", "vip", "side")["nodes"]}
-    assert because[owner.name] == "no interface for the address"
+    # The kernel takes an interface down before it deletes it, and the node may report each of these two steps.
+    wait_until(lambda: get_placement_reasons(asked, "side")[owner.name] == "no interface for the address", SOON, "the cluster knows")
+    assert not sides(cluster, owner.name).get(DEV)
 
     # another interface of that name is as good: the kernel's fence is there again, too
     add_side(owner, 1 + [each.name for each in cluster].index(owner.name))

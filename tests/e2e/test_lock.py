@@ -1,6 +1,7 @@
 """Tests vipd while another process holds the kernel's rtnl lock, which guards all network configuration and may be held for seconds."""
 
 import contextlib
+import pathlib
 import subprocess
 
 import pytest
@@ -75,3 +76,18 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
             successor.vipctl("vip", "move", "web", "--to", successor.name)
         wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
         assert SLOW_KERNEL_MESSAGE in owner.log_text()[logged:] and LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
+
+
+@pytest.mark.alone
+def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
+    """The test reads /proc/net/route, because that file does not wait for the lock."""
+    gateway_in_proc = "FB004D0A"  # 10.77.0.251
+
+    with Cluster(3, profile=TIMING) as cluster:
+        cluster.start().wait_formed()
+        owner = cluster.add_vip(cluster.vip4(0), "--name", "web", "--no-probe")
+        routes = pathlib.Path(f"/proc/{owner.process.pid}/net/route")
+        for route, is_expected in (("198.51.100.0/24 via 10.77.0.251", True), ("none", False)):
+            with hold_rtnl_lock(owner.netns):
+                owner.vipctl("vip", "set", "web", "--route", route, "--wait")
+                assert (gateway_in_proc in routes.read_text()) == is_expected

@@ -13,6 +13,8 @@ WAIT_S = 15
 @pytest.fixture(scope="module")
 def cluster():
     with Cluster(3, CALM) as cluster:
+        for node in cluster:
+            node.extra["log"] = "debug"
         cluster.start()
         cluster.wait_formed()
         wait_until(lambda: cluster.any().vipctl("version").get("format", 0) >= 2, WAIT_S, "the newest format")
@@ -31,6 +33,8 @@ def test_uneven_load_alone_moves_no_vip(cluster):
     a = cluster["a"]
     for number in range(1, 7):
         a.vipctl("vip", "add", cluster.vip4(number), "--name", f"v{number}", "--no-probe", "--wait")
+        if number == 1:
+            cluster.wait_subnet_reported("v1")
     assert count_vips_per_node(cluster) == [2, 2, 2]
     moved = a.vipctl("vip", "move", "v1", "--to", "b", "--dry-run")["moves"]
     was = get_owners(cluster)
@@ -129,6 +133,21 @@ def test_routes_of_a_vip_move_with_the_vip(cluster):
     assert f"src {address} " in own and "via 10.77.0.250 " in own and "via 10.77.0.252 " in own
     a.vipctl("vip", "set", "v3", "--source", "no", "--wait")
     owner.exec(*"ip route replace default via 10.77.0.250 dev eth0".split())
+
+
+@pytest.mark.parametrize("options", [("--source", "yes"), ("--route", "default via 10.77.0.251", "--source", "yes")])
+def test_default_route_of_a_vip_wins_while_the_gateway_is_idle(options):
+    """Linux alternates between IPv4 default routes of equal metric unless the first one's gateway is REACHABLE."""
+    with Cluster(1, CALM) as single:
+        node = single["a"]
+        node.exec("ip", "route", "add", "default", "via", "10.77.0.250", "dev", "eth0")
+        single.start().wait_formed()
+        single.add_vip(single.vip4(1), *options)
+        address = single.vip4(1).split("/")[0]
+        for gateway in ("10.77.0.250", "10.77.0.251"):
+            node.exec("ip", "neigh", "replace", gateway, "lladdr", "02:00:00:00:00:01", "nud", "permanent", "dev", "eth0")
+        routes = [node.exec("ip", "route", "get", f"198.51.100.{number}").stdout for number in range(1, 5)]
+        assert all(f"src {address} " in route for route in routes), routes
 
 
 def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):

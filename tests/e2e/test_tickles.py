@@ -10,6 +10,7 @@ import pytest
 
 import kernel
 from cluster import CALM, PORT as CLUSTER_PORT, Cluster, run, wait_until
+from test_lock import hold_rtnl_lock
 from test_service_failures import read_metric
 
 WAIT_S = 30
@@ -135,6 +136,22 @@ def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluste
     taken = time.monotonic()
     wait_until_reset(clients)
     say(f"all were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
+
+
+@pytest.mark.alone
+def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster, sockets):
+    a, b, _ = cluster
+    add_vip(cluster, f"{VIP4}/16")
+    clients = connect(cluster, sockets, VIP4, 20)
+    wait_until_learned(b, len(clients))
+    b.vipctl("drain", "b", "--force")
+    cut_power(a)
+    wait_until(lambda: "node is unreachable (node=a" in b.log_text(), WAIT_S, "b misses a")
+    assert not b.has(VIP4)
+
+    with hold_rtnl_lock(b.netns):
+        b.vipctl("undrain", "b")
+    wait_until_reset(clients)
 
 
 def test_waiting_clients_are_reset_when_the_owners_own_resets_are_lost(cluster, sockets):

@@ -28,7 +28,7 @@ size_t __real_answer_encode(const struct answer *answer, uint32_t format, uint64
 size_t __wrap_answer_encode(const struct answer *answer, uint32_t format, uint64_t cluster,
                             uint8_t ret[DATAGRAM_MAX]);
 
-static unsigned random_below(unsigned n)
+static unsigned draw_random_below(unsigned n)
 {
     return (unsigned)random() % n;
 }
@@ -39,7 +39,7 @@ static bool should_falsify_message(unsigned one_in)
 {
     const char *path = getenv("VIPD_FAULTY");
 
-    if (path == NULL || random_below(one_in) > 0) {
+    if (path == NULL || draw_random_below(one_in) > 0) {
         return false;
     }
     int fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
@@ -82,25 +82,25 @@ static const uint8_t CONFIG_WITHOUT_VOTER[24] = {1, 1, 0, 0, 0, 0, 0, 0,   0, 7,
 static void send_false_leader_message(struct peers *peers, uint64_t to, uint64_t term, uint64_t last)
 {
     struct raft_buffer configuration = {
-        .base = (void *)(uintptr_t)(random_below(2) == 0 ? CONFIG_WITH_VOTER : CONFIG_WITHOUT_VOTER),
+        .base = (void *)(uintptr_t)(draw_random_below(2) == 0 ? CONFIG_WITH_VOTER : CONFIG_WITHOUT_VOTER),
         .len = sizeof CONFIG_WITH_VOTER};
     struct raft_buffer rubbish = {.base = (void *)(uintptr_t) "rubbish", .len = 7};
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     struct raft_entry entry = {.term = term + 1, .type = RAFT_COMMAND, .buf = rubbish};
 
-    if (random_below(2) == 0) {
+    if (draw_random_below(2) == 0) {
         message.type = RAFT_INSTALL_SNAPSHOT;
         message.install_snapshot =
             (struct raft_install_snapshot){.term = term + 1, .last_term = term + 1, .data = rubbish};
-        message.install_snapshot.last_index = last + (random_below(2) == 0 ? 10 : (uint64_t)1 << 60);
+        message.install_snapshot.last_index = last + (draw_random_below(2) == 0 ? 10 : (uint64_t)1 << 60);
         message.install_snapshot.conf_index = last;
     } else {
         message.append_entries = (struct raft_append_entries){
             .term = term + 1, .prev_log_index = last, .prev_log_term = term, .leader_commit = last + 1};
         message.append_entries.entries = &entry;
         /* Some messages have no entries. Those are valid, so the receiver accepts this node as its leader. */
-        message.append_entries.n_entries = random_below(4) > 0;
-        if (random_below(3) == 0) {
+        message.append_entries.n_entries = draw_random_below(4) > 0;
+        if (draw_random_below(3) == 0) {
             entry.type = RAFT_CHANGE;
             entry.buf = (struct raft_buffer){.base = (void *)(uintptr_t)CONFIG_WITHOUT_VOTER,
                                              .len = sizeof CONFIG_WITHOUT_VOTER};
@@ -113,11 +113,11 @@ static void send_false_raft_message(struct peers *peers, uint64_t to, uint64_t s
                                     uint64_t last)
 {
     struct read_round round = {
-        .answer = random_below(2) == 0, .term = term, .round = 1 + random_below(1u << 30)};
+        .answer = draw_random_below(2) == 0, .term = term, .round = 1 + draw_random_below(1u << 30)};
     struct raft_message message = {.type = RAFT_REQUEST_VOTE};
     uint8_t bytes[READ_ROUND_SIZE];
 
-    switch (random_below(4)) {
+    switch (draw_random_below(4)) {
     case 0:
         message.request_vote = (struct raft_request_vote){
             .term = ((uint64_t)1 << 62) - 1, .candidate_id = self, .disrupt_leader = true};
@@ -128,7 +128,7 @@ static void send_false_raft_message(struct peers *peers, uint64_t to, uint64_t s
     case 1:
         message.type = RAFT_APPEND_ENTRIES_RESULT;
         message.append_entries_result = (struct raft_append_entries_result){
-            .term = term, .last_log_index = last + 1000, .rejected = random_below(2) * last};
+            .term = term, .last_log_index = last + 1000, .rejected = draw_random_below(2) * last};
         send_raft_message(peers, to, &message, NULL);
         return;
     case 2:
@@ -148,12 +148,14 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t *ret, 
     if (report_decode(data, len, &report) != 0) {
         return 0;
     }
-    report.witness = random_below(2) == 0;
-    report.links[0].up = random_below(2) == 0;
-    report.identity += random_below(2);
+    report.witness = draw_random_below(2) == 0;
+    report.links[0].up = draw_random_below(2) == 0;
+    report.identity += draw_random_below(2);
     for (report.n_conflicts = 0; report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
-        report.conflicts[report.n_conflicts] = (struct conflict_item){
-            .vip = (uint16_t)random_below(VIPS_MAX), .moved = random_below(1000), .kind = CONFLICT_NONE};
+        report.conflicts[report.n_conflicts] =
+            (struct conflict_item){.vip = (uint16_t)draw_random_below(VIPS_MAX),
+                                   .moved = draw_random_below(1000),
+                                   .kind = CONFLICT_NONE};
     }
     if (report_encode(&report, 2, ret, size, &n) != 0) {
         return 0;
@@ -188,24 +190,24 @@ int __wrap_peers_send(struct peers *peers, uint64_t id, enum channel channel, co
 
 static void falsify_heartbeat(struct heartbeat *beat)
 {
-    if (random_below(2) == 0) {
+    if (draw_random_below(2) == 0) {
         beat->applied = UINT64_MAX;
     }
     beat->released = UINT64_MAX;
-    beat->held = random_below(2) == 0 ? 0 : UINT64_MAX;
-    beat->lease_ms = random_below(1u << 20);
-    beat->leader = random_below(4);
+    beat->held = draw_random_below(2) == 0 ? 0 : UINT64_MAX;
+    beat->lease_ms = draw_random_below(1u << 20);
+    beat->leader = draw_random_below(4);
     beat->missing = (uint64_t)random();
-    beat->last_index += random_below(1000);
-    beat->writing_ms = random_below(100000);
+    beat->last_index += draw_random_below(1000);
+    beat->writing_ms = draw_random_below(100000);
 }
 
 static void falsify_heartbeat_ack(struct answer *answer)
 {
-    answer->acked = random_below(2) == 0;
+    answer->acked = draw_random_below(2) == 0;
     answer->applied = UINT64_MAX;
     for (uint64_t id = 1; id <= 3; id++) {
-        answer->promises[id - 1] = (struct promise_report){.node = id, .fence = random_below(1000)};
+        answer->promises[id - 1] = (struct promise_report){.node = id, .fence = draw_random_below(1000)};
         answer->released[id - 1] = (struct released_report){.node = id, .released = UINT64_MAX};
     }
     answer->n_promises = answer->n_released = 3;

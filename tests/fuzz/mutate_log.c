@@ -64,7 +64,7 @@ struct mutation
     const struct parsed_log *log;
 };
 
-static size_t pick_below(struct mutation *mutation, size_t end)
+static size_t draw_random_below(struct mutation *mutation, size_t end)
 {
     return (size_t)rand_r(&mutation->seed) % end;
 }
@@ -160,8 +160,8 @@ static bool replace_span(struct mutation *mutation, struct span span, const uint
 }
 
 /* Replaces a part of an entry's command, and corrects the entry's length. */
-static void replace_in_entry(struct mutation *mutation, size_t entry, struct span span, const uint8_t *bytes,
-                             size_t size)
+static void replace_span_in_log_entry(struct mutation *mutation, size_t entry, struct span span,
+                                      const uint8_t *bytes, size_t size)
 {
     const struct span *whole = &mutation->log->entries[entry];
 
@@ -174,8 +174,8 @@ static void replace_in_entry(struct mutation *mutation, size_t entry, struct spa
 static void pack_changed_number(struct mutation *mutation, struct unpacker *old, struct packer *packer)
 {
     uint64_t number = unpack_uint(old, UINT64_MAX); /* A negative number is read as 0. */
-    uint64_t bit = 1ull << pick_below(mutation, 64);
-    uint64_t low_bit = 1ull << pick_below(mutation, 16);
+    uint64_t bit = 1ull << draw_random_below(mutation, 64);
+    uint64_t low_bit = 1ull << draw_random_below(mutation, 16);
     const uint64_t choices[] = {
         0,
         number + 1,
@@ -183,14 +183,14 @@ static void pack_changed_number(struct mutation *mutation, struct unpacker *old,
         number ^ low_bit,
         number ^ bit,
         bit - 1,
-        pick_below(mutation, SMALL_NUMBERS),
+        draw_random_below(mutation, SMALL_NUMBERS),
     };
 
-    if (pick_below(mutation, 16) == 0) {
+    if (draw_random_below(mutation, 16) == 0) {
         pack_int(packer, -1);
         return;
     }
-    pack_uint(packer, choices[pick_below(mutation, LENGTH(choices))]);
+    pack_uint(packer, choices[draw_random_below(mutation, LENGTH(choices))]);
 }
 
 static void pack_changed_string(struct mutation *mutation, struct unpacker *old, struct packer *packer)
@@ -198,7 +198,7 @@ static void pack_changed_string(struct mutation *mutation, struct unpacker *old,
     char string[VALUE_BYTES_MAX];
 
     unpack_text(old, string, sizeof string);
-    if (pick_below(mutation, 4) == 0) {
+    if (draw_random_below(mutation, 4) == 0) {
         pack_text(packer, "");
         return;
     }
@@ -217,7 +217,7 @@ static void pack_changed_binary(struct mutation *mutation, struct unpacker *old,
         memcpy(bytes, old_bytes, len);
         (void)LLVMFuzzerMutate(bytes, len, len);
     }
-    pack_bytes(packer, bytes, lengths[pick_below(mutation, LENGTH(lengths))]);
+    pack_bytes(packer, bytes, lengths[draw_random_below(mutation, LENGTH(lengths))]);
 }
 
 static void change_scalar(struct mutation *mutation, const struct scalar *scalar)
@@ -242,14 +242,14 @@ static void change_scalar(struct mutation *mutation, const struct scalar *scalar
         pack_changed_binary(mutation, &old, &packer);
         break;
     }
-    replace_in_entry(mutation, scalar->entry, scalar->span, bytes, packer.used);
+    replace_span_in_log_entry(mutation, scalar->entry, scalar->span, bytes, packer.used);
 }
 
 /* Gives a value the contents of another of its type, which makes names and addresses collide. */
-static void copy_scalar(struct mutation *mutation, const struct scalar *target)
+static void overwrite_scalar_with_another(struct mutation *mutation, const struct scalar *target)
 {
     const struct parsed_log *log = mutation->log;
-    size_t index = pick_below(mutation, log->n_scalars);
+    size_t index = draw_random_below(mutation, log->n_scalars);
     uint8_t bytes[2 * VALUE_BYTES_MAX];
 
     while (log->scalars[index].type != target->type) {
@@ -257,14 +257,14 @@ static void copy_scalar(struct mutation *mutation, const struct scalar *target)
     }
     struct span source = log->scalars[index].span;
     memcpy(bytes, mutation->data + source.offset, source.size);
-    replace_in_entry(mutation, target->entry, target->span, bytes, source.size);
+    replace_span_in_log_entry(mutation, target->entry, target->span, bytes, source.size);
 }
 
 /* Inserts a copy of `source`, an entry of any log, after a random entry. */
 static void insert_entry(struct mutation *mutation, const uint8_t *data, struct span source)
 {
     static uint8_t bytes[LENGTH_BYTES + UINT16_MAX];
-    struct span before = mutation->log->entries[pick_below(mutation, mutation->log->n_entries)];
+    struct span before = mutation->log->entries[draw_random_below(mutation, mutation->log->n_entries)];
 
     memcpy(bytes, data + source.offset, source.size);
     (void)replace_span(mutation, (struct span){.offset = before.offset + before.size}, bytes, source.size);
@@ -281,14 +281,14 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
 {
     static struct parsed_log log;
     struct mutation mutation = {.data = data, .size = size, .max_size = max_size, .seed = seed, .log = &log};
-    size_t percent = pick_below(&mutation, 100);
+    size_t percent = draw_random_below(&mutation, 100);
 
     parse_log(&log, data, size);
     if (log.n_scalars == 0 || percent < 10) {
         return LLVMFuzzerMutate(data, size, max_size);
     }
-    const struct scalar *scalar = &log.scalars[pick_below(&mutation, log.n_scalars)];
-    struct span entry = log.entries[pick_below(&mutation, log.n_entries)];
+    const struct scalar *scalar = &log.scalars[draw_random_below(&mutation, log.n_scalars)];
+    struct span entry = log.entries[draw_random_below(&mutation, log.n_entries)];
     size_t entry_end = entry.offset + entry.size;
     if (percent < 15) {
         remove_span(&mutation, entry);
@@ -298,7 +298,7 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsi
     } else if (percent < 25) {
         insert_entry(&mutation, data, entry);
     } else if (percent < 40) {
-        copy_scalar(&mutation, scalar);
+        overwrite_scalar_with_another(&mutation, scalar);
     } else {
         change_scalar(&mutation, scalar);
     }
@@ -319,6 +319,6 @@ size_t LLVMFuzzerCustomCrossOver(const uint8_t *first, size_t first_size, const 
         return 0;
     }
     memcpy(out, first, first_size);
-    insert_entry(&mutation, second, donor.entries[pick_below(&mutation, donor.n_entries)]);
+    insert_entry(&mutation, second, donor.entries[draw_random_below(&mutation, donor.n_entries)]);
     return mutation.size;
 }

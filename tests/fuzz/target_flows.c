@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     FUZZ_CHECK(n <= FLOWS_MAX);
     size_t len;
-    if (flows_get_subject(data) == FLOWS_OF_SOCKETS) {
+    if (flows_get_datagram_content_kind(data) == FLOWS_OF_SOCKETS) {
         len = flows_encode_sockets(flows, n, CLUSTER, encoded, &n_encoded);
     } else {
         len = flows_encode(flows, n, CLUSTER, encoded, &n_encoded);

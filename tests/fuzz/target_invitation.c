@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     memcpy(text, data, size);
     text[size] = '\0';
     int err = invitation_parse(text, &parsed);
-    int found = invitation_find(text, &reparsed);
+    int found = invitation_find_in_text(text, &reparsed);
     if (err != 0) {
         FUZZ_CHECK((err == -EINVAL || err == -EBADMSG) &&
                    (found == 0 || found == -EINVAL || found == -EBADMSG));

@@ -1031,7 +1031,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
         break;
     case ACT_HOOK:
         snprintf(buf, size, "hook %s %s %s within=%u", table->vips[a->hook.vip].name, hook_point_text(a->hook.point),
-                 (const char *[]){"moved", "again", "lease", "foreign"}[a->hook.cause], a->hook.within_ms);
+                 (const char *[]){"moved", "again", "lease", "foreign", "dry-run"}[a->hook.cause], a->hook.within_ms);
         break;
     case ACT_RESET:
         snprintf(buf, size, "reset %s", table->vips[a->reset.vip].name);

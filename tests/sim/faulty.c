@@ -65,7 +65,7 @@ bool faulty_member_became_voter(void)
     return false;
 }
 
-static bool decide_to_lie(void)
+static bool should_falsify_message(void)
 {
     return chance_permille(&world.liar, LIE_PERMILLE);
 }
@@ -89,7 +89,7 @@ static uint64_t falsify_number(uint64_t truth)
 
 #define MAYBE_FALSIFY(field)                                                                                 \
     do {                                                                                                     \
-        if (decide_to_lie()) {                                                                               \
+        if (should_falsify_message()) {                                                                      \
             (field) = (__typeof__(field))falsify_number((uint64_t)(field));                                  \
         }                                                                                                    \
     } while (0)
@@ -107,7 +107,7 @@ static void falsify_heartbeat(struct heartbeat *beat)
     MAYBE_FALSIFY(beat->held);
     MAYBE_FALSIFY(beat->n_held);
     MAYBE_FALSIFY(beat->lease_ms);
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         beat->returns = !beat->returns;
     }
     MAYBE_FALSIFY(beat->leader);
@@ -119,10 +119,10 @@ static void falsify_heartbeat(struct heartbeat *beat)
     MAYBE_FALSIFY(beat->last_term);
     MAYBE_FALSIFY(beat->last_index);
     MAYBE_FALSIFY(beat->ack.seq);
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         beat->ack.lease_us = (uint32_t)chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u);
     }
-    for (; decide_to_lie() && beat->n_reaches < REACHES_MAX; beat->n_reaches++) {
+    for (; should_falsify_message() && beat->n_reaches < REACHES_MAX; beat->n_reaches++) {
         beat->reaches[beat->n_reaches] =
             (struct reach_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
                                 .reach = (uint8_t)chance_below(&world.liar, REACH_LAST + 1)};
@@ -135,22 +135,22 @@ static void falsify_heartbeat(struct heartbeat *beat)
  */
 static void falsify_ack(const struct table *table, struct answer *answer)
 {
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         answer->acked = true;
     }
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         answer->lease_us = (uint32_t)chance_span(&world.liar, 0, TIMING_MAX_MS * 1000u);
     }
     MAYBE_FALSIFY(answer->applied);
     MAYBE_FALSIFY(answer->seq);
     for (int i = 0; i < NODES_MAX; i++) {
         const struct node *node = &table->nodes[i];
-        if (node->used && decide_to_lie() && answer->n_promises < ANSWER_REPORTS_MAX) {
+        if (node->used && should_falsify_message() && answer->n_promises < ANSWER_REPORTS_MAX) {
             struct promise_report promise = {.node = node->id, .fence = node->fence, .left_us = 0};
             MAYBE_FALSIFY(promise.fence);
             answer->promises[answer->n_promises++] = promise;
         }
-        if (node->used && decide_to_lie() && answer->n_released < ANSWER_REPORTS_MAX) {
+        if (node->used && should_falsify_message() && answer->n_released < ANSWER_REPORTS_MAX) {
             answer->released[answer->n_released++] =
                 (struct released_report){.node = node->id, .released = falsify_number(table->applied)};
         }
@@ -196,16 +196,16 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t ret[FA
     if (report_decode(data, len, &report) != 0) {
         return len;
     }
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         report.witness = !report.witness;
     }
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         report.links[0].up = !report.links[0].up;
     }
-    if (decide_to_lie()) {
+    if (should_falsify_message()) {
         report.links[0].prefixes[0].len = (uint8_t)chance_below(&world.liar, 33);
     }
-    for (; decide_to_lie() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
+    for (; should_falsify_message() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
         report.conflicts[report.n_conflicts] =
             (struct conflict_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
                                    .moved = chance_below(&world.liar, world.newest + 1),

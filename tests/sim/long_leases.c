@@ -1,14 +1,14 @@
 /*
- * The mode --long-leases: so many voters stay away that no further one may fail, and the others get long
- * leases.
+ * The mode --long-leases: so many voters are cut off that one more failure would end the majority, and the
+ * remaining voters therefore get leases that last much longer.
  *
  * When the absent voters return, a voter that owns VIPs is often cut off in the same moment. The others then
- * have a majority again, and must wait for their long promises to that node.
+ * have a majority again, and must wait until the long lease that they promised to that node has ended.
  */
 
 #include "sim.h"
 
-#define LEASE_PROMISES 12 /* the length of a long lease */
+#define LEASE_PROMISES 12 /* the length of a long lease, as a multiple of the timing's promise_ms */
 
 enum long_lease_timer
 {
@@ -29,7 +29,8 @@ uint32_t long_leases_get_setting_ms(void)
 }
 
 /* Schedules a timer after a random time, which is given in quarters of a long lease. */
-static void schedule(enum long_lease_timer what, int host, uint64_t min_quarters, uint64_t max_quarters)
+static void schedule_long_lease_timer(enum long_lease_timer what, int host, uint64_t min_quarters,
+                                      uint64_t max_quarters)
 {
     uint64_t quarter_ns = long_leases_get_setting_ms() * MS / 4;
     uint64_t delay_ns = chance_span(&state.chance, min_quarters * quarter_ns, max_quarters * quarter_ns);
@@ -41,10 +42,10 @@ void long_leases_start_mode(void)
 {
     state.chance = (struct chance){chance_next(&world.slow)};
     state.absent = 0;
-    schedule(LONG_LEASE_TIMER_LEAVE, -1, 2, 8);
+    schedule_long_lease_timer(LONG_LEASE_TIMER_LEAVE, -1, 2, 8);
 }
 
-static void set_cut_off(int host, bool is_cut_off)
+static void set_host_cut_off(int host, bool is_cut_off)
 {
     world_note("cut off", host, is_cut_off, 0);
     for (int other = 0; other < world.n; other++) {
@@ -55,8 +56,8 @@ static void set_cut_off(int host, bool is_cut_off)
     }
 }
 
-/* Returns a voter that is not absent, or -1. */
-static int choose_present_voter(const struct table *table)
+/* Picks a random host. Returns it if it is a voter and not in state.absent, and otherwise returns -1. */
+static int choose_connected_voter(const struct table *table)
 {
     int host = (int)chance_below(&state.chance, (uint64_t)world.n);
     int slot = members_slot(table, host);
@@ -64,25 +65,26 @@ static int choose_present_voter(const struct table *table)
     return slot != SLOT_NONE && has_bit(table->voters, slot) && !has_bit(state.absent, host) ? host : -1;
 }
 
-static void let_voters_leave(void)
+static void cut_off_voters_not_needed_for_quorum(void)
 {
     const struct sim_node *leader = oracle_leader();
 
-    schedule(LONG_LEASE_TIMER_RETURN, -1, 2, 8);
+    schedule_long_lease_timer(LONG_LEASE_TIMER_RETURN, -1, 2, 8);
     if (leader == NULL) {
         return;
     }
     int n_spare = __builtin_popcountll(leader->table->voters) - majority_of(leader->table->voters);
     for (int attempt = 0; attempt < 4 * world.n && __builtin_popcount(state.absent) < n_spare; attempt++) {
-        int host = choose_present_voter(leader->table);
+        int host = choose_connected_voter(leader->table);
         if (host >= 0) {
             state.absent |= 1u << host;
-            set_cut_off(host, true);
+            set_host_cut_off(host, true);
         }
     }
 }
 
-/* Cuts one of the present hosts off, and often restarts another one, which then forgets its promises. */
+/* Cuts off a random host that is not absent yet. Often also restarts another host, which thereby forgets the
+ * leases that it has promised. */
 static void cut_off_one_more_host(void)
 {
     int host = (int)chance_below(&state.chance, (uint64_t)world.n);
@@ -91,40 +93,40 @@ static void cut_off_one_more_host(void)
     if (has_bit(state.absent, host)) {
         return;
     }
-    set_cut_off(host, true);
-    schedule(LONG_LEASE_TIMER_RECONNECT, host, 1, 10);
+    set_host_cut_off(host, true);
+    schedule_long_lease_timer(LONG_LEASE_TIMER_RECONNECT, host, 1, 10);
     if (restarted != host && world.nodes[restarted].alive) {
         node_crash(&world.nodes[restarted]);
         faults_restart(&world.nodes[restarted], MS);
     }
 }
 
-static void let_voters_return(void)
+static void reconnect_cut_off_voters(void)
 {
     if (chance_permille(&state.chance, 700)) {
         cut_off_one_more_host();
     }
     FOR_BITS(host, state.absent) {
-        set_cut_off(host, false);
+        set_host_cut_off(host, false);
     }
     state.absent = 0;
-    schedule(LONG_LEASE_TIMER_LEAVE, -1, 1, 12);
+    schedule_long_lease_timer(LONG_LEASE_TIMER_LEAVE, -1, 1, 12);
 }
 
 void long_leases_handle_timer(const struct timer *timer)
 {
     if (world.calm) {
-        return; /* All cuts have been healed. */
+        return; /* The faults have ended, and all hosts are connected again. */
     }
     switch ((enum long_lease_timer)timer->a) {
     case LONG_LEASE_TIMER_LEAVE:
-        let_voters_leave();
+        cut_off_voters_not_needed_for_quorum();
         break;
     case LONG_LEASE_TIMER_RETURN:
-        let_voters_return();
+        reconnect_cut_off_voters();
         break;
     case LONG_LEASE_TIMER_RECONNECT:
-        set_cut_off(timer->node, false);
+        set_host_cut_off(timer->node, false);
         break;
     }
 }

@@ -1,9 +1,11 @@
 /*
- * The mode --pair: two nodes with an arbiter, among the random faults.
+ * The mode --pair: a cluster of two nodes with an arbiter runs under the simulator's random faults.
  *
- * This file provides the arbiters, each of which keeps its stated assumption: programs that grant each number
- * to one node, a gateway whose hosts receive each other's ARP packets, and a person who takes over only from
- * a host that is off. At the end of a seed it stops one node, and checks what the other one holds.
+ * This file simulates the arbiters, and each behaves as its documentation assumes. An arbiter program grants
+ * each number of the pair's takeover terms to only one node. Hosts that reach the gateway also receive each
+ * other's ARP packets. An administrator starts a takeover only if the other host is off.
+ *
+ * Each seed ends with a final test, which stops one node and checks which VIPs the other node holds.
  */
 
 #include <string.h>
@@ -28,7 +30,8 @@ enum pair_timer
     PAIR_TIMER_FINAL_TEST,
 };
 
-/* The `status` of an INPUT_PAIR. */
+/* The replies and requests that a node can receive in this mode. They are passed in the field `status` of an
+ * INPUT_PAIR. */
 enum pair_input
 {
     PAIR_INPUT_NO,
@@ -43,21 +46,23 @@ static const char *const ARBITERS[] = {"", "program-0", PAIR_GATEWAY_ARBITER, "p
 static struct
 {
     struct chance chance;
-    uint8_t granted_to[PROGRAMS_N][INDEX_MAX]; /* for each number, the host plus one */
+    /* for each number of takeover terms, the host that got it, plus one */
+    uint8_t granted_to[PROGRAMS_N][INDEX_MAX];
     int asked_program[SIM_NODES];
-    uint64_t taken_number[SIM_NODES]; /* the last terms under which the host has tried to take over */
+    /* the number of the takeover terms under which the host last took over */
+    uint64_t taken_number[SIM_NODES];
     bool has_no_uplink[SIM_NODES];
     bool is_cut_off[SIM_NODES];
 
-    uint64_t final_since; /* when the final test began, or its node was stopped */
-    uint64_t kept_since;  /* since when its condition has been true, or 0 */
+    uint64_t final_since; /* when the final test began, or when it stopped a node */
+    uint64_t kept_since;  /* since when has_cluster_survived_stop() has been true, or 0 */
     int victim;           /* the stopped host, or -1 */
     bool is_planned_stop;
     enum arbiter_kind kind;
-    unsigned held_before; /* the addresses that the other host held */
+    unsigned held_before; /* the addresses that the surviving host held before the stop */
 } state;
 
-static void schedule(enum pair_timer what, int host, uint64_t delay_ns, uint64_t number)
+static void schedule_pair_timer(enum pair_timer what, int host, uint64_t delay_ns, uint64_t number)
 {
     struct timer *timer = world_at(world.now + delay_ns, TIMER_PAIR, host);
 
@@ -66,7 +71,7 @@ static void schedule(enum pair_timer what, int host, uint64_t delay_ns, uint64_t
     timer->epoch = host >= 0 ? world.nodes[host].epoch : 0;
 }
 
-static uint64_t choose_pause(uint64_t min_units, uint64_t max_units)
+static uint64_t choose_random_pause_ns(uint64_t min_units, uint64_t max_units)
 {
     uint64_t unit = world.pace ? MAX(world.unit, 2000 * MS) : world.unit;
 
@@ -84,17 +89,17 @@ void pair_start_mode(void)
     state.chance = (struct chance){chance_next(&world.slow)};
     state.victim = -1;
     for (int host = 0; host < world.n; host++) {
-        schedule(PAIR_TIMER_UPLINK_CHANGES, host, choose_pause(10, 40), 0);
+        schedule_pair_timer(PAIR_TIMER_UPLINK_CHANGES, host, choose_random_pause_ns(10, 40), 0);
     }
-    schedule(PAIR_TIMER_PERSON_LOOKS, -1, world.unit, 0);
+    schedule_pair_timer(PAIR_TIMER_PERSON_LOOKS, -1, world.unit, 0);
     if (world.seed % LENGTH(ARBITERS) == LENGTH(ARBITERS) - 1) {
-        schedule(PAIR_TIMER_SETTING_CHANGES, -1, choose_pause(1, 8), 0);
+        schedule_pair_timer(PAIR_TIMER_SETTING_CHANGES, -1, choose_random_pause_ns(1, 8), 0);
     }
 }
 
-/* ---------------------------------------------------------------- Taking over */
+/* ---------------------------------------------------------------- Making a simulated node the only voter */
 
-static bool take_over(struct sim_node *node, uint64_t number)
+static bool try_takeover_on_node(struct sim_node *node, uint64_t number)
 {
     int result = replica_take_over(node->consensus, node->table, number, clock_own(node) / MS);
 
@@ -110,47 +115,49 @@ static bool take_over(struct sim_node *node, uint64_t number)
     return true;
 }
 
-static void report_result(struct sim_node *node, uint64_t number, bool has_taken_over)
+static void report_arbiter_result(struct sim_node *node, uint64_t number, bool has_taken_over)
 {
     node_result(node, &(struct event){.type = EV_ARBITER, .arbiter = {number, has_taken_over}});
 }
 
 void pair_take_over(struct sim_node *node, uint64_t number)
 {
-    if (take_over(node, number)) {
-        report_result(node, number, true);
+    if (try_takeover_on_node(node, number)) {
+        report_arbiter_result(node, number, true);
     }
 }
 
-/* ---------------------------------------------------------------- Programs */
+/* ---------------------------------------------------------------- Simulated arbiter programs */
 
-static uint64_t choose_program_delay(void)
+static uint64_t choose_arbiter_program_delay(void)
 {
     bool is_slow = !world.calm && chance_permille(&state.chance, 100);
 
     return chance_span(&state.chance, 100 * US, is_slow ? 6 * world.unit : 5 * MS);
 }
 
-static bool does_program_fail(void)
+static bool should_arbiter_program_fail(void)
 {
     return !world.calm && chance_permille(&state.chance, PROGRAM_FAILURES_PERMILLE);
 }
 
 void pair_ask_arbiter(struct sim_node *node)
 {
-    struct pair_terms terms = replica_find_pair_terms(node->consensus, node->table);
+    struct pair_terms terms = replica_find_latest_takeover_terms(node->consensus, node->table);
 
     if (terms.number == 0 || pair_get_arbiter_kind(&terms) != ARBITER_PROGRAM) {
-        report_result(node, 0, false);
+        report_arbiter_result(node, 0, false);
         return;
     }
     state.asked_program[node->slot] = streq(terms.arbiter, ARBITERS[1]) ? 0 : 1;
-    enum pair_timer next = does_program_fail() ? PAIR_TIMER_PROGRAM_ENDS : PAIR_TIMER_PROGRAM_DECIDES;
-    schedule(next, node->slot, choose_program_delay(), terms.number);
+    enum pair_timer next =
+        should_arbiter_program_fail() ? PAIR_TIMER_PROGRAM_ENDS : PAIR_TIMER_PROGRAM_DECIDES;
+    schedule_pair_timer(next, node->slot, choose_arbiter_program_delay(), terms.number);
 }
 
-/* A program decides even if the daemon that started it has ended. Its answer may be lost afterwards. */
-static void decide(const struct timer *timer)
+/* Lets an arbiter program grant a takeover to the first node that asks for it. The program decides even if
+ * the daemon that started it has exited, and its reply may be lost afterwards. */
+static void run_arbiter_program(const struct timer *timer)
 {
     int program = state.asked_program[timer->node];
 
@@ -160,13 +167,13 @@ static void decide(const struct timer *timer)
     }
     bool is_granted = *granted_to == timer->node + 1;
     if (timer->epoch == world.nodes[timer->node].epoch) {
-        bool says_yes = (is_granted || !RULE(P3_ARBITER)) && !does_program_fail();
-        schedule(says_yes ? PAIR_TIMER_PROGRAM_ENDS_WITH_YES : PAIR_TIMER_PROGRAM_ENDS, timer->node,
-                 choose_program_delay(), timer->b);
+        bool says_yes = (is_granted || !RULE(P3_ARBITER)) && !should_arbiter_program_fail();
+        schedule_pair_timer(says_yes ? PAIR_TIMER_PROGRAM_ENDS_WITH_YES : PAIR_TIMER_PROGRAM_ENDS,
+                            timer->node, choose_arbiter_program_delay(), timer->b);
     }
 }
 
-/* ---------------------------------------------------------------- The gateway */
+/* ------------------------------------------------------ The simulated gateway, and the hosts' links to it */
 
 void pair_add_gateway(struct link *link)
 {
@@ -183,13 +190,15 @@ void pair_solicit(struct sim_node *node, uint64_t peer_id)
     if (state.has_no_uplink[node->slot]) {
         return;
     }
-    schedule(PAIR_TIMER_GATEWAY_REPLIES, node->slot, chance_span(&state.chance, 50 * US, 500 * US), 0);
+    schedule_pair_timer(PAIR_TIMER_GATEWAY_REPLIES, node->slot, chance_span(&state.chance, 50 * US, 500 * US),
+                        0);
     if (peer >= 0 && !world.nodes[peer].is_off && !state.has_no_uplink[peer]) {
-        schedule(PAIR_TIMER_PEER_REPLIES, node->slot, chance_span(&state.chance, 20 * US, 50 * US), 0);
+        schedule_pair_timer(PAIR_TIMER_PEER_REPLIES, node->slot, chance_span(&state.chance, 20 * US, 50 * US),
+                            0);
     }
 }
 
-static void set_cut_off(int host, bool is_cut_off)
+static void set_host_cut_off(int host, bool is_cut_off)
 {
     if (state.is_cut_off[host] == is_cut_off || world.calm) {
         return;
@@ -203,25 +212,28 @@ static void set_cut_off(int host, bool is_cut_off)
     }
 }
 
-/* A host that loses its uplink usually loses the other node, too. */
-static void change_uplink(int host)
+/* Cuts or restores a host's link to the gateway. A host that loses this link is usually cut off from the
+ * other node too. */
+static void toggle_link_to_gateway(int host)
 {
     bool loses_uplink = !state.has_no_uplink[host] && !world.calm;
 
     state.has_no_uplink[host] = loses_uplink;
     world_note("uplink", host, !loses_uplink, 0);
-    set_cut_off(host, loses_uplink && chance_permille(&state.chance, 800));
+    set_host_cut_off(host, loses_uplink && chance_permille(&state.chance, 800));
     if (!world.calm) {
-        schedule(PAIR_TIMER_UPLINK_CHANGES, host, loses_uplink ? choose_pause(1, 5) : choose_pause(1, 30), 0);
+        schedule_pair_timer(PAIR_TIMER_UPLINK_CHANGES, host,
+                            loses_uplink ? choose_random_pause_ns(1, 5) : choose_random_pause_ns(1, 30), 0);
     }
 }
 
-/* ---------------------------------------------------------------- A person */
+/* --------------------------------- A simulated administrator who starts takeovers and changes the arbiter */
 
-/* The person knows that the other host is off, and that it has not taken over itself. */
-static void take_over_by_hand(struct sim_node *node)
+/* Takes over on `node` as an administrator would: only if the other host is off and has not taken over
+ * itself, and the arbiter is not a program. */
+static void take_over_manually_if_peer_is_off(struct sim_node *node)
 {
-    struct pair_terms terms = replica_find_pair_terms(node->consensus, node->table);
+    struct pair_terms terms = replica_find_latest_takeover_terms(node->consensus, node->table);
     int peer = members_host(consensus_get_other_voter(node->consensus));
 
     if (terms.number == 0 || peer < 0 || !world.nodes[peer].is_off ||
@@ -231,17 +243,17 @@ static void take_over_by_hand(struct sim_node *node)
     pair_take_over(node, terms.number);
 }
 
-static void send_input(int host, enum pair_input what, uint64_t number)
+static void send_pair_input(int host, enum pair_input what, uint64_t number)
 {
     node_input(&world.nodes[host],
                &(struct input){.kind = INPUT_PAIR, .status = (int)what, .request = number});
 }
 
-static void let_person_look(void)
+static void trigger_manual_takeover_attempt(void)
 {
     if (!world.calm) {
-        send_input((int)chance_below(&state.chance, (uint64_t)world.n), PAIR_INPUT_PERSON, 0);
-        schedule(PAIR_TIMER_PERSON_LOOKS, -1, chance_span(&state.chance, 1, world.unit), 0);
+        send_pair_input((int)chance_below(&state.chance, (uint64_t)world.n), PAIR_INPUT_PERSON, 0);
+        schedule_pair_timer(PAIR_TIMER_PERSON_LOOKS, -1, chance_span(&state.chance, 1, world.unit), 0);
     }
 }
 
@@ -261,7 +273,7 @@ static void change_arbiter_setting(void)
         TEXT_COPY(command.settings.arbiter, ARBITERS[chance_below(&state.chance, LENGTH(ARBITERS))]);
         script_send_command(leader, &command, &state.chance);
     }
-    schedule(PAIR_TIMER_SETTING_CHANGES, -1, choose_pause(1, 8), 0);
+    schedule_pair_timer(PAIR_TIMER_SETTING_CHANGES, -1, choose_random_pause_ns(1, 8), 0);
 }
 
 void pair_handle_input(struct sim_node *node, const struct input *input)
@@ -271,10 +283,10 @@ void pair_handle_input(struct sim_node *node, const struct input *input)
     }
     switch ((enum pair_input)input->status) {
     case PAIR_INPUT_NO:
-        report_result(node, input->request, false);
+        report_arbiter_result(node, input->request, false);
         break;
     case PAIR_INPUT_YES:
-        report_result(node, input->request, take_over(node, input->request));
+        report_arbiter_result(node, input->request, try_takeover_on_node(node, input->request));
         break;
     case PAIR_INPUT_GATEWAY:
         node_event(node, &(struct event){.type = EV_PRESENCE, .presence.is_gateway = true});
@@ -283,12 +295,12 @@ void pair_handle_input(struct sim_node *node, const struct input *input)
         node_event(node, &(struct event){.type = EV_PRESENCE});
         break;
     case PAIR_INPUT_PERSON:
-        take_over_by_hand(node);
+        take_over_manually_if_peer_is_off(node);
         break;
     }
 }
 
-/* ---------------------------------------------------------------- The final test */
+/* -------------------------------- The final test: stopping one node and checking that the other continues */
 
 static unsigned get_held_addresses(const struct sim_node *node)
 {
@@ -309,17 +321,18 @@ bool pair_begin_final_test(void)
     }
     memset(state.has_no_uplink, 0, sizeof state.has_no_uplink);
     state.final_since = world.now;
-    schedule(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
+    schedule_pair_timer(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
     return true;
 }
 
-static bool have_both_nodes_the_same_terms(void)
+static bool nodes_agree_on_takeover_terms(void)
 {
     uint64_t number = world.nodes[0].table->pair.number;
 
     for (int host = 0; host < 2; host++) {
         const struct sim_node *node = &world.nodes[host];
-        if (!node->alive || replica_find_pair_terms(node->consensus, node->table).number != number) {
+        if (!node->alive ||
+            replica_find_latest_takeover_terms(node->consensus, node->table).number != number) {
             return false;
         }
     }
@@ -345,8 +358,9 @@ static void stop_one_node(void)
     }
 }
 
-/* Returns whether the remaining node is where it should end: it leads, and holds every VIP that it can. */
-static bool has_survived(char why[200])
+/* Returns whether the stopped node has exited, and the remaining node leads and holds every VIP that it can.
+ * After a power loss in a pair without an arbiter no takeover is expected, so the result is always true. */
+static bool has_cluster_survived_stop(char why[200])
 {
     if (state.kind == ARBITER_NONE && !state.is_planned_stop) {
         return true;
@@ -354,13 +368,13 @@ static bool has_survived(char why[200])
     return !world.nodes[state.victim].alive && oracle_held(why);
 }
 
-static void poll_final_test(void)
+static void poll_node_loss_test(void)
 {
     char why[200] = "the node has not ended";
 
-    schedule(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
+    schedule_pair_timer(PAIR_TIMER_FINAL_TEST, -1, POLL_NS, 0);
     if (state.victim < 0) {
-        if (have_both_nodes_the_same_terms()) {
+        if (nodes_agree_on_takeover_terms()) {
             stop_one_node();
         } else if (world.now - state.final_since > TERMS_WAIT_MAX_NS) {
             world_violated(VIOLATION_LIVENESS, "the pair has no terms");
@@ -369,12 +383,13 @@ static void poll_final_test(void)
     }
     const struct sim_node *survivor = &world.nodes[1 - state.victim];
     uint64_t promise = survivor->table->timing.promise_ms * MS;
-    /* An arbiter program may take longer than a short lease has left, and a stop may move VIPs apart. */
+    /* The survivor must hold its VIPs without a gap only after a power loss in a pair without an arbiter. An
+     * arbiter program may reply after a short lease has ended, and a planned stop may move VIPs. */
     bool must_keep_vips = state.kind == ARBITER_NONE && !state.is_planned_stop;
     if (must_keep_vips && (state.held_before & ~get_held_addresses(survivor)) != 0) {
         world_violated(VIOLATION_LIVENESS, "%c lost a VIP because the other node failed",
                        'a' + survivor->slot);
-    } else if (!has_survived(why)) {
+    } else if (!has_cluster_survived_stop(why)) {
         state.kept_since = 0;
         if (world.now - state.final_since > TERMS_WAIT_MAX_NS + 10 * promise) {
             world_violated(VIOLATION_LIVENESS, "%c does not go on alone: %s", 'a' + survivor->slot, why);
@@ -386,12 +401,12 @@ static void poll_final_test(void)
     }
 }
 
-/* ---------------------------------------------------------------- Timers */
+/* ---------------------------------------------------------------- Dispatching this mode's timers */
 
-static void deliver(const struct timer *timer, enum pair_input what)
+static void deliver_input_unless_restarted(const struct timer *timer, enum pair_input what)
 {
     if (timer->epoch == world.nodes[timer->node].epoch) {
-        send_input(timer->node, what, timer->b);
+        send_pair_input(timer->node, what, timer->b);
     }
 }
 
@@ -399,31 +414,31 @@ void pair_handle_timer(const struct timer *timer)
 {
     switch ((enum pair_timer)timer->a) {
     case PAIR_TIMER_PROGRAM_DECIDES:
-        decide(timer);
+        run_arbiter_program(timer);
         break;
     case PAIR_TIMER_PROGRAM_ENDS:
-        deliver(timer, PAIR_INPUT_NO);
+        deliver_input_unless_restarted(timer, PAIR_INPUT_NO);
         break;
     case PAIR_TIMER_PROGRAM_ENDS_WITH_YES:
-        deliver(timer, PAIR_INPUT_YES);
+        deliver_input_unless_restarted(timer, PAIR_INPUT_YES);
         break;
     case PAIR_TIMER_GATEWAY_REPLIES:
-        deliver(timer, PAIR_INPUT_GATEWAY);
+        deliver_input_unless_restarted(timer, PAIR_INPUT_GATEWAY);
         break;
     case PAIR_TIMER_PEER_REPLIES:
-        deliver(timer, PAIR_INPUT_PEER);
+        deliver_input_unless_restarted(timer, PAIR_INPUT_PEER);
         break;
     case PAIR_TIMER_UPLINK_CHANGES:
-        change_uplink(timer->node);
+        toggle_link_to_gateway(timer->node);
         break;
     case PAIR_TIMER_PERSON_LOOKS:
-        let_person_look();
+        trigger_manual_takeover_attempt();
         break;
     case PAIR_TIMER_SETTING_CHANGES:
         change_arbiter_setting();
         break;
     case PAIR_TIMER_FINAL_TEST:
-        poll_final_test();
+        poll_node_loss_test();
         break;
     }
 }

@@ -20,7 +20,7 @@
 #define PLANNED_OUTAGE_MAX_NS (30 * MS) /* the latency of a few messages in the simulated network */
 #define RESTART_NS (400 * MS)           /* a restart's downtime, longer than any lease of the timing `fast` */
 #define COVER_MAX_NS (1000 * MS)
-#define COVER_SYNC_MAX_NS (300 * MS) /* Up to this sync time a restart has no outage. */
+#define COVER_SYNC_MAX_NS (300 * MS) /* A restart has no outage if a disk sync takes at most this long. */
 /*
  * If disk syncs take longer than this, a daemon that gets SIGTERM may reach its time limit and exit without
  * handing over its VIPs.
@@ -72,7 +72,8 @@ static struct
     enum round_kind kind;
     unsigned n_rounds;
     int victim;
-    int bound_host;    /* the host of BOUND_VIP; it has the slowest disk, unless a witness has that */
+    /* the host of BOUND_VIP: the one with the slowest disk, or host 0 if that is a witness */
+    int bound_host;
     unsigned killed;   /* the set of hosts that may be fenced */
     uint64_t sync_ns;  /* the sync time of the slowest disk */
     uint64_t phase_at; /* when the phase began */
@@ -191,7 +192,7 @@ static void begin_cold_start(const struct table *table)
     }
 }
 
-static void begin_round(const struct sim_node *leader)
+static void begin_random_fault_round(const struct sim_node *leader)
 {
     int follower = (leader->slot + 1 + (int)chance_below(&state.chance, (uint64_t)world.n - 1)) % world.n;
 
@@ -232,7 +233,7 @@ static void begin_round(const struct sim_node *leader)
     world_say(state.victim, "round %u: %s", state.n_rounds, ROUNDS[state.kind].name);
 }
 
-static void poll_adding_phase(const struct sim_node *leader)
+static void add_vips_until_all_exist(const struct sim_node *leader)
 {
     if (leader == NULL) {
         return;
@@ -246,7 +247,7 @@ static void poll_adding_phase(const struct sim_node *leader)
     enter_phase(PHASE_SETTLING);
 }
 
-static void poll_settling_phase(const struct sim_node *leader)
+static void begin_next_round_once_cluster_is_idle(const struct sim_node *leader)
 {
     if (state.n_rounds > 0 && state.kind == ROUND_DRAIN) {
         check_no_outage();
@@ -256,7 +257,7 @@ static void poll_settling_phase(const struct sim_node *leader)
         return;
     }
     if (world.now - state.busy_at <
-        3 * world.timing.promise_ms * MS) { /* Rebalancing waits for two promises. */
+        3 * world.timing.promise_ms * MS) { /* Rebalancing starts after twice promise_ms. */
         return;
     }
     if (state.n_rounds == ROUNDS_N) {
@@ -264,10 +265,10 @@ static void poll_settling_phase(const struct sim_node *leader)
         return;
     }
     state.n_rounds++;
-    begin_round(leader);
+    begin_random_fault_round(leader);
 }
 
-static void poll_announcing_phase(void)
+static void restart_node_once_restart_is_announced(void)
 {
     struct sim_node *node = &world.nodes[state.victim];
 
@@ -318,7 +319,7 @@ static bool round_forbids_outage(void)
     return false;
 }
 
-static void poll_recovering_phase(const struct sim_node *leader)
+static void check_cluster_recovers_in_time(const struct sim_node *leader)
 {
     uint64_t timers_ns = (1000 + 6ull * world.timing.election_ms) * MS;
     uint64_t bound_ns = timers_ns + ROUNDS[state.kind].syncs_max * state.sync_ns;
@@ -351,16 +352,16 @@ void slow_disks_handle_timer(void)
 
     switch (state.phase) {
     case PHASE_ADDING:
-        poll_adding_phase(leader);
+        add_vips_until_all_exist(leader);
         break;
     case PHASE_SETTLING:
-        poll_settling_phase(leader);
+        begin_next_round_once_cluster_is_idle(leader);
         break;
     case PHASE_ANNOUNCING:
-        poll_announcing_phase();
+        restart_node_once_restart_is_announced();
         break;
     case PHASE_RECOVERING:
-        poll_recovering_phase(leader);
+        check_cluster_recovers_in_time(leader);
         break;
     }
     if (world.now - state.phase_at > SETTLE_MAX_NS) {

@@ -67,7 +67,7 @@ uint64_t survival_get_unconnected_nodes(const struct sim_node *node)
     uint64_t unconnected = 0;
 
     for (int other = 0; other < world.n;
-         other++) { /* Members do not change in this mode, so slots are hosts. */
+         other++) { /* Members do not change in this mode, so a host's number is its slot. */
         if (!world.nodes[other].alive || world.cut_raft[node->slot][other] > 0) {
             unconnected |= 1ull << other;
         }
@@ -142,7 +142,7 @@ static void reboot_without_packet_fence(struct sim_node *node)
     faults_restart(node, world.unit);
 }
 
-static void begin_lasting_fault(void)
+static void inject_random_permanent_fault(void)
 {
     enum lasting_fault fault = (enum lasting_fault)chance_below(&state.chance, LASTING_FAULTS_N);
     int host = (int)chance_below(&state.chance, (uint64_t)world.n);
@@ -197,7 +197,7 @@ static bool all_nodes_have_leases(void)
     return true;
 }
 
-static void poll_forming_phase(const struct sim_node *leader)
+static void add_vips_then_inject_faults(const struct sim_node *leader)
 {
     if (world.now - state.phase_at > FORMING_MAX_NS) {
         world_violated(VIOLATION_LIVENESS, "the cluster does not form");
@@ -216,7 +216,7 @@ static void poll_forming_phase(const struct sim_node *leader)
     }
     state.n_faults = (unsigned)(world.seed % (FAULTS_N_MAX + 1));
     for (unsigned i = 0; i < state.n_faults; i++) {
-        begin_lasting_fault();
+        inject_random_permanent_fault();
     }
     state.query_at = world.now + DETECTION_NS + chance_below(&state.chance, DETECTION_NS);
     enter_phase(PHASE_DETECTING);
@@ -235,7 +235,7 @@ static bool leader_predicts_survival(const struct sim_node *leader, int host)
            standing_find_lost_vips(leader->core, host, now, &scratch, moves, lost_vips) == 0;
 }
 
-static void poll_detecting_phase(const struct sim_node *leader)
+static void cut_power_if_survival_is_predicted(const struct sim_node *leader)
 {
     if (world.now < state.query_at) {
         return;
@@ -257,7 +257,7 @@ static void poll_detecting_phase(const struct sim_node *leader)
     enter_phase(PHASE_RECOVERING);
 }
 
-static void poll_recovering_phase(void)
+static void check_vips_are_held_again_in_time(void)
 {
     unsigned unheld = state.held_before & ~get_held_vips();
 
@@ -283,13 +283,13 @@ void survival_handle_timer(void)
 
     switch (state.phase) {
     case PHASE_FORMING:
-        poll_forming_phase(leader);
+        add_vips_then_inject_faults(leader);
         break;
     case PHASE_DETECTING:
-        poll_detecting_phase(leader);
+        cut_power_if_survival_is_predicted(leader);
         break;
     case PHASE_RECOVERING:
-        poll_recovering_phase();
+        check_vips_are_held_again_in_time();
         break;
     }
     world_at(world.now + POLL_NS, TIMER_SCRIPT, -1);

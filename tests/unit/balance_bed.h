@@ -140,7 +140,7 @@ static inline bool bed_wait_readable(int fd, int ms)
  * Waits up to `ms` for a server to accept a connection or, with `udp`, to receive a datagram. Returns the
  * server's socket and host, and the client's address as that server sees it.
  */
-static inline struct bed_peer bed_wait_for_server(bool udp, int ms)
+static inline struct bed_peer bed_wait_until_server_receives_client(bool udp, int ms)
 {
     struct pollfd all[SERVERS_MAX];
     struct bed_peer peer = {.fd = -1, .host = -1};

@@ -152,11 +152,11 @@ static inline int tear_down_balancer(void **state)
 static inline struct bed_peer connect_client_to_vip(const char *vip, uint16_t from_port, int *ret_fd)
 {
     *ret_fd = bed_start_connection(CLIENT, "::", from_port, vip, 80);
-    struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+    struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
     if (peer.host < 0) {
         (void)bed_run("ip -s link show dev eth0; tc -s filter show dev eth0 ingress");
         struct balance_stats stats;
-        ASSERT_BALANCE_OK(balance_stats(balance, &stats));
+        ASSERT_BALANCE_OK(balance_read_stats(balance, &stats));
         fail_msg("%s from port %u reaches nobody: packets %lu flows %lu no_backend %lu no_port %lu unknown "
                  "%lu unreadable %lu",
                  vip, from_port, stats.packets, stats.flows, stats.no_backend, stats.no_port, stats.unknown,
@@ -170,7 +170,7 @@ static inline void assert_connection_gets_no_reply(const char *vip, uint16_t por
 {
     int fd = bed_start_connection(CLIENT, "::", port, vip, 80);
     assert_true(fd >= 0);
-    assert_int_equal(bed_wait_for_server(false, SILENCE_MS).host, -1);
+    assert_int_equal(bed_wait_until_server_receives_client(false, SILENCE_MS).host, -1);
     assert_false(bed_wait_readable(fd, 0));
     (void)close(fd);
 }
@@ -188,7 +188,7 @@ static inline struct balance_count read_backend_counts(unsigned backend)
 {
     size_t known;
     struct balance_count count = {.service = 0, .at = backends[backend].at, .seed = services[0].seed};
-    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, NULL, &known));
+    ASSERT_BALANCE_OK(balance_count_and_probe_flows(balance, &count, 1, NULL, &known));
     return count;
 }
 
@@ -227,7 +227,7 @@ static inline void age_all_flows(uint32_t seconds)
     struct tuple key, next;
     struct flow_value value;
     struct origin origin;
-    balance_tables(balance, &tables);
+    balance_get_persistent_map_fds(balance, &tables);
     for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0;
          last = &key) {
         key = next;
@@ -278,7 +278,7 @@ static inline void run_periodic_flow_maintenance(void)
         counts[i] = (struct balance_count){.service = 0, .at = backends[i].at, .seed = services[0].seed};
     }
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_count(balance, counts, COUNT(counts), &silent, &known));
+    ASSERT_BALANCE_OK(balance_count_and_probe_flows(balance, counts, COUNT(counts), &silent, &known));
     ASSERT_BALANCE_OK(balance_end_flows(balance, silent.flows, &silent.n));
     ASSERT_BALANCE_OK(balance_poll_flow_events(balance, discard_flow, NULL, 1000000));
 }
@@ -292,9 +292,10 @@ static inline bool is_socket_reset(int fd)
 #define WIRE_TEST(f) cmocka_unit_test_setup_teardown(f, set_up_balancer, tear_down_balancer)
 
 /* Runs the tests, or prints why they are skipped if network namespaces are not available. */
-#define RUN_BALANCE_TESTS(tests) (report_if_bed_unavailable() ? 0 : cmocka_run_group_tests(tests, NULL, NULL))
+#define RUN_BALANCE_TESTS(tests)                                                                             \
+    (report_if_test_network_unavailable() ? 0 : cmocka_run_group_tests(tests, NULL, NULL))
 
-static inline bool report_if_bed_unavailable(void)
+static inline bool report_if_test_network_unavailable(void)
 {
     const char *reason = bed_missing();
     if (reason) {

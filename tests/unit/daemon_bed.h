@@ -16,7 +16,7 @@ struct daemon_bed
     uv_loop_t loop;
     struct config config;
     struct context context;
-    struct core *core; /* It gets no events, so the node never has a lease. */
+    struct core *core; /* This state machine gets no events, so the node never has a lease. */
     struct modules modules;
     struct api_metrics metrics;
     struct drop_counters counters;
@@ -28,7 +28,7 @@ static inline void drop_event(void *ud, const struct event *event)
 {
 }
 
-static inline void record_stop(void *ud, int exit_status)
+static inline void record_exit_status(void *ud, int exit_status)
 {
     struct daemon_bed *bed = ud;
 
@@ -39,7 +39,7 @@ static inline void record_stop(void *ud, int exit_status)
 static inline struct daemon_bed *daemon_bed_new(void)
 {
     static const struct context_ops OPS = {
-        .post_event = drop_event, .post_result = drop_event, .stop = record_stop};
+        .post_event = drop_event, .post_result = drop_event, .stop = record_exit_status};
     struct daemon_bed *bed = calloc(1, sizeof *bed);
 
     assert_non_null(bed);

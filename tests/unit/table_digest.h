@@ -153,6 +153,9 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     }
     hash = vip->held_ms != 0 ? digest_number(hash, (uint64_t)vip->held_ms) : hash; /* of the third format */
     hash = vip->provider_node != 0 ? digest_number(hash, vip->provider_node) : hash;
+    if (vip->dry_run_node != 0) {
+        hash = digest_number(digest_number(hash, vip->dry_run_node), vip->has_dry_run_passed);
+    }
     FOR_FIRST(vip_attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
         if (vip_attribute->since > 1 && vip_attribute->since <= table->format) {
             const char *string = attribute_is_vip_string(vip_attribute) ? table_get_vip_string(table, vip, vip_attribute->bit)

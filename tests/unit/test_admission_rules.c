@@ -77,10 +77,11 @@ static int free_fixture(void **state)
 
 static struct admission_decision decide_whether_to_admit_peer(const struct fixture *f)
 {
-    return admission_decide(&f->self, &f->peer, &f->hello);
+    return admission_decide_for_member(&f->self, &f->peer, &f->hello);
 }
 
-static void assert_refused(const struct fixture *f, const char *part_of_reason, enum exclusion exclusion)
+static void assert_peer_is_refused(const struct fixture *f, const char *part_of_reason,
+                                   enum exclusion exclusion)
 {
     struct admission_decision decision = decide_whether_to_admit_peer(f);
 
@@ -114,11 +115,11 @@ static void test_peer_with_another_credential_is_refused(void **state)
     struct fixture *f = *state;
 
     f->peer.matches_credential = false;
-    assert_refused(f, "has the wrong credential", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "has the wrong credential", EXCLUSION_NONE);
 
     /* A peer with the wrong credential cannot exclude this node from the cluster either. */
     f->hello.pinned = IDENTITY_OF_A + 1000;
-    assert_refused(f, "has the wrong credential", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "has the wrong credential", EXCLUSION_NONE);
 }
 
 static void test_peer_with_another_data_directory_is_refused(void **state)
@@ -126,7 +127,7 @@ static void test_peer_with_another_data_directory_is_refused(void **state)
     struct fixture *f = *state;
 
     f->hello.identity++;
-    assert_refused(f, "was emptied or replaced", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "was emptied or replaced", EXCLUSION_NONE);
 }
 
 static void test_peer_restored_from_backup_is_refused(void **state)
@@ -136,7 +137,7 @@ static void test_peer_restored_from_backup_is_refused(void **state)
     f->peer.log = (struct log_position){.incarnation = 21, .term = 5, .index = 40};
     f->hello.last_term = 5;
     f->hello.last_index = 39;
-    assert_refused(f, "node b was restored", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "node b was restored", EXCLUSION_NONE);
 
     /* The peer's log is shorter but has a later term, so it does not count as restored from a backup. */
     f->hello.last_term = 6;
@@ -149,17 +150,17 @@ static void test_peer_can_exclude_wiped_restored_or_outdated_node(void **state)
     const struct hello valid = f->hello;
 
     f->hello.pinned = IDENTITY_OF_A + 1000;
-    assert_refused(f, "node a has lost its data directory", EXCLUSION_WIPED);
+    assert_peer_is_refused(f, "node a has lost its data directory", EXCLUSION_WIPED);
 
     f->hello = valid;
     f->hello.seen_run = 10;
     f->hello.seen_term = 5;
     f->hello.seen_index = 51;
-    assert_refused(f, "node a was restored", EXCLUSION_RESTORED);
+    assert_peer_is_refused(f, "node a was restored", EXCLUSION_RESTORED);
 
     f->hello = valid;
     f->hello.format = FORMAT_LAST + 1;
-    assert_refused(f, "the cluster uses format", EXCLUSION_OUTDATED);
+    assert_peer_is_refused(f, "the cluster uses format", EXCLUSION_OUTDATED);
 }
 
 static void test_removed_node_is_refused(void **state)
@@ -167,7 +168,7 @@ static void test_removed_node_is_refused(void **state)
     struct fixture *f = *state;
 
     f->table.nodes[1].used = false;
-    assert_refused(f, "was removed", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "was removed", EXCLUSION_NONE);
 }
 
 static void test_node_renamed_while_down_is_known_by_its_data_directory(void **state)
@@ -177,7 +178,7 @@ static void test_node_renamed_while_down_is_known_by_its_data_directory(void **s
     f->peer.name = "renamed";
     assert_true(decide_whether_to_admit_peer(f).is_admitted);
     f->peer.identity = 0;
-    assert_refused(f, "has no node", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "has no node", EXCLUSION_NONE);
 }
 
 static void test_unlisted_member_is_admitted_only_while_table_may_be_stale(void **state)
@@ -186,14 +187,14 @@ static void test_unlisted_member_is_admitted_only_while_table_may_be_stale(void 
 
     f->hello.from = NEW_NODE;
     f->peer = (struct admission_peer){.name = "?", .matches_credential = true, .is_unknown = true};
-    assert_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
+    assert_peer_is_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
 
     f->self.knows_all_members = false;
     assert_true(decide_whether_to_admit_peer(f).is_admitted);
     assert_true(decide_whether_to_admit_peer(f).is_unlisted_member);
 
     f->peer.expected = &(struct addr){.family = 4, .bytes = {10, 0, 0, 4}};
-    assert_refused(f, "from its address 10.0.0.4", EXCLUSION_NONE);
+    assert_peer_is_refused(f, "from its address 10.0.0.4", EXCLUSION_NONE);
 }
 
 static void test_joined_node_admits_unknown_peers_after_half_a_minute(void **state)
@@ -204,7 +205,7 @@ static void test_joined_node_admits_unknown_peers_after_half_a_minute(void **sta
     f->self.has_founding_peers = false;
     f->peer = (struct admission_peer){.name = "?", .matches_credential = true, .is_unknown = true};
     f->self.ms_since_join = ADMISSION_VOTERS_ONLY_MS - 1;
-    assert_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
+    assert_peer_is_refused(f, JOIN_NOT_YET, EXCLUSION_NONE);
     f->self.ms_since_join = ADMISSION_VOTERS_ONLY_MS;
     assert_true(decide_whether_to_admit_peer(f).is_admitted);
 }

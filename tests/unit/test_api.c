@@ -395,6 +395,21 @@ static const struct value *finding(struct bench *bench, const char *check)
     return NULL;
 }
 
+static void test_advice_on_a_missing_fence_fits_the_configuration(void **state)
+{
+    struct bench *bench = *state;
+    struct api_daemon *daemon = &bench->cluster->daemon;
+
+    daemon->fence = "none";
+    daemon->fence_why = "the kernel refuses the packet fence";
+    daemon->configured_fence = CONFIG_FENCE_AUTO;
+    assert_null(strstr(text(finding(bench, "fence"), "advice"), "remove"));
+    daemon->configured_fence = CONFIG_FENCE_KERNEL;
+    assert_non_null(strstr(text(finding(bench, "fence"), "advice"), "remove `fence: kernel`"));
+    daemon->configured_fence = CONFIG_FENCE_NFTABLES;
+    assert_non_null(strstr(text(finding(bench, "fence"), "advice"), "remove `fence: nftables`"));
+}
+
 /* c has the VIP, b reaches it, and a does not. Once c is dead, and a alone, what they said of it says nothing. */
 static void test_a_dead_node_is_no_fault_of_the_network(void **state)
 {
@@ -796,6 +811,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_dead_node_is_no_fault_of_the_network, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_timing_that_is_too_fast_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_slewed_clock_is_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_advice_on_a_missing_fence_fits_the_configuration, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_disk_that_hangs_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_small_ones, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_repeated_request_is_done_once, setup, teardown),

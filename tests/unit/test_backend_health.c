@@ -20,7 +20,7 @@ static const struct service_check CHECK = {.kind = SERVICE_CHECK_PORT, .fall = 3
  * Records the result of one health check of the backend at `port`, which is one of several UDP ports of the
  * same host.
  */
-static void add_udp_result(struct backend_health ports[N_PORTS], int port, bool is_refused)
+static void add_udp_health_check_result(struct backend_health ports[N_PORTS], int port, bool is_refused)
 {
     struct backend_result result = {.has_passed = !is_refused,
                                     .detail = is_refused ? "connection refused" : "",
@@ -45,21 +45,21 @@ static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
 
     for (int port = 0; port < N_PORTS; port++) {
         for (int run = 0; run < CHECK.fall; run++) {
-            add_udp_result(ports, port, true);
+            add_udp_health_check_result(ports, port, true);
         }
         assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
     }
     /* Ports 1 and 2 take turns at getting the ICMP error. */
     for (int round = 0; round < 25; round++) {
         for (int port = 0; port < N_PORTS; port++) {
-            add_udp_result(ports, port, port == 1 + round % 2);
+            add_udp_health_check_result(ports, port, port == 1 + round % 2);
             assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
         }
     }
     /* All servers listen again. */
     for (int round = 0; round < 30; round++) {
         for (int port = 0; port < N_PORTS; port++) {
-            add_udp_result(ports, port, false);
+            add_udp_health_check_result(ports, port, false);
         }
     }
     for (int port = 0; port < N_PORTS; port++) {

@@ -25,7 +25,7 @@ static uint32_t probe_clients_and_count_open_connections(unsigned family, bool d
     struct balance_count count = {
         .service = 0, .at = backends[family * 2].at, .seed = services[0].seed, .drains = drains};
     bed_enter(bed_hosts[NODE]);
-    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, &silent, &known));
+    ASSERT_BALANCE_OK(balance_count_and_probe_flows(balance, &count, 1, &silent, &known));
     return count.open;
 }
 
@@ -68,7 +68,7 @@ static void delete_all_flows(void)
 {
     struct balance_tables tables;
     struct tuple key;
-    balance_tables(balance, &tables);
+    balance_get_persistent_map_fds(balance, &tables);
     while (bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], NULL, &key) == 0) {
         assert_int_equal(bpf_map_delete_elem(tables.fds[BALANCE_FLOWS], &key), 0);
     }
@@ -79,7 +79,7 @@ static bool has_unanswered_probe(void)
     struct balance_tables tables;
     struct tuple key, next;
     struct flow_value flow;
-    balance_tables(balance, &tables);
+    balance_get_persistent_map_fds(balance, &tables);
     for (const struct tuple *last = NULL; bpf_map_get_next_key(tables.fds[BALANCE_FLOWS], last, &next) == 0;
          last = &key) {
         key = next;

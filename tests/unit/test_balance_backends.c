@@ -90,7 +90,7 @@ static void assert_backend_sees_client(int host, const char *const vip[2], const
 {
     for (unsigned family = 0; family < 2; family++) {
         int fd = bed_start_connection(CLIENT, "::", from, vip[family], 80);
-        struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         char seen[64];
         (void)snprintf(seen, sizeof seen, "%s %u", client[family], from);
         assert_int_equal(peer.host, host);
@@ -111,7 +111,7 @@ static void test_backend_on_another_node_sees_client_address(void **state)
     assert_backend_sees_client(FIRST_BACKEND, VIPS, CLIENTS, 20000);
     /* A client that connects to the backend without the VIP gets replies from the backend's own address. */
     int fd = bed_start_connection(CLIENT, "::", 20000, "10.9.0.3", 8080);
-    struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+    struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
     assert_int_equal(peer.host, FIRST_BACKEND);
     assert_true(bed_transfer_byte(peer.fd, fd));
     (void)close(peer.fd);
@@ -122,7 +122,7 @@ static void test_backend_on_another_node_sees_client_address(void **state)
      * source.
      */
     fd = bed_start_connection(FIRST_BACKEND, "::", 20001, VIP4, 80);
-    peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+    peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
     assert_int_equal(peer.host, FIRST_BACKEND);
     assert_string_equal(peer.sees, VIP4 " 20001");
     assert_true(bed_transfer_byte(peer.fd, fd));
@@ -249,7 +249,7 @@ static void assert_container_reaches_backend(int host, const char *const seen[2]
 {
     for (unsigned family = 0; family < 2; family++) {
         int fd = bed_start_connection(INNER_HOST, "::", 20000, VIPS[family], 80);
-        struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         assert_int_equal(peer.host, host);
         assert_memory_equal(peer.sees, seen[family], strlen(seen[family]));
         assert_true(transfer_bulk_data(peer.fd, fd));
@@ -305,7 +305,7 @@ static void test_passed_back_packet_does_not_redirect_container_replies(void **s
         struct bed_peer peer;
         for (unsigned i = 0; i < COUNT(fds); i++) {
             assert_int_equal(sendto(fds[i], "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
-            peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+            peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
             assert_true(peer.host >= 0);
         }
         assert_int_equal(
@@ -407,7 +407,7 @@ static void assert_all_fragment_orders_pass(int host, const char *const client[2
         int fd = bed_open_socket(host, SOCK_DGRAM, client[i % 2], (uint16_t)(21000 + i));
         number++;
         send_fragments(host, client[i % 2], (uint16_t)(21000 + i), vip, 443, number, order);
-        const struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+        const struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
         if (peer.host < 0) {
             fail_msg("%s: a datagram whose fragments come as %s reaches nobody", vip, order);
         }
@@ -435,9 +435,9 @@ static void test_fragments_pass_in_any_order(void **state)
     for (uint16_t i = 0; i < 1000; i++) {
         send_fragments(NEXT_OWNER, "10.9.0.5", 22000, VIP4, 443, i, "32");
     }
-    assert_int_equal(bed_wait_for_server(true, 0).host, -1);
+    assert_int_equal(bed_wait_until_server_receives_client(true, 0).host, -1);
     send_fragments(CLIENT, CLIENTS[0], 22000, VIP4, 443, 1000, "1");
-    assert_true(bed_wait_for_server(true, WAIT_TIMEOUT_MS).host >= 0);
+    assert_true(bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host >= 0);
     (void)close(fd);
 }
 
@@ -469,7 +469,7 @@ static int connect_as_health_check(unsigned family, int host, uint16_t from)
     char text[INET6_ADDRSTRLEN];
     ASSERT_BALANCE_OK(balance_redirect_health_check(balance, &me, &backend, &vip));
     int fd = bed_start_connection(NODE, own[family], from, to, 80);
-    struct bed_peer peer = bed_wait_for_server(false, 400);
+    struct bed_peer peer = bed_wait_until_server_receives_client(false, 400);
     if (peer.host >= 0) {
         assert_int_equal(getsockname(peer.fd, (struct sockaddr *)&seen, &len), 0);
         (void)inet_ntop(AF_INET6, &seen.sin6_addr, text, sizeof text);
@@ -505,7 +505,7 @@ static void test_health_check_detects_whether_backend_has_vip(void **state)
 static void provoke_reset_by_backend(unsigned family, int host)
 {
     int fd = bed_start_connection(CLIENT, "::", 20000, VIPS[family], 80);
-    struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+    struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
     struct pollfd refused = {.fd = fd};
     char byte;
     assert_int_equal(peer.host, host);
@@ -557,7 +557,7 @@ static void test_backend_node_reports_reset_to_owner(void **state)
         assert_int_equal(read_backend_counts(family * 2).open, 0);
         /* A new connection from the same port starts a new flow on both nodes. */
         int fd = bed_start_connection(CLIENT, "::", 20000, VIPS[family], 80);
-        struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         assert_true(bed_transfer_byte(fd, peer.fd));
         assert_int_equal(read_backend_counts(family * 2).open, 1);
         ASSERT_BALANCE_OK(balance_export_open_flows(other, collect_flow, &open));
@@ -674,7 +674,8 @@ static void assert_large_datagram_arrives(int client, unsigned family)
     const struct sockaddr_in6 to = bed_make_sockaddr(VIPS[family], 443);
     int fd = bed_open_socket(client, SOCK_DGRAM, "::", 0);
     assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
-    for (uint64_t deadline = bed_now() + BED_PATIENCE_NS; bed_wait_for_server(true, 10).host != INNER_HOST;
+    for (uint64_t deadline = bed_now() + BED_PATIENCE_NS;
+         bed_wait_until_server_receives_client(true, 10).host != INNER_HOST;
          run_periodic_flow_maintenance()) {
         if (bed_now() >= deadline) {
             fail_msg("client %d, IPv%d: no datagram arrives", client, family ? 6 : 4);
@@ -682,7 +683,7 @@ static void assert_large_datagram_arrives(int client, unsigned family)
         (void)!send(fd, block, sizeof block, 0);
     }
     /* This discards the datagrams that are still in flight. */
-    while (bed_wait_for_server(true, SILENCE_MS).host >= 0) {
+    while (bed_wait_until_server_receives_client(true, SILENCE_MS).host >= 0) {
     }
     (void)close(fd);
 }
@@ -716,7 +717,7 @@ static void test_backend_learns_path_mtu_to_client(void **state)
     apply_services();
     for (unsigned family = 0; family < 2; family++) {
         int fd = bed_start_connection(INNER_HOST, "::", 20000, vip[family], 80);
-        struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         assert_int_equal(peer.host, SECOND_BACKEND);
         assert_true(transfer_bulk_data(peer.fd, fd));
         assert_true(transfer_bulk_data(fd, peer.fd));

@@ -124,7 +124,7 @@ static void assert_both_ends_are_reset(enum mode mode, int client, enum cause ca
     for (unsigned family = 0; family < 2; family++) {
         fds[family] = bed_start_connection(client, "::", port, VIPS[family], 80);
         port++;
-        peers[family] = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        peers[family] = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         if (peers[family].host < 0 || !bed_transfer_byte(fds[family], peers[family].fd) ||
             !bed_transfer_byte(peers[family].fd, fds[family])) {
             fail_msg("%s, client %d, IPv%d: no connection", MODES[mode], client, family ? 6 : 4);

@@ -30,7 +30,7 @@ static void test_udp_flow_ends_after_idle_timeout(void **state)
     assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
     for (unsigned i = 0; i < 4; i++) {
         assert_int_equal(send(fd, "q", 1, 0), 1);
-        hosts[i] = bed_wait_for_server(true, WAIT_TIMEOUT_MS).host;
+        hosts[i] = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host;
         if (i == 0) {
             set_backend_flags(hosts[0] == FIRST_BACKEND ? 0 : 1, false, true);
         } else if (i < 3) {
@@ -52,7 +52,7 @@ static void test_backend_replies_keep_udp_flow_alive(void **state)
     char byte;
     assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
     assert_int_equal(send(fd, "q", 1, 0), 1);
-    struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+    struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
     set_backend_flags(peer.host == FIRST_BACKEND ? 0 : 1, false, true);
     for (int i = 0; i < 2; i++) {
         age_all_flows(BALANCE_IDLE_UDP_S / 4 * 3);
@@ -63,7 +63,7 @@ static void test_backend_replies_keep_udp_flow_alive(void **state)
     }
     age_all_flows(BALANCE_IDLE_UDP_S / 4 * 3);
     assert_int_equal(send(fd, "q", 1, 0), 1);
-    assert_int_equal(bed_wait_for_server(true, WAIT_TIMEOUT_MS).host, peer.host);
+    assert_int_equal(bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host, peer.host);
     (void)close(fd);
 }
 
@@ -138,7 +138,7 @@ static void test_active_flow_is_reported_periodically(void **state)
     news.n = 0;
     for (size_t i = 0; i < 4; i++) {
         assert_int_equal(send(fd, "q", 1, 0), 1);
-        assert_int_not_equal(bed_wait_for_server(true, WAIT_TIMEOUT_MS).host, -1);
+        assert_int_not_equal(bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host, -1);
         ASSERT_BALANCE_OK(balance_poll_flow_events(balance, collect_flow, &news, 1000000));
         assert_int_equal(news.n, i + 1);
         assert_int_equal(news.flows[i].client.port, 21000);
@@ -163,7 +163,7 @@ static void test_polling_flow_events_stops_at_deadline(void **state)
     for (int i = 0; i < FLOWS_N; i++) {
         int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", (uint16_t)(21100 + i));
         assert_int_equal(sendto(fd, "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
-        assert_int_not_equal(bed_wait_for_server(true, WAIT_TIMEOUT_MS).host, -1);
+        assert_int_not_equal(bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS).host, -1);
         (void)close(fd);
     }
     news.n = 0;
@@ -338,7 +338,7 @@ static void test_flow_survives_eviction_of_its_reply_entry(void **state)
     struct balance_tables tables;
     struct tuple key;
     assert_true(bed_transfer_byte(peer.fd, fd));
-    balance_tables(balance, &tables);
+    balance_get_persistent_map_fds(balance, &tables);
     while (bpf_map_get_next_key(tables.fds[BALANCE_REPLIES], NULL, &key) == 0) {
         assert_int_equal(bpf_map_delete_elem(tables.fds[BALANCE_REPLIES], &key), 0);
     }
@@ -377,7 +377,7 @@ static void test_full_flow_map_evicts_idle_flows(void **state)
         }
         ASSERT_BALANCE_OK(balance_import_flows(balance, flows, FLOWS_MAX));
     }
-    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, NULL, &known));
+    ASSERT_BALANCE_OK(balance_count_and_probe_flows(balance, &count, 1, NULL, &known));
     assert_in_range(known, BALANCE_FLOW_CAPACITY,
                     balance_compute_lru_size(BALANCE_FLOW_CAPACITY, libbpf_num_possible_cpus()));
     assert_true(bed_transfer_byte(fd, peer.fd));
@@ -493,7 +493,7 @@ static void recompute_fair_shares_of_source_ports(const struct balance_service *
 {
     size_t known;
     struct balance_count count = {.service = service->id, .at = backends[0].at, .seed = service->seed};
-    ASSERT_BALANCE_OK(balance_count(balance, &count, 1, NULL, &known));
+    ASSERT_BALANCE_OK(balance_count_and_probe_flows(balance, &count, 1, NULL, &known));
 }
 
 #define OTHER_CLIENTS_N 40
@@ -511,7 +511,7 @@ static void test_one_client_cannot_exhaust_source_ports(void **state)
     for (uint16_t i = 0; i < OTHER_CLIENTS_N; i++) {
         int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", (uint16_t)(20000 + i));
         assert_int_equal(sendto(fd, "q", 1, 0, (const struct sockaddr *)&vip, sizeof vip), 1);
-        const struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+        const struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
         assert_int_equal(peer.host, FIRST_BACKEND);
         assert_int_equal(
             sendto(peer.fd, "a", 1, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 1);

@@ -53,7 +53,7 @@ static void test_udp_reaches_all_backends_and_gets_replies(void **state)
             int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", (uint16_t)(21000 + i));
             assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
             assert_int_equal(send(fd, &byte, 1, 0), 1);
-            struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+            struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
             assert_true(peer.host >= 0);
             assert_int_equal(
                 sendto(peer.fd, "hello", 5, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 5);
@@ -90,7 +90,7 @@ static void test_client_may_use_service_port_as_source(void **state)
             fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", ports[i]);
             assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
             assert_int_equal(send(fd, "q", 1, 0), 1);
-            peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+            peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
             assert_true(peer.host >= 0);
             assert_int_equal(
                 sendto(peer.fd, "hello", 5, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 5);
@@ -211,7 +211,7 @@ static void test_process_on_owner_connects_to_vip(void **state)
             socklen_t len = sizeof shown;
             int fd = bed_start_connection(NODE, "::", 0, VIPS[family], 80);
             assert_true(fd >= 0);
-            struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+            struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
             assert_true(peer.host >= 0);
             hits[peer.host]++;
             assert_true(bed_transfer_byte(fd, peer.fd));
@@ -246,7 +246,7 @@ static void test_process_on_owner_sends_datagrams_to_vip(void **state)
         char byte;
         int fd = bed_open_socket(NODE, SOCK_DGRAM, "::", 0);
         assert_int_equal(sendto(fd, "x", 1, 0, (const struct sockaddr *)&to, sizeof to), 1);
-        struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
         assert_true(peer.host >= 0);
         assert_int_equal(
             sendto(peer.fd, "y", 1, 0, (const struct sockaddr *)&peer.client, sizeof peer.client), 1);
@@ -271,7 +271,7 @@ static void test_ipv6_option_headers_are_skipped(void **state)
             assert_int_equal(setsockopt(fd, IPPROTO_IPV6, IPV6_HOPOPTS, padding, sizeof padding), 0);
         }
         assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), -1);
-        struct bed_peer peer = bed_wait_for_server(false, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
         assert_true(peer.host >= 0);
         assert_true(bed_transfer_byte(fd, peer.fd));
         assert_true(bed_transfer_byte(peer.fd, fd));
@@ -369,7 +369,7 @@ static void test_large_datagrams_pass_in_fragments(void **state)
         int fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", 21000);
         assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
         assert_int_equal(send(fd, large, sizeof large, 0), sizeof large);
-        struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+        struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
         assert_true(peer.host >= 0);
         assert_int_equal(
             sendto(peer.fd, answer, 5000, 0, (const struct sockaddr *)&peer.client, sizeof peer.client),
@@ -495,7 +495,7 @@ static void test_priority_tagged_frames_are_forwarded(void **state)
     int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
     assert_int_equal(sendto(fd, frame, sizeof frame, 0, (const struct sockaddr *)&to, sizeof to),
                      sizeof frame);
-    const struct bed_peer peer = bed_wait_for_server(true, WAIT_TIMEOUT_MS);
+    const struct bed_peer peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);
     assert_true(peer.host == FIRST_BACKEND || peer.host == SECOND_BACKEND);
     (void)close(fd);
 }

@@ -15,13 +15,13 @@
 #include "table/bgp.h"
 #include "table/community.h"
 
-static void test_session_line_gives_state_and_error(void **state)
+static void test_bird_session_line_gives_state_and_error(void **state)
 {
     /* clang-format off */
     static const struct
     {
         const char *line;
-        int neighbor; /* -1 if the line describes none */
+        int neighbor; /* the BGP neighbor that the line describes, or -1 */
         bool up;
         const char *why;
     } CASES[] = {
@@ -52,7 +52,7 @@ static void test_session_line_gives_state_and_error(void **state)
     }
 }
 
-static void test_replies_give_error_bfd_and_details(void **state)
+static void test_bird_replies_give_error_bfd_state_and_session_details(void **state)
 {
     static const char *const LINES[] = {
         "0002-Reading configuration from /x/bird.conf",
@@ -100,7 +100,7 @@ static void test_replies_give_error_bfd_and_details(void **state)
     assert_int_equal(status.sessions[2].up_families, 0);
 }
 
-static void test_earlier_options_are_recognized_in_the_file(void **state)
+static void test_bird_config_with_earlier_options_is_recognized(void **state)
 {
     struct bird_config config = {
         .as = 65100, .password = "", .include = "", .communities = "", .n_neighbors = 1};
@@ -111,7 +111,7 @@ static void test_earlier_options_are_recognized_in_the_file(void **state)
         struct buffer file = buffer_from_array(text, sizeof text);
         config.keeps_earlier_options = keeps;
         bird_format_config(&config, &file);
-        assert_int_equal(bird_file_has_earlier_options(text), keeps);
+        assert_int_equal(bird_file_has_legacy_session_options(text), keeps);
         assert_int_equal(strstr(text, "local as 65100;") != NULL, keeps);
     }
 }
@@ -145,12 +145,12 @@ static void admit_node(struct table *table, int node)
     bgp_forget_stale_routes(table, node);
 }
 
-static enum bgp_path get_path(const struct table *table)
+static enum bgp_path get_as_path_length(const struct table *table)
 {
     return bgp_compute_route_metric(table, &table->vips[0]) / BGP_METRIC_BAND;
 }
 
-static void test_path_is_shorter_than_that_of_each_fenced_announcer(void **state)
+static void test_as_path_is_shorter_than_that_of_each_fenced_announcer(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
 
@@ -169,22 +169,24 @@ static void test_path_is_shorter_than_that_of_each_fenced_announcer(void **state
     table->nodes[4].leaving = true;
     fence_node_and_move_vip(table, 4, 0);
     fence_node_and_move_vip(table, 3, 0);
-    assert_int_equal(get_path(table), BGP_PATH_LONG);
+    assert_int_equal(get_as_path_length(table), BGP_PATH_LONG);
 
     fence_node_and_move_vip(table, 0, 1);
-    assert_int_equal(get_path(table), BGP_PATH_MEDIUM);
+    assert_int_equal(get_as_path_length(table), BGP_PATH_MEDIUM);
     fence_node_and_move_vip(table, 1, 2);
-    assert_int_equal(get_path(table), BGP_PATH_SHORT);
+    assert_int_equal(get_as_path_length(table), BGP_PATH_SHORT);
 
-    /* Node 1 still announces the medium path. */
+    /* The fenced node 1 still announces the VIP with the medium AS path. */
     admit_node(table, 0);
-    assert_int_equal(get_path(table), BGP_PATH_SHORT);
+    assert_int_equal(get_as_path_length(table), BGP_PATH_SHORT);
     admit_node(table, 1);
-    assert_int_equal(get_path(table), BGP_PATH_LONG);
+    assert_int_equal(get_as_path_length(table), BGP_PATH_LONG);
     free(table);
 }
 
-/* The table has a format below 6. */
+/*
+ * This test uses a data format below 6, which does not record the fenced nodes that may still announce a VIP.
+ */
 static void test_later_owner_gets_lower_metric(void **state)
 {
     struct table *table = calloc(1, sizeof *table);
@@ -273,11 +275,11 @@ static void test_nodes_in_owners_subnet_announce_same_metric(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_session_line_gives_state_and_error),
-        cmocka_unit_test(test_replies_give_error_bfd_and_details),
-        cmocka_unit_test(test_earlier_options_are_recognized_in_the_file),
+        cmocka_unit_test(test_bird_session_line_gives_state_and_error),
+        cmocka_unit_test(test_bird_replies_give_error_bfd_state_and_session_details),
+        cmocka_unit_test(test_bird_config_with_earlier_options_is_recognized),
         cmocka_unit_test(test_only_well_formed_communities_are_valid),
-        cmocka_unit_test(test_path_is_shorter_than_that_of_each_fenced_announcer),
+        cmocka_unit_test(test_as_path_is_shorter_than_that_of_each_fenced_announcer),
         cmocka_unit_test(test_later_owner_gets_lower_metric),
         cmocka_unit_test(test_nodes_in_owners_subnet_announce_same_metric),
     };

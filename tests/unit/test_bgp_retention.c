@@ -25,7 +25,7 @@ struct fixture
 };
 
 /* Polls until the VIPs are given up. Returns how long that took, or `max_ms` if they are still kept then. */
-static uint64_t poll_until_released(struct fixture *f, uint64_t max_ms)
+static uint64_t poll_until_vips_are_released(struct fixture *f, uint64_t max_ms)
 {
     for (uint64_t passed_ms = 0; passed_ms < max_ms; passed_ms += POLL_MS) {
         f->input.now_ms += POLL_MS;
@@ -60,7 +60,7 @@ static int create_fixture(void **state)
                                             .n_neighbors = 1,
                                             .bird_runs = true,
                                             .hold_ms = 9000};
-    poll_until_released(f, LONG_MS);
+    poll_until_vips_are_released(f, LONG_MS);
     f->own.up = false;
     *state = f;
     return 0;
@@ -72,11 +72,11 @@ static int free_fixture(void **state)
     return 0;
 }
 
-static void test_peer_with_same_router_gets_time_to_notice_a_failure(void **state)
+static void test_release_waits_for_peer_with_same_router_to_notice_failure(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(poll_until_released(f, LONG_MS), 2000);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 2000);
 }
 
 static void test_peer_gets_one_more_keepalive_interval_after_the_hold_timer(void **state)
@@ -84,7 +84,7 @@ static void test_peer_gets_one_more_keepalive_interval_after_the_hold_timer(void
     struct fixture *f = *state;
 
     TEXT_COPY(f->own.why, "BGP Error: Hold timer expired");
-    assert_int_equal(poll_until_released(f, LONG_MS), 5000);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 5000);
 }
 
 static void test_vips_go_at_once_to_a_peer_with_another_router(void **state)
@@ -92,7 +92,7 @@ static void test_vips_go_at_once_to_a_peer_with_another_router(void **state)
     struct fixture *f = *state;
 
     assert_int_equal(addr_parse("10.2.0.1", &f->peers->at.addr), 0);
-    assert_int_equal(poll_until_released(f, LONG_MS), 0);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 0);
 }
 
 static void test_vips_go_at_once_if_bird_has_ended(void **state)
@@ -100,7 +100,7 @@ static void test_vips_go_at_once_if_bird_has_ended(void **state)
     struct fixture *f = *state;
 
     f->input.bird_runs = false;
-    assert_int_equal(poll_until_released(f, LONG_MS), 0);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 0);
 }
 
 static void test_vips_stay_until_the_router_has_been_back_for_a_while(void **state)
@@ -108,25 +108,25 @@ static void test_vips_stay_until_the_router_has_been_back_for_a_while(void **sta
     struct fixture *f = *state;
 
     f->peers->up = false;
-    assert_int_equal(poll_until_released(f, LONG_MS), LONG_MS);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), LONG_MS);
     f->peers->up = true;
-    assert_int_equal(poll_until_released(f, LONG_MS), 7000);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 7000);
 }
 
-static void test_session_that_a_new_file_has_reset_gets_time_to_return(void **state)
+static void test_session_reset_by_reconfiguration_gets_time_to_return(void **state)
 {
     struct fixture *f = *state;
 
     f->input.reconfigured_ms = f->input.now_ms;
-    assert_int_equal(poll_until_released(f, LONG_MS), 7000);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 7000);
 }
 
-static void test_drained_peer_is_no_reason_to_release(void **state)
+static void test_vips_stay_if_the_only_peer_is_drained(void **state)
 {
     struct fixture *f = *state;
 
     f->table.nodes[PEER].draining = true;
-    assert_int_equal(poll_until_released(f, LONG_MS), LONG_MS);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), LONG_MS);
 }
 
 static void test_node_without_vips_retains_nothing(void **state)
@@ -134,13 +134,13 @@ static void test_node_without_vips_retains_nothing(void **state)
     struct fixture *f = *state;
 
     f->table.vips[0].owner = PEER;
-    assert_int_equal(poll_until_released(f, LONG_MS), 0);
+    assert_int_equal(poll_until_vips_are_released(f, LONG_MS), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_peer_with_same_router_gets_time_to_notice_a_failure,
+        cmocka_unit_test_setup_teardown(test_release_waits_for_peer_with_same_router_to_notice_failure,
                                         create_fixture, free_fixture),
         cmocka_unit_test_setup_teardown(test_peer_gets_one_more_keepalive_interval_after_the_hold_timer,
                                         create_fixture, free_fixture),
@@ -149,9 +149,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_vips_go_at_once_if_bird_has_ended, create_fixture, free_fixture),
         cmocka_unit_test_setup_teardown(test_vips_stay_until_the_router_has_been_back_for_a_while,
                                         create_fixture, free_fixture),
-        cmocka_unit_test_setup_teardown(test_session_that_a_new_file_has_reset_gets_time_to_return,
+        cmocka_unit_test_setup_teardown(test_session_reset_by_reconfiguration_gets_time_to_return,
                                         create_fixture, free_fixture),
-        cmocka_unit_test_setup_teardown(test_drained_peer_is_no_reason_to_release, create_fixture,
+        cmocka_unit_test_setup_teardown(test_vips_stay_if_the_only_peer_is_drained, create_fixture,
                                         free_fixture),
         cmocka_unit_test_setup_teardown(test_node_without_vips_retains_nothing, create_fixture, free_fixture),
     };

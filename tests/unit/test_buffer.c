@@ -31,7 +31,7 @@ static void test_bytes_that_do_not_fit_are_counted_as_lost(void **state)
     }
 }
 
-static void test_value_json_escapes_keys_and_strings(void **state)
+static void test_value_write_json_escapes_keys_and_strings(void **state)
 {
     char bytes[256];
     struct buffer buffer = buffer_from_array(bytes, sizeof bytes);
@@ -54,6 +54,6 @@ static void test_value_json_escapes_keys_and_strings(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_bytes_that_do_not_fit_are_counted_as_lost),
-                                       cmocka_unit_test(test_value_json_escapes_keys_and_strings)};
+                                       cmocka_unit_test(test_value_write_json_escapes_keys_and_strings)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

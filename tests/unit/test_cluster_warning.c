@@ -45,7 +45,7 @@ static void test_allow_none_admits_every_client_with_a_warning(void **state)
     }
 }
 
-static void test_other_lists_that_are_none_get_a_warning(void **state)
+static void test_none_as_node_or_vip_list_gets_a_warning(void **state)
 {
     assert_int_equal(count_warnings(FORMAT_TEMP(VIP_WITH, "nodes: none")), 1);
     assert_int_equal(wanted.vips[0].item.spec.settings.nodes, 0);
@@ -103,7 +103,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_allow_none_admits_every_client_with_a_warning, set_up_four_node_table),
-        cmocka_unit_test_setup(test_other_lists_that_are_none_get_a_warning, set_up_four_node_table),
+        cmocka_unit_test_setup(test_none_as_node_or_vip_list_gets_a_warning, set_up_four_node_table),
         cmocka_unit_test_setup(test_empty_restrictions_get_a_warning, set_up_four_node_table),
         cmocka_unit_test_setup(test_unambiguous_values_get_no_warning, set_up_four_node_table),
         cmocka_unit_test_setup(test_number_of_warnings_is_limited, set_up_four_node_table),

@@ -27,7 +27,7 @@
 
 static uint64_t random_state;
 
-static uint64_t random_below(uint64_t n)
+static uint64_t draw_random_below(uint64_t n)
 {
     random_state ^= random_state << 13;
     random_state ^= random_state >> 7;
@@ -56,15 +56,15 @@ static uint64_t pick_random_term(void)
     /* A joining server would accept any term, so the test sends it no term that is far ahead. */
     uint64_t choice;
     if (server.joins) {
-        choice = 2 + random_below(14);
+        choice = 2 + draw_random_below(14);
     } else {
-        choice = random_below(16);
+        choice = draw_random_below(16);
     }
     switch (choice) {
     case 0:
         return TERM_OR_INDEX_MAX;
     case 1:
-        return term + random_below((uint64_t)1 << 40);
+        return term + draw_random_below((uint64_t)1 << 40);
     case 2:
         return term > 1 ? term - 1 : 1;
     case 3:
@@ -82,20 +82,20 @@ static uint64_t pick_random_index(void)
     /* A joining server would accept any index, so the test does not send it the highest one. */
     uint64_t choice;
     if (server.joins) {
-        choice = 1 + random_below(15);
+        choice = 1 + draw_random_below(15);
     } else {
-        choice = random_below(16);
+        choice = draw_random_below(16);
     }
     switch (choice) {
     case 0:
         return TERM_OR_INDEX_MAX;
     case 1:
-        return random_below(last + 64);
+        return draw_random_below(last + 64);
     default:
         if (last > 4) {
-            return last - 4 + random_below(8);
+            return last - 4 + draw_random_below(8);
         }
-        return random_below(last + 4);
+        return draw_random_below(last + 4);
     }
 }
 
@@ -104,8 +104,8 @@ static uint64_t pick_random_index(void)
 static size_t encode_random_configuration(uint8_t ret[64])
 {
     uint8_t *at = ret;
-    uint64_t n = 1 + random_below(4);
-    uint64_t first = random_below(4);
+    uint64_t n = 1 + draw_random_below(4);
+    uint64_t first = draw_random_below(4);
 
     *at++ = 1;
     for (int i = 0; i < 8; i++) {
@@ -118,7 +118,7 @@ static size_t encode_random_configuration(uint8_t ret[64])
         }
         *at++ = (uint8_t)('a' + id - 1);
         *at++ = 0;
-        *at++ = (uint8_t)random_below(3);
+        *at++ = (uint8_t)draw_random_below(3);
     }
     while ((at - ret) % 8 != 0) {
         *at++ = 0;
@@ -134,10 +134,10 @@ static void fill_random_entries(struct raft_message *message, struct raft_entry 
     append->prev_log_index = pick_random_index();
     append->prev_log_term = 0;
     if (append->prev_log_index != 0) {
-        append->prev_log_term = 1 + random_below(append->term);
+        append->prev_log_term = 1 + draw_random_below(append->term);
     }
     /* Most messages match the server's log, so that it accepts their entries. */
-    if (append->term < 1000 && append->prev_log_index != 0 && random_below(4) != 0) {
+    if (append->term < 1000 && append->prev_log_index != 0 && draw_random_below(4) != 0) {
         for (size_t i = 0; i < server.n; i++) {
             if (server.first + i == append->prev_log_index) {
                 append->prev_log_term = server.records[i].term;
@@ -146,14 +146,14 @@ static void fill_random_entries(struct raft_message *message, struct raft_entry 
         append->term = MAX(append->term, append->prev_log_term);
     }
     append->leader_commit = pick_random_index();
-    append->n_entries = (unsigned)random_below(ENTRIES_MAX + 1);
+    append->n_entries = (unsigned)draw_random_below(ENTRIES_MAX + 1);
     append->entries = entries;
     for (unsigned i = 0; i < append->n_entries; i++) {
-        const uint8_t *payload = random_below(8) == 0 ? INVALID_PAYLOAD : VALID_PAYLOAD;
+        const uint8_t *payload = draw_random_below(8) == 0 ? INVALID_PAYLOAD : VALID_PAYLOAD;
         entries[i] = (struct raft_entry){.term = append->term,
-                                         .type = random_below(4) == 0 ? RAFT_BARRIER : RAFT_COMMAND};
+                                         .type = draw_random_below(4) == 0 ? RAFT_BARRIER : RAFT_COMMAND};
         entries[i].buf = (struct raft_buffer){.base = (void *)(uintptr_t)payload, .len = PAYLOAD_SIZE};
-        if (i == 0 && random_below(6) == 0) {
+        if (i == 0 && draw_random_below(6) == 0) {
             entries[i].type = RAFT_CHANGE;
             entries[i].buf = (struct raft_buffer){.base = configuration,
                                                   .len = encode_random_configuration(configuration)};
@@ -167,10 +167,10 @@ static void fill_random_snapshot(struct raft_message *message, struct raft_buffe
     struct raft_install_snapshot *install = &message->install_snapshot;
 
     install->last_index = 1 + pick_random_index() / 2 * 2 % TERM_OR_INDEX_MAX;
-    install->last_term = 1 + random_below(install->term);
-    install->conf_index = 1 + random_below(install->last_index);
+    install->last_term = 1 + draw_random_below(install->term);
+    install->conf_index = 1 + draw_random_below(install->last_index);
     install->data = (struct raft_buffer){
-        .base = (void *)(uintptr_t)(random_below(2) == 0 ? INVALID_PAYLOAD : VALID_PAYLOAD),
+        .base = (void *)(uintptr_t)(draw_random_below(2) == 0 ? INVALID_PAYLOAD : VALID_PAYLOAD),
         .len = PAYLOAD_SIZE};
     *ret_configuration =
         (struct raft_buffer){.base = configuration, .len = encode_random_configuration(configuration)};
@@ -182,7 +182,7 @@ static void receive_random_message(void)
                                 RAFT_APPEND_ENTRIES_RESULT, RAFT_REQUEST_VOTE,    RAFT_REQUEST_VOTE_RESULT,
                                 RAFT_TIMEOUT_NOW,           RAFT_INSTALL_SNAPSHOT};
     struct raft_message message = {
-        .type = (enum raft_message_type)TYPES[random_below(sizeof TYPES / sizeof *TYPES)]};
+        .type = (enum raft_message_type)TYPES[draw_random_below(sizeof TYPES / sizeof *TYPES)]};
     struct raft_entry entries[ENTRIES_MAX];
     struct raft_buffer configuration = {0};
     uint8_t bytes[64];
@@ -198,28 +198,29 @@ static void receive_random_message(void)
         fill_random_snapshot(&message, &configuration, bytes);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
-        message.append_entries_result =
-            (struct raft_append_entries_result){.term = term,
-                                                .rejected = random_below(2) == 0 ? 0 : pick_random_index(),
-                                                .last_log_index = pick_random_index(),
-                                                .features = 1,
-                                                .capacity = 1000};
+        message.append_entries_result = (struct raft_append_entries_result){
+            .term = term,
+            .rejected = draw_random_below(2) == 0 ? 0 : pick_random_index(),
+            .last_log_index = pick_random_index(),
+            .features = 1,
+            .capacity = 1000};
         break;
     case RAFT_REQUEST_VOTE:
         message.request_vote = (struct raft_request_vote){.term = term,
                                                           .candidate_id = FAULTY_ID,
                                                           .last_log_index = pick_random_index(),
-                                                          .last_log_term = 1 + random_below(term),
-                                                          .disrupt_leader = random_below(2) == 0,
-                                                          .pre_vote = random_below(2) == 0};
+                                                          .last_log_term = 1 + draw_random_below(term),
+                                                          .disrupt_leader = draw_random_below(2) == 0,
+                                                          .pre_vote = draw_random_below(2) == 0};
         break;
     case RAFT_REQUEST_VOTE_RESULT:
         message.request_vote_result = (struct raft_request_vote_result){
-            .term = term, .vote_granted = random_below(4) != 0, .pre_vote = random_below(2) == 0};
+            .term = term, .vote_granted = draw_random_below(4) != 0, .pre_vote = draw_random_below(2) == 0};
         break;
     case RAFT_TIMEOUT_NOW:
-        message.timeout_now = (struct raft_timeout_now){
-            .term = term, .last_log_index = pick_random_index(), .last_log_term = 1 + random_below(term)};
+        message.timeout_now = (struct raft_timeout_now){.term = term,
+                                                        .last_log_index = pick_random_index(),
+                                                        .last_log_term = 1 + draw_random_below(term)};
         break;
     }
     int err = receive_message(FAULTY_ID, &message, &configuration);
@@ -228,9 +229,9 @@ static void receive_random_message(void)
 
 static void receive_random_read_round(void)
 {
-    struct read_round round = {.answer = random_below(2) == 0,
+    struct read_round round = {.answer = draw_random_below(2) == 0,
                                .term = pick_random_term(),
-                               .round = 1 + random_below(TERM_OR_INDEX_MAX)};
+                               .round = 1 + draw_random_below(TERM_OR_INDEX_MAX)};
     uint8_t frame[READ_ROUND_SIZE];
 
     read_round_encode(&round, frame);
@@ -307,16 +308,16 @@ static void test_server_survives_arbitrary_messages_and_recovers(void **state)
         start_server();
         random_state = seed * 0x9e3779b97f4a7c15u | 1;
         for (int i = 0; i < MESSAGES_PER_SCHEDULE; i++) {
-            if (random_below(8) == 0) {
+            if (draw_random_below(8) == 0) {
                 receive_random_read_round();
             } else {
                 receive_random_message();
             }
             assert_configuration_has_voter();
-            complete_disk_jobs(random_below(4));
-            server.now += random_below(40);
+            complete_disk_jobs(draw_random_below(4));
+            server.now += draw_random_below(40);
             assert_int_equal(consensus_tick(server.consensus, server.now), 0);
-            if (random_below(100) == 0) {
+            if (draw_random_below(100) == 0) {
                 restart_server();
             }
         }

@@ -47,7 +47,7 @@ static const struct
 /* clang-format on */
 
 /* Applies a document to a fresh table, and exports the table into `ret`. */
-static void apply_and_export(void **state, const char *yaml, char ret[TEXT_MAX])
+static void apply_and_export_document(void **state, const char *yaml, char ret[TEXT_MAX])
 {
     (void)set_up_four_node_table(state);
     if (validate_document(yaml, false) != CONTROL_DONE) {
@@ -62,8 +62,8 @@ static void test_equivalent_notations_export_the_same_document(void **state)
     static char expected[TEXT_MAX];
 
     FOR_ALL(pair, EQUIVALENT_DOCUMENTS) {
-        apply_and_export(state, pair->canonical, expected);
-        apply_and_export(state, pair->variant, text);
+        apply_and_export_document(state, pair->canonical, expected);
+        apply_and_export_document(state, pair->variant, text);
         if (strcmp(expected, text) != 0) {
             fail_msg("%s\nbecomes:\n%s\nnot:\n%s", pair->variant, text, expected);
         }

@@ -138,7 +138,7 @@ static void test_vip_is_released_at_once_in_an_older_table_format(void **state)
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
 }
 
-static void give_first_vip_a_unit(struct bed *bed)
+static void add_systemd_unit_to_first_vip(struct bed *bed)
 {
     assert_true(
         table_set_vip_strings(bed->table, 0, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
@@ -161,7 +161,7 @@ static void test_vip_stays_until_its_units_have_stopped(void **state)
 {
     struct bed *bed = *state;
 
-    give_first_vip_a_unit(bed);
+    add_systemd_unit_to_first_vip(bed);
     move_first_vip_to_node_b(bed);
     assert_int_equal(run_cluster_for_ms(bed, 60000), 0);
     assert_false(core_may_run_units(bed->core, 0, bed->now));
@@ -177,7 +177,7 @@ static void test_release_is_not_reported_while_units_run_without_the_address(voi
 {
     struct bed *bed = *state;
 
-    give_first_vip_a_unit(bed);
+    add_systemd_unit_to_first_vip(bed);
     move_first_vip_to_node_b(bed);
     bed_kernel(bed, 0, false);
     bed_rest(bed);
@@ -196,7 +196,7 @@ static void test_units_may_not_run_after_the_lease(void **state)
     struct bed *bed = *state;
     time_ns lease_end = core_get_lease_end(bed->core, bed->now);
 
-    give_first_vip_a_unit(bed);
+    add_systemd_unit_to_first_vip(bed);
     assert_true(core_may_run_units(bed->core, 0, lease_end - 1));
     assert_false(core_may_run_units(bed->core, 0, lease_end));
 }
@@ -207,7 +207,7 @@ static void test_units_stop_after_the_hook_which_gets_its_whole_timeout(void **s
     const struct hook hooks[HOOK_POINTS_N] = {
         [HOOK_BEFORE_RELEASE] = {.program = "flush", .timeout_ms = 20000}};
 
-    give_first_vip_a_unit(bed);
+    add_systemd_unit_to_first_vip(bed);
     table_set_vip_hooks(bed->table, 0, hooks);
     move_first_vip_to_node_b(bed);
     assert_int_equal(run_cluster_for_ms(bed, 19900), 0);

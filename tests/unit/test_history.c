@@ -55,7 +55,7 @@ static const char *format_vip_name(uint32_t subject, char ret[NAME_SIZE])
 }
 
 /* Records the history of one command at log index `index` that has the same effect on `n` VIPs. */
-static void record_bulk_command(uint64_t index, enum history_kind kind, uint32_t n)
+static void record_history_events_of_one_command(uint64_t index, enum history_kind kind, uint32_t n)
 {
     struct command command = {.at_ms = (int64_t)index};
     struct outcome outcome = {.code = OUTCOME_DONE};
@@ -114,10 +114,10 @@ static void assert_all_events_readable(void)
 static void test_thousands_of_moves_do_not_evict_older_events(void **state)
 {
     (void)state;
-    record_bulk_command(1, HISTORY_VIP_ADD, 1);
-    record_bulk_command(2, HISTORY_FENCE, 1);
+    record_history_events_of_one_command(1, HISTORY_VIP_ADD, 1);
+    record_history_events_of_one_command(2, HISTORY_FENCE, 1);
     for (uint64_t i = 0; i < 64; i++) {
-        record_bulk_command(3 + i, HISTORY_MOVE, 141);
+        record_history_events_of_one_command(3 + i, HISTORY_MOVE, 141);
     }
     assert_true(table->n_history <= 2 + 64 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_int_equal(history_get_oldest_event_number(table), 0);
@@ -133,13 +133,13 @@ static void test_thousands_of_moves_do_not_evict_older_events(void **state)
 static void test_events_share_no_entry_unless_many_vips_move(void **state)
 {
     (void)state;
-    record_bulk_command(1, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
-    record_bulk_command(2, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
-    record_bulk_command(3, HISTORY_NODE_ADD, 3 * HISTORY_UNPACKED_EVENTS_MAX);
+    record_history_events_of_one_command(1, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
+    record_history_events_of_one_command(2, HISTORY_MOVE, HISTORY_UNPACKED_EVENTS_MAX);
+    record_history_events_of_one_command(3, HISTORY_NODE_ADD, 3 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_int_equal(table->n_history, 5 * HISTORY_UNPACKED_EVENTS_MAX);
     /* Nodes of older versions apply the same log, and never pack several events into one entry. */
     table->format = 1;
-    record_bulk_command(4, HISTORY_MOVE, 3 * HISTORY_UNPACKED_EVENTS_MAX);
+    record_history_events_of_one_command(4, HISTORY_MOVE, 3 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_int_equal(table->n_history, 8 * HISTORY_UNPACKED_EVENTS_MAX);
     assert_all_events_readable();
     for (uint64_t entry = 0; entry < table->n_history; entry++) {
@@ -169,9 +169,9 @@ static void test_random_events_stay_readable_until_evicted(void **state)
     (void)state;
     random_state = 1;
     for (uint64_t index = 1; n_events < EVENTS_MAX - 5000; index++) {
-        record_bulk_command(index, next_random_number() % 4 == 0 ? HISTORY_SETTINGS : HISTORY_MOVE,
-                            next_random_number() % 8 == 0 ? next_random_number() % 5000
-                                                          : next_random_number() % 20);
+        record_history_events_of_one_command(
+            index, next_random_number() % 4 == 0 ? HISTORY_SETTINGS : HISTORY_MOVE,
+            next_random_number() % 8 == 0 ? next_random_number() % 5000 : next_random_number() % 20);
         if (index % 40 == 0) {
             assert_all_events_readable();
         }
@@ -194,7 +194,7 @@ static void test_inconsistent_history_is_rejected(void **state)
 
     (void)state;
     assert_non_null(corrupted);
-    record_bulk_command(1, HISTORY_MOVE, 100);
+    record_history_events_of_one_command(1, HISTORY_MOVE, 100);
     assert_true(history_validate_and_renumber(table));
 #define ASSERT_REJECTED_AFTER(change)                                                                        \
     do {                                                                                                     \

@@ -131,12 +131,12 @@ static void test_token_is_found_in_pasted_text(void **state)
     FOR_ALL(pattern, GOOD) {
         expand_token_pattern(*pattern, token, text);
         memset(&parsed, 0, sizeof parsed);
-        assert_int_equal(invitation_find(text, &parsed), 0);
+        assert_int_equal(invitation_find_in_text(text, &parsed), 0);
         assert_memory_equal(&original, &parsed, sizeof original);
     }
     FOR_ALL(pattern, BAD) {
         expand_token_pattern(*pattern, token, text);
-        assert_int_not_equal(invitation_find(text, &parsed), 0);
+        assert_int_not_equal(invitation_find_in_text(text, &parsed), 0);
     }
 }
 

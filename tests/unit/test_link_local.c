@@ -142,14 +142,14 @@ static void test_monitor_ignores_own_route_changes(void **state)
     set_up_link_local_host();
     AUTO_NLSOCK struct nl_sock *monitor = NULL;
     assert_int_equal(nlsock_open_monitor(&monitor), 0);
-    link_local_subscribe(monitor, true);
+    link_local_set_route_subscription(monitor, true);
     assert_int_equal(link_local_sync_source_routes(true), 1);
-    assert_false(link_local_routes_changed(monitor));
+    assert_false(link_local_poll_route_changes(monitor));
     sh("ip -6 route add default via fe80::1 dev v0");
-    assert_true(link_local_routes_changed(monitor));
-    link_local_subscribe(monitor, false);
+    assert_true(link_local_poll_route_changes(monitor));
+    link_local_set_route_subscription(monitor, false);
     sh("ip -6 route del default via fe80::1 dev v0 table main");
-    assert_false(link_local_routes_changed(monitor));
+    assert_false(link_local_poll_route_changes(monitor));
 }
 
 int main(void)

@@ -95,7 +95,7 @@ static void test_only_masqueraded_connections_to_server_are_listed(void **state)
         int other = bed_start_connection(INNER_HOST, "::", 20001, OTHERS[family], 80);
         int own = bed_start_connection(ROUTER, "::", 20002, SERVERS[family], 80);
         for (int i = 0; i < 3; i++) {
-            assert_true(bed_wait_for_server(false, WAIT_TIMEOUT_MS).host >= 0);
+            assert_true(bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS).host >= 0);
         }
         struct connection_list seen = list_masqueraded_connections(SERVERS[family]);
         assert_int_equal(seen.n, 1);

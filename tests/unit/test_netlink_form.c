@@ -52,7 +52,7 @@ static int close_netlink_and_loop(void **state)
     return uv_loop_close(&loop);
 }
 
-static struct netlink_item make_netlink_item(const char *text, bool with_subnet_length)
+static struct netlink_item make_vip_address_request(const char *text, bool with_subnet_length)
 {
     struct netlink_item item = {
         .dev = "v0", .with_subnet_length = with_subnet_length, .preferred = with_subnet_length};
@@ -63,25 +63,25 @@ static struct netlink_item make_netlink_item(const char *text, bool with_subnet_
 
 static struct netlink_item add_vip(const char *text, bool with_subnet_length)
 {
-    struct netlink_item item = make_netlink_item(text, with_subnet_length);
+    struct netlink_item item = make_vip_address_request(text, with_subnet_length);
 
     assert_int_equal(netlink_add(netlink, &item, 1, LIFETIME_S, 0), 1);
     assert_int_equal(item.result, 0);
     return item;
 }
 
-static enum netlink_form sync_cache_and_check_address_form(const struct netlink_item *item)
+static enum netlink_form sync_cache_and_classify_vip_address(const struct netlink_item *item)
 {
     assert_int_equal(netlink_sync(netlink), 0);
     return netlink_check_form(netlink, item);
 }
 
-static void convert_and_assert_correct_form(struct netlink_item *item)
+static void convert_vip_address_and_assert_result(struct netlink_item *item)
 {
-    assert_int_equal(sync_cache_and_check_address_form(item), NETLINK_FORM_NEEDS_CONVERTING);
+    assert_int_equal(sync_cache_and_classify_vip_address(item), NETLINK_FORM_NEEDS_CONVERTING);
     netlink_convert(netlink, item, LIFETIME_S);
     assert_int_equal(item->result, 0);
-    assert_int_equal(sync_cache_and_check_address_form(item), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_classify_vip_address(item), NETLINK_FORM_CORRECT);
     assert_false(says("ip -4 addr show dev v0", "peer"));
 }
 
@@ -92,14 +92,14 @@ static void test_vip_is_listed_after_the_hosts_address(void **state)
 
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.50/32 scope global"));
-    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_classify_vip_address(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr add 10.1.0.1/24 dev v0");
-    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_classify_vip_address(&vip), NETLINK_FORM_CORRECT);
 
     sh("ip addr del 10.0.0.1/24 dev v0");
     assert_true(says(FIRST_ADDRESS, "10.0.0.50/32"));
-    convert_and_assert_correct_form(&vip);
+    convert_vip_address_and_assert_result(&vip);
     assert_true(says(FIRST_ADDRESS, "10.1.0.1/24"));
 }
 
@@ -114,7 +114,7 @@ static void test_removing_the_primary_vip_keeps_the_others(void **state)
 
     assert_true(says("ip -4 addr show dev v0", "10.0.0.51/24 scope global"));
     assert_true(says("ip -4 addr show dev v0", "10.0.0.52/24 scope global"));
-    assert_int_equal(sync_cache_and_check_address_form(&second), NETLINK_FORM_CORRECT);
+    assert_int_equal(sync_cache_and_classify_vip_address(&second), NETLINK_FORM_CORRECT);
     assert_int_equal(n_unrouted, 0);
     assert_true(says("cat /proc/sys/net/ipv4/conf/v0/promote_secondaries", "0"));
 }
@@ -124,8 +124,8 @@ static void test_host_address_replaces_a_vip_as_primary_address_of_the_subnet(vo
     (void)add_vip("10.0.0.50/24", true);
     sh("ip addr add 10.0.0.1/24 dev v0");
 
-    struct netlink_item vip = make_netlink_item("10.0.0.50/24", false);
-    convert_and_assert_correct_form(&vip);
+    struct netlink_item vip = make_vip_address_request("10.0.0.50/24", false);
+    convert_vip_address_and_assert_result(&vip);
     assert_true(says(FIRST_ADDRESS, "10.0.0.1/24"));
     assert_true(says("ip route get 10.0.0.9", "src 10.0.0.1 "));
 }
@@ -148,14 +148,14 @@ static void test_changing_a_vips_prefix_length_never_removes_the_address(void **
     (void)add_vip("10.0.0.50/24", false);
     sh("ip route add 192.0.2.0/24 dev v0 src 10.0.0.50");
 
-    struct netlink_item with_subnet = make_netlink_item("10.0.0.50/24", true);
-    convert_and_assert_correct_form(&with_subnet);
+    struct netlink_item with_subnet = make_vip_address_request("10.0.0.50/24", true);
+    convert_vip_address_and_assert_result(&with_subnet);
     assert_true(says(FIRST_ADDRESS, "10.0.0.50/24"));
 
-    struct netlink_item host_prefix = make_netlink_item("10.0.0.50/24", false);
-    convert_and_assert_correct_form(&host_prefix);
+    struct netlink_item host_prefix = make_vip_address_request("10.0.0.50/24", false);
+    convert_vip_address_and_assert_result(&host_prefix);
     sh("ip addr add 10.0.0.1/24 dev v0");
-    convert_and_assert_correct_form(&host_prefix);
+    convert_vip_address_and_assert_result(&host_prefix);
     assert_true(says("ip route", "192.0.2.0/24"));
 }
 
@@ -165,7 +165,7 @@ static void test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_s
     const int n = LENGTH(vips);
 
     for (int i = 0; i < n; i++) {
-        vips[i] = make_netlink_item(i < n - 2 ? "10.0.0.0/16" : "10.1.0.0/16", true);
+        vips[i] = make_vip_address_request(i < n - 2 ? "10.0.0.0/16" : "10.1.0.0/16", true);
         vips[i].address.addr.bytes[3] = (uint8_t)(i + 1);
     }
     assert_int_equal(netlink_add(netlink, vips, n, LIFETIME_S, UNLIMITED_BUDGET_MS), n);
@@ -173,11 +173,11 @@ static void test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_s
         bool shows_subnet = i < NETLINK_SUBNET_VIPS_MAX || i == n - 2;
         assert_int_equal(mirror_find(netlink_mirror(netlink), &vips[i].address.addr)->len,
                          shows_subnet ? 16 : 32);
-        assert_int_equal(sync_cache_and_check_address_form(&vips[i]), NETLINK_FORM_CORRECT);
+        assert_int_equal(sync_cache_and_classify_vip_address(&vips[i]), NETLINK_FORM_CORRECT);
     }
 
     assert_int_equal(netlink_address_del(netlink, &vips[n - 2].address.addr), 0);
-    convert_and_assert_correct_form(&vips[n - 1]);
+    convert_vip_address_and_assert_result(&vips[n - 1]);
 }
 
 static void test_ipv6_vip_is_deprecated_unless_requested_as_preferred(void **state)
@@ -186,11 +186,11 @@ static void test_ipv6_vip_is_deprecated_unless_requested_as_preferred(void **sta
 
     assert_true(says("ip -6 addr show dev v0 -deprecated", "2001:db8::50/64"));
     vip.preferred = false;
-    convert_and_assert_correct_form(&vip);
+    convert_vip_address_and_assert_result(&vip);
     assert_true(says("ip -6 addr show dev v0 deprecated", "2001:db8::50/64"));
 
     vip.with_subnet_length = false;
-    assert_int_equal(sync_cache_and_check_address_form(&vip), NETLINK_FORM_NEEDS_REPLACING);
+    assert_int_equal(sync_cache_and_classify_vip_address(&vip), NETLINK_FORM_NEEDS_REPLACING);
 }
 
 int main(void)

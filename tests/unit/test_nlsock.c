@@ -32,7 +32,7 @@ static void test_rejected_route_has_the_kernels_message(void **state)
 
     assert_true(vip_route_parse_next(&text, &gateway.route, NULL));
     assert_int_equal(gateway_set_route(&gateway, true, &reason), -EINVAL);
-    assert_string_equal(kernel_reason_text(&reason, -EINVAL), "Invalid prefsrc address");
+    assert_string_equal(kernel_reason_to_string(&reason, -EINVAL), "Invalid prefsrc address");
 }
 
 static void test_each_request_of_a_batch_has_its_own_result(void **state)

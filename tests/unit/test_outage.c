@@ -204,14 +204,14 @@ static void test_histogram_sorts_values_into_buckets(void **state)
     struct histogram histogram = {.sum_us = 0};
 
     histogram_add_sample(&histogram, 0);
-    histogram_add_sample(&histogram, histogram_bound_us(0));
-    histogram_add_sample(&histogram, histogram_bound_us(0) + 1);
+    histogram_add_sample(&histogram, histogram_get_bucket_bound_us(0));
+    histogram_add_sample(&histogram, histogram_get_bucket_bound_us(0) + 1);
     histogram_add_sample(&histogram, UINT32_MAX);
     assert_int_equal(histogram.counts[0], 2);
     assert_int_equal(histogram.counts[1], 1);
     assert_int_equal(histogram.counts[HISTOGRAM_BOUNDS], 1);
     for (unsigned i = 1; i < HISTOGRAM_BOUNDS; i++) {
-        assert_true(histogram_bound_us(i) > histogram_bound_us(i - 1));
+        assert_true(histogram_get_bucket_bound_us(i) > histogram_get_bucket_bound_us(i - 1));
     }
 }
 
@@ -231,7 +231,7 @@ static void test_each_move_and_fencing_is_counted_by_one_node(void **state)
     cluster->silent[1] = true;
     cluster_pass(cluster, 2500);
     for (uint64_t i = entries; i < cluster->table->n_history; i++) {
-        enum history_kind kind = history_entry(cluster->table, i)->kind;
+        enum history_kind kind = history_get_entry(cluster->table, i)->kind;
 
         if (kind == HISTORY_MOVE) {
             expected_moves++;

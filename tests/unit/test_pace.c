@@ -44,7 +44,7 @@ static void change_timing_profile(struct bed *bed, const char *profile)
 
 /* Delivers a heartbeat in which node b reports the given applied index. Returns the length of the lease
  * that the ack grants. */
-static uint32_t request_lease_us(struct bed *bed, uint64_t applied)
+static uint32_t send_heartbeat_and_get_lease_us(struct bed *bed, uint64_t applied)
 {
     struct heartbeat beat = bed_beat(bed, 1);
 
@@ -60,17 +60,17 @@ static void test_ack_carries_the_lease_length_for_the_senders_timing(void **stat
     struct bed *bed = *state;
     uint64_t before = bed->table->applied;
 
-    assert_in_range(request_lease_us(bed, before), 499800, 499802);
+    assert_in_range(send_heartbeat_and_get_lease_us(bed, before), 499800, 499802);
     change_timing_profile(bed, "fast");
     /* Node b has not applied the change, so it still gets the longer lease. */
-    assert_in_range(request_lease_us(bed, before), 499000, 505000);
-    assert_int_equal(request_lease_us(bed, bed->table->applied), FAST_LEASE_NS / 1000);
+    assert_in_range(send_heartbeat_and_get_lease_us(bed, before), 499000, 505000);
+    assert_int_equal(send_heartbeat_and_get_lease_us(bed, bed->table->applied), FAST_LEASE_NS / 1000);
     bed_at(bed, (bed->now - bed->start) / MS + 520);
     /*
      * Once the previous timing's promise time has passed, node b gets the short lease even though it has not
      * applied the change.
      */
-    assert_int_equal(request_lease_us(bed, before), FAST_LEASE_NS / 1000);
+    assert_int_equal(send_heartbeat_and_get_lease_us(bed, before), FAST_LEASE_NS / 1000);
 }
 
 static void test_lease_lasts_as_long_as_the_acks_grant(void **state)
@@ -136,7 +136,7 @@ static void test_restarted_voter_assumes_it_has_promised_the_longest_lease(void 
     /*
      * The restarted voter grants only the new, short lease, even to a node that has not applied the change.
      */
-    assert_int_equal(request_lease_us(bed, 1), FAST_LEASE_NS / 1000);
+    assert_int_equal(send_heartbeat_and_get_lease_us(bed, 1), FAST_LEASE_NS / 1000);
 }
 
 static void test_timing_change_ends_after_all_members_have_applied_it(void **state)

@@ -61,8 +61,8 @@ static void test_other_node_gets_no_ack_until_it_has_applied_the_takeover(void *
     assert_true(is_heartbeat_acked(bed, before + 1));
 }
 
-/* Lets the time pass in steps of 10 ms, and has the gateway reply to each solicitation if `has_gateway` says
- * so. Returns the time at which the node takes over, or 0. */
+/* Advances the time in steps of 10 ms. If `has_gateway` is true, the gateway replies to each ARP probe of the
+ * node. Returns the time at which the node takes over as the only voter, or 0. */
 static uint64_t run_until_takeover(struct bed *bed, uint64_t from_ms, uint64_t until_ms, bool has_gateway)
 {
     for (uint64_t ms = from_ms; ms < until_ms; ms += 10) {
@@ -85,13 +85,13 @@ static void get_lease_from_other_node(struct bed *bed)
     assert_true(core_is_leased(bed->core, bed->now));
 }
 
-static void test_node_takes_over_one_promise_after_the_first_round(void **state)
+static void test_node_takes_over_one_promise_time_after_first_gateway_probe(void **state)
 {
     get_lease_from_other_node(*state);
     assert_in_range(run_until_takeover(*state, 110, 2000, true), 250 + 515, 250 + 515 + 100);
 }
 
-static void test_a_round_without_the_gateway_restarts_the_wait(void **state)
+static void test_unanswered_gateway_probe_restarts_the_wait_for_takeover(void **state)
 {
     struct bed *bed = *state;
 
@@ -111,7 +111,7 @@ static void test_node_whose_lease_has_ended_does_not_take_over(void **state)
     assert_false(core_is_leased(bed->core, bed->now));
 }
 
-static void test_restart_of_the_other_node_is_no_delay_of_the_network(void **state)
+static void test_restart_of_other_node_does_not_count_as_network_delay(void **state)
 {
     struct bed *bed = *state;
 
@@ -129,13 +129,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_other_node_gets_no_ack_until_it_has_applied_the_takeover,
                                         set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_node_takes_over_one_promise_after_the_first_round,
+        cmocka_unit_test_setup_teardown(test_node_takes_over_one_promise_time_after_first_gateway_probe,
                                         set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_a_round_without_the_gateway_restarts_the_wait,
+        cmocka_unit_test_setup_teardown(test_unanswered_gateway_probe_restarts_the_wait_for_takeover,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_node_whose_lease_has_ended_does_not_take_over,
                                         set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_restart_of_the_other_node_is_no_delay_of_the_network,
+        cmocka_unit_test_setup_teardown(test_restart_of_other_node_does_not_count_as_network_delay,
                                         set_up_pair_with_gateway, tear_down_core),
     };
 

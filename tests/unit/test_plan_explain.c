@@ -115,8 +115,10 @@ static void test_explanation_names_group_constraints(void **state)
     assert_step(2, 0, PLAN_GROUP_UNABLE);
 }
 
-/* Asserts the result of plan_barred() for a manual move, and which VIP it names as the obstacle. */
-static void assert_manual_move_obstacle(int vip, int node, enum plan_step step, int blocking_vip)
+/* Asserts the reason that plan_barred() gives for allowing or forbidding a manual move, and which other VIP
+ * it names as blocking the move. */
+static void assert_manual_move_reason_and_blocking_vip(int vip, int node, enum plan_step step,
+                                                       int blocking_vip)
 {
     int ret = SLOT_NONE;
 
@@ -130,7 +132,7 @@ static void assert_manual_move_obstacle(int vip, int node, enum plan_step step, 
  */
 static void assert_pinned_move_result(int vip, int node, enum plan_step step, int blocking_vip)
 {
-    assert_manual_move_obstacle(vip, node, step, blocking_vip);
+    assert_manual_move_reason_and_blocking_vip(vip, node, step, blocking_vip);
     table.vips[vip].settings.pinned = (int8_t)node;
     assert_int_equal(owner_after(plan(), vip) == node, step == PLAN_CHOSEN);
     table.vips[vip].settings.pinned = SLOT_NONE;
@@ -154,10 +156,10 @@ static void test_manual_move_to_ineligible_node_is_rejected(void **state)
     assert_pinned_move_result(0, 2, PLAN_DRAINING, 0);
     input.usable &= ~8ull;
     assert_pinned_move_result(0, 3, PLAN_NOT_USABLE, 0);
-    assert_manual_move_obstacle(0, 40, PLAN_NOT_A_MEMBER, 0);
+    assert_manual_move_reason_and_blocking_vip(0, 40, PLAN_NOT_A_MEMBER, 0);
     table.vips[0].unreached = 8; /* A manual move may retry a node on which the VIP was unreachable. */
     input.usable |= 8;
-    assert_manual_move_obstacle(0, 3, PLAN_CHOSEN, 0);
+    assert_manual_move_reason_and_blocking_vip(0, 3, PLAN_CHOSEN, 0);
 }
 
 static void test_manual_move_respects_other_vips_of_group(void **state)

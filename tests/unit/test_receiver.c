@@ -225,8 +225,8 @@ static void test_each_delivery_begins_and_ends_once(void **state)
     command = make_delivery_command(table, DELIVERY_BEGINS, end);
     (void)apply_command(table, &command);
     assert_true(ops->end == end && ops->sender == 2 && ops->told == told && ops->sent == 0);
-    command =
-        make_delivery_command(table, DELIVERY_SKIPS, end); /* This skip predates the delivery's start. */
+    command = make_delivery_command(table, DELIVERY_SKIPS,
+                                    end); /* This DELIVERY_SKIPS is outdated, so it is ignored. */
     (void)apply_command(table, &command);
     assert_int_equal(ops->told, told);
     command = make_delivery_command(table, DELIVERY_DONE, end);
@@ -481,7 +481,8 @@ static void test_resolved_alert_is_dated_before_its_event(void **state)
     receiver.told = table->n_history;
     append_history_entry(table, HISTORY_ADMIT, 1, "b");
     table->history[(table->n_history - 1) % HISTORY_MAX].at_ms = 1699999990000;
-    struct notice *notice = compose_test_notification(table, &receiver); /* The time is 1700000000000 ms. */
+    /* It is composed at Unix time 1700000000000 ms. */
+    struct notice *notice = compose_test_notification(table, &receiver);
     assert_non_null(notice);
     notice_write_json(notice, true, &text);
     assert_non_null(strstr(bytes, "VipdNodeDown"));

@@ -72,7 +72,7 @@ static void test_request_within_timeout_returns_result_and_updated_argument(void
     requester_set_timeout(requester, 60000);
     assert_int_equal(requester_run_request(requester, increment_argument, &value, sizeof value), 8);
     assert_int_equal(value, 8);
-    assert_false(requester_has_late_request(requester));
+    assert_false(requester_has_overdue_request(requester));
 
     /* Without a requester, the request runs in the calling thread. */
     assert_int_equal(requester_run_request(NULL, increment_argument, &value, sizeof value), 9);
@@ -89,7 +89,7 @@ static void test_timed_out_request_blocks_others_until_it_completes(void **state
         requester_run_request(requester, wait_for_lock_and_increment_argument, &value, sizeof value),
         REQUESTER_LATE);
     requester_set_late_callback(requester, on_result_after_timeout, &n_late_results);
-    assert_true(requester_has_late_request(requester));
+    assert_true(requester_has_overdue_request(requester));
     assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other),
                      REQUESTER_BUSY);
     assert_int_equal(other, 1);
@@ -98,7 +98,7 @@ static void test_timed_out_request_blocks_others_until_it_completes(void **state
         (void)uv_run(&loop, UV_RUN_ONCE);
     }
     assert_int_equal(n_late_results, 1);
-    assert_false(requester_has_late_request(requester));
+    assert_false(requester_has_overdue_request(requester));
     requester_set_timeout(requester, -1);
     assert_int_equal(requester_run_request(requester, increment_argument, &other, sizeof other), 2);
 }

@@ -88,7 +88,7 @@ static void test_restart_announcement_counts_as_delivered_once_the_leader_has_ac
  * Delivers a heartbeat from `node`, and returns the length in milliseconds of the lease that the voter under
  * test grants in its reply.
  */
-static uint32_t request_lease_ms(struct bed *bed, int node, bool restarts)
+static uint32_t send_heartbeat_and_get_lease_ms(struct bed *bed, int node, bool restarts)
 {
     struct heartbeat beat = bed_beat(bed, node);
 
@@ -113,23 +113,23 @@ static void commit_restart_entry(struct bed *bed)
 static void test_longer_lease_needs_log_entry_and_restart_announcement(void **state)
 {
     struct bed *bed = *state;
-    uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
+    uint32_t usual_ms = send_heartbeat_and_get_lease_ms(bed, NODE_B, false);
 
-    assert_int_equal(request_lease_ms(bed, NODE_C, true), usual_ms);
+    assert_int_equal(send_heartbeat_and_get_lease_ms(bed, NODE_C, true), usual_ms);
     commit_restart_entry(bed);
-    assert_in_range(request_lease_ms(bed, NODE_C, true), 1900, 2000);
-    assert_int_equal(request_lease_ms(bed, NODE_B, false), usual_ms);
+    assert_in_range(send_heartbeat_and_get_lease_ms(bed, NODE_C, true), 1900, 2000);
+    assert_int_equal(send_heartbeat_and_get_lease_ms(bed, NODE_B, false), usual_ms);
 }
 
 static void test_longer_leases_for_a_restart_are_granted_only_during_the_grace_period(void **state)
 {
     struct bed *bed = *state;
-    uint32_t usual_ms = request_lease_ms(bed, NODE_B, false);
+    uint32_t usual_ms = send_heartbeat_and_get_lease_ms(bed, NODE_B, false);
 
     commit_restart_entry(bed);
     assert_int_equal(pace_get_longest_promise(bed->core), 2000 * MS);
     bed_at(bed, 2001);
-    assert_int_equal(request_lease_ms(bed, NODE_C, true), usual_ms);
+    assert_int_equal(send_heartbeat_and_get_lease_ms(bed, NODE_C, true), usual_ms);
 }
 
 int main(void)

@@ -194,12 +194,12 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
     for (size_t i = 0; i < LENGTH(RULES); i++) {
         struct vip_rule rule = parse_policy_rule(RULES[i].text);
         for (int attempt = 0; attempt < 2; attempt++) {
-            int err = gateway_set_rule(&rule, RULES[i].family, true, NULL);
+            int err = gateway_add_or_delete_rule(&rule, RULES[i].family, true, NULL);
             if (err != (attempt ? GATEWAY_EXISTS : 0) || !says(SHOW_ROUTES_AND_RULES, RULES[i].shown)) {
                 fail_msg("%s: %d\n%s", RULES[i].text, err, output(SHOW_ROUTES_AND_RULES));
             }
         }
-        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, false, NULL), 0);
+        assert_int_equal(gateway_add_or_delete_rule(&rule, RULES[i].family, false, NULL), 0);
         char *after = output(SHOW_ROUTES_AND_RULES);
         assert_string_equal(after, before);
         free(after);
@@ -255,10 +255,10 @@ static void test_flush_removes_only_routes_and_rules_added_by_vipd(void **state)
     }
     for (size_t i = 0; i < LENGTH(RULES); i++) {
         struct vip_rule rule = parse_policy_rule(RULES[i].text);
-        assert_int_equal(gateway_set_rule(&rule, RULES[i].family, true, NULL), 0);
+        assert_int_equal(gateway_add_or_delete_rule(&rule, RULES[i].family, true, NULL), 0);
     }
     struct vip_rule same = parse_policy_rule("from 10.0.0.50 table 100");
-    assert_int_equal(gateway_set_rule(&same, 4, false, NULL), 0);
+    assert_int_equal(gateway_add_or_delete_rule(&same, 4, false, NULL), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
     assert_int_equal(gateway_flush_marked(GATEWAY_MARK), 0);
     char *after = output(SHOW_ROUTES_AND_RULES);

@@ -56,7 +56,7 @@ static void test_backup_is_used_only_while_all_other_backends_fail(void **state)
     assert_int_equal(select_backends(&service, 6, 1), 2);
     assert_int_equal(select_backends(&service, 4, 3), 4);
     assert_int_equal(select_backends(&service, 0, 7), 7);
-    assert_int_equal(select_backends(&service, 4, 0), 3); /* The others have no result yet. */
+    assert_int_equal(select_backends(&service, 4, 0), 3); /* The non-backup backends have no result yet. */
     service.backends[0].draining = true;
     service.backends[1].draining = true;
     assert_int_equal(select_backends(&service, 7, 0), 4);
@@ -73,7 +73,7 @@ static void test_only_udp_flows_leave_backup_when_other_backend_passes_again(voi
     assert_int_equal(service_select_backends_keeping_flows(&service, &health), 1);
 }
 
-static void test_refusing_service_uses_only_backends_that_have_passed(void **state)
+static void test_service_with_refuse_option_uses_only_passing_backends(void **state)
 {
     struct service service = make_service(2);
 
@@ -178,15 +178,15 @@ static void test_sticky_services_with_same_backends_hash_alike(void **state)
             (struct endpoint){.addr = {.family = 4, .bytes = {10, 0, 0, (uint8_t)(2 - i)}}, .port = 8443};
         first->backends[i].place = second->backends[i].place = (uint8_t)i;
     }
-    assert_ptr_equal(service_find_shared_hash_source(&table, first), first);
-    assert_ptr_equal(service_find_shared_hash_source(&table, second), first);
-    assert_int_equal(service_get_backend_position(first, &second->backends[0]), 1);
-    assert_int_equal(service_get_backend_position(first, &second->backends[1]), 0);
+    assert_ptr_equal(service_find_oldest_with_shared_hash(&table, first), first);
+    assert_ptr_equal(service_find_oldest_with_shared_hash(&table, second), first);
+    assert_int_equal(service_get_backend_hash_position(first, &second->backends[0]), 1);
+    assert_int_equal(service_get_backend_hash_position(first, &second->backends[1]), 0);
     second->backends[0].at.addr.bytes[3] = 9;
-    assert_ptr_equal(service_find_shared_hash_source(&table, second), second);
-    assert_int_equal(service_get_backend_position(second, &second->backends[0]), 0);
+    assert_ptr_equal(service_find_oldest_with_shared_hash(&table, second), second);
+    assert_int_equal(service_get_backend_hash_position(second, &second->backends[0]), 0);
     second->sticky = false;
-    assert_ptr_equal(service_find_shared_hash_source(&table, second), second);
+    assert_ptr_equal(service_find_oldest_with_shared_hash(&table, second), second);
 }
 
 /*
@@ -386,7 +386,7 @@ int main(void)
         cmocka_unit_test(test_backends_of_new_service_are_used_before_first_check),
         cmocka_unit_test(test_backup_is_used_only_while_all_other_backends_fail),
         cmocka_unit_test(test_only_udp_flows_leave_backup_when_other_backend_passes_again),
-        cmocka_unit_test(test_refusing_service_uses_only_backends_that_have_passed),
+        cmocka_unit_test(test_service_with_refuse_option_uses_only_passing_backends),
         cmocka_unit_test(test_backend_added_later_waits_for_first_passed_check),
         cmocka_unit_test(test_after_restart_all_backends_are_used_until_one_passes_its_check),
         cmocka_unit_test(test_if_all_backends_fail_they_are_all_used_and_the_failure_is_reported),

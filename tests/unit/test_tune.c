@@ -147,7 +147,7 @@ static struct delay get_longest_delay(struct bed *bed)
     return delay;
 }
 
-static void run_timer_steps(struct bed *bed, unsigned beats)
+static void run_timer_events_and_heartbeats(struct bed *bed, unsigned beats)
 {
     for (unsigned i = 0; i < beats; i++) {
         bed->now = bed->core->deadline < bed->now + 20 * MS ? bed->core->deadline : bed->now + 20 * MS;
@@ -165,7 +165,7 @@ static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state
 {
     struct bed *bed = *state;
 
-    run_timer_steps(bed, 50);
+    run_timer_events_and_heartbeats(bed, 50);
     assert_true(bed->core->agent.running);
     assert_in_range(get_longest_delay(bed).ms, 0, 20);
 
@@ -175,7 +175,7 @@ static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state
      * node has stalled.
      */
     for (int i = 0; i < 15; i++) {
-        run_timer_steps(bed, 1);
+        run_timer_events_and_heartbeats(bed, 1);
         bed_heard(bed, 1);
         if (i % 5 == 0) {
             bed->seq[2]--;
@@ -185,43 +185,67 @@ static void test_stalls_of_peers_and_of_the_event_loop_are_measured(void **state
     bed->now += 10 * MS;
     time_ns silent = bed->now - bed->core->hearing[2].heard;
     bed_heard(bed, 2);
-    run_timer_steps(bed, 10);
+    run_timer_events_and_heartbeats(bed, 10);
     assert_true(silent > 100 * MS || get_longest_delay(bed).cause != DELAY_SILENCE);
 
     /* This node stalls. That is the longest delay, and must not be attributed to a peer. */
     bed->now = bed->core->deadline + 350 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     bed_heard(bed, 2);
-    run_timer_steps(bed, 10);
+    run_timer_events_and_heartbeats(bed, 10);
     assert_int_equal(get_longest_delay(bed).cause, DELAY_LOOP);
     assert_int_equal(get_longest_delay(bed).node, 0);
     assert_in_range(get_longest_delay(bed).ms, 350, 360);
+}
+
+/* The daemon postpones its timer as far as the state machine allows. Such a wait must not slow the timing. */
+static void test_a_timer_postponed_within_its_slack_is_no_stall(void **state)
+{
+    struct bed *bed = *state;
+    unsigned n_postponed = 0;
+
+    bed_lead(bed);
+    run_timer_events_and_heartbeats(bed, 20);
+    for (int i = 0; i < 100; i++) {
+        if (bed->actions->latest > bed->actions->deadline) {
+            n_postponed++;
+        }
+        bed->now = MAX(bed->now, bed->actions->latest);
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        bed_acked(bed, 1);
+        bed_acked(bed, 2);
+        bed_heard(bed, 1);
+        bed_heard(bed, 2);
+        commit_proposals(bed);
+        assert_int_not_equal(get_longest_delay(bed).cause, DELAY_LOOP);
+    }
+    assert_true(n_postponed > 0);
 }
 
 static void stall_event_loop(struct bed *bed, time_ns how_long)
 {
     bed->now = bed->core->deadline + how_long;
     bed_step(bed, (struct event){.type = EV_TIMER});
-    run_timer_steps(bed, 10);
+    run_timer_events_and_heartbeats(bed, 10);
 }
 
 static void test_a_single_long_stall_is_remembered_for_days(void **state)
 {
     struct bed *bed = *state;
 
-    run_timer_steps(bed, 20);
+    run_timer_events_and_heartbeats(bed, 20);
     enable_auto_timing(bed);
     stall_event_loop(bed, 30000 * MS);
     assert_in_range(get_longest_delay(bed).ms, 30000, 30020);
     assert_int_equal(core_get_longest_pause(bed->core, bed->now).cause, DELAY_LOOP);
     assert_true(bed->core->delays.pause_until > bed->now + 2 * 86400000ull * MS);
 
-    run_timer_steps(bed, 4000);
+    run_timer_events_and_heartbeats(bed, 4000);
     assert_in_range(get_longest_delay(bed).ms, 0, 100);
     assert_in_range(core_get_longest_pause(bed->core, bed->now).ms, 30000, 30020);
 
     bed->core->delays.pause_until = bed->now;
-    run_timer_steps(bed, 20);
+    run_timer_events_and_heartbeats(bed, 20);
     assert_int_equal(core_get_longest_pause(bed->core, bed->now).cause, DELAY_NONE);
 }
 
@@ -230,9 +254,9 @@ static void test_a_remembered_long_stall_slows_the_timing(void **state)
     struct bed *bed = *state;
 
     bed_lead(bed);
-    run_timer_steps(bed, 20);
+    run_timer_events_and_heartbeats(bed, 20);
     enable_auto_timing(bed);
-    run_timer_steps(bed, 5);
+    run_timer_events_and_heartbeats(bed, 5);
     commit_proposals(bed);
     struct heartbeat beat = bed_beat(bed, 2);
     beat.pause = (struct delay){.ms = 1500, .cause = DELAY_SILENCE, .node = 1};
@@ -246,9 +270,9 @@ static void test_leader_changes_the_timing_only_while_it_is_auto(void **state)
     struct bed *bed = *state;
 
     bed_lead(bed);
-    run_timer_steps(bed, 20);
+    run_timer_events_and_heartbeats(bed, 20);
     enable_auto_timing(bed);
-    run_timer_steps(bed, 5);
+    run_timer_events_and_heartbeats(bed, 5);
     commit_proposals(bed);
     struct heartbeat beat = bed_beat(bed, 2);
     beat.own_delay = (struct delay){700, DELAY_LOOP, 2, 1};
@@ -290,18 +314,18 @@ static uint64_t measure_ms_until_heartbeat_interval(struct bed *bed, uint32_t in
     bed_hear(bed, &beat);
     commit_proposals(bed);
     while (bed->table->timing.interval_ms != interval_ms && bed->now < begin + 10ull * TUNE_CALM_MS * MS) {
-        run_timer_steps(bed, 1);
+        run_timer_events_and_heartbeats(bed, 1);
         commit_proposals(bed);
     }
     return (bed->now - begin) / MS;
 }
 
-static void test_one_period_without_delays_allows_several_faster_steps(void **state)
+static void test_one_period_without_delays_allows_several_speedups(void **state)
 {
     struct bed *bed = *state;
 
     bed_lead(bed);
-    run_timer_steps(bed, 20);
+    run_timer_events_and_heartbeats(bed, 20);
     enable_auto_timing(bed);
     assert_in_range(measure_ms_until_heartbeat_interval(bed, FAST_INTERVAL_MS, 0), 2 * TUNE_STEP_MIN_MS,
                     3 * TUNE_STEP_MIN_MS);
@@ -361,13 +385,15 @@ int main(void)
         cmocka_unit_test(test_timing_does_not_oscillate_with_periodic_stalls),
         cmocka_unit_test_setup_teardown(test_stalls_of_peers_and_of_the_event_loop_are_measured,
                                         set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_a_timer_postponed_within_its_slack_is_no_stall,
+                                        set_up_three_voters, tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_single_long_stall_is_remembered_for_days, set_up_three_voters,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_a_remembered_long_stall_slows_the_timing, set_up_three_voters,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_leader_changes_the_timing_only_while_it_is_auto,
                                         set_up_three_voters, tear_down_core),
-        cmocka_unit_test_setup_teardown(test_one_period_without_delays_allows_several_faster_steps,
+        cmocka_unit_test_setup_teardown(test_one_period_without_delays_allows_several_speedups,
                                         set_up_three_voters, tear_down_core),
         cmocka_unit_test(test_timing_steps_are_valid_ordered_and_named),
     };

@@ -43,6 +43,7 @@ static void test_each_string_attribute_is_set_independently(void **state)
     assert_string_equal(get_vip_string(table, 7, VIP_SET_ROUTE), "");
     assert_string_equal(table_get_vip_string(table, &elsewhere, VIP_SET_ROUTE), "");
     assert_false(table_set_vip_strings(table, 7, &none, UINT32_MAX));
+    assert_false(table_has_vip_strings(table));
     assert_true(table_set_vip_strings(table, 7, &first, VIP_SET_ROUTE | VIP_SET_TRACK));
     assert_false(table_set_vip_strings(table, 7, &first, UINT32_MAX));
     assert_true(table_set_vip_strings(table, 7, &rule, VIP_SET_RULE));
@@ -54,8 +55,10 @@ static void test_each_string_attribute_is_set_independently(void **state)
     struct vip_texts left = table_get_vip_strings(table, 7);
     assert_true(left.route[0] == '\0' && strcmp(left.rule, rule.rule) == 0 &&
                 strcmp(left.track, "eth1") == 0);
+    assert_true(table_has_vip_strings(table));
     assert_true(table_set_vip_strings(table, 7, &none, UINT32_MAX));
     assert_int_equal(table->texts.at[7], 0);
+    assert_false(table_has_vip_strings(table));
 }
 
 /* Returns strings of the maximum length, whose letters depend on the slot and the round. */

@@ -217,7 +217,7 @@ static void test_typo_is_rejected_with_correct_suggestion(void **state)
 
 /* Returns whether the command deletes or interrupts something. The list is separate from that of words.c, so
  * that a command which is missing there fails the test. */
-static bool is_destructive(const struct command *command)
+static bool is_destructive_command(const struct command *command)
 {
     static const char *const names[] = {
         "vip del",    "vip disable", "service del", "service drain",   "check del",
@@ -243,17 +243,19 @@ static void assert_rejected_with_help(struct line *typed, const struct command *
     assert_rejected_with_suggestion(typed, &help, why);
 }
 
-/* The unknown option may have been meant as a restriction, so a change is not suggested without it. */
+/* Asserts that an example with an added unknown option is rejected, and that the example itself is suggested.
+ * For a command that changes something, --help is suggested instead, because the option may have been meant
+ * to restrict the change. */
 static void assert_unknown_option_suggests_example(const struct command *command, const struct line *line)
 {
     struct line typed;
     int n_name_words = 0;
 
-    (void)command; /* An example may show another command than the one whose help it is in. */
+    (void)command; /* The example may be of a command other than `command`. */
     const struct command *shown =
         words_find_command(line->argv[1], line->argc > 2 ? line->argv[2] : NULL, &n_name_words);
     edit_line_word(line, n_name_words + 1, true, (char *)"--quux", &typed);
-    if (shown->changes || is_destructive(shown)) {
+    if (shown->changes || is_destructive_command(shown)) {
         assert_rejected_with_help(&typed, shown, "an unknown option");
         return;
     }
@@ -282,7 +284,7 @@ static void assert_extra_argument_suggests_example(const struct command *command
     if (parse_command_line(&typed, &cli) == 0) {
         return; /* The command accepts an optional argument. */
     }
-    if (is_destructive(command)) {
+    if (is_destructive_command(command)) {
         assert_rejected_with_help(&typed, command, "a word more");
         return;
     }

@@ -25,7 +25,7 @@ struct letter_job
 
 static uv_loop_t loop;
 static struct worker *worker;
-static uv_sem_t lock; /* stands for a lock of the kernel */
+static uv_sem_t lock; /* This semaphore simulates a kernel lock that blocks a job. */
 static char work_trace[TRACE_SIZE];
 static char done_trace[TRACE_SIZE];
 static struct letter_job job_a, job_b, job_c;
@@ -47,7 +47,7 @@ static void record_job_completion(void *ud)
     done_trace[strlen(done_trace)] = job->letter;
 }
 
-static void queue_letter_job(struct letter_job *job, char letter, bool waits_for_lock)
+static void queue_job_labelled_with_letter(struct letter_job *job, char letter, bool waits_for_lock)
 {
     *job = (struct letter_job){
         .job = {.work = record_job_execution, .data = job, .done = record_job_completion, .ud = job},
@@ -64,9 +64,9 @@ static int start_blocked_worker(void **state)
     assert_int_equal(uv_sem_init(&lock, 0), 0);
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(worker_start(&worker, &loop), 0);
-    queue_letter_job(&job_a, 'a', true);
-    queue_letter_job(&job_b, 'b', false);
-    queue_letter_job(&job_c, 'c', false);
+    queue_job_labelled_with_letter(&job_a, 'a', true);
+    queue_job_labelled_with_letter(&job_b, 'b', false);
+    queue_job_labelled_with_letter(&job_c, 'c', false);
     return 0;
 }
 

@@ -61,7 +61,7 @@ static bool read_credential(const struct api_call *call, uint8_t ret[CREDENTIAL_
         return true;
     }
     if (value_as_bytes(given, ret, CREDENTIAL_SIZE) != CREDENTIAL_SIZE || (ret[0] != 2 && ret[0] != 3)) {
-        api_reject(call, ERROR_INVALID_ARGUMENT, "run vipd --credential on the new node to print its credential",
+        api_reject(call, ERROR_INVALID_ARGUMENT, "run vipd --credential on the new node to print its public key",
                    "the credential is not valid: it must have %d digits and begin with 02 or 03", 2 * CREDENTIAL_SIZE);
         return false;
     }

@@ -115,7 +115,7 @@ static void add_histogram(struct metrics_writer *writer, const char *name, const
     for (unsigned i = 0; i < HISTOGRAM_BOUNDS; i++) {
         count += histogram->counts[i];
         value_push(arena, writer->samples,
-                   value_row(arena, "value %ju, le_us %ju", count, histogram_bound_us(i)));
+                   value_row(arena, "value %ju, le_us %ju", count, histogram_get_bucket_bound_us(i)));
     }
     count += histogram->counts[HISTOGRAM_BOUNDS];
     value_push(arena, writer->samples, value_row(arena, "value %ju, sum_us %ju", count, histogram->sum_us));
@@ -171,7 +171,8 @@ static bool is_check_up(const struct api_view *view, int slot)
            (check->spec.role && role_find_holders(view->table, check) != 0);
 }
 
-/* Adds the number of nodes that pass each role check. A node without a majority may have an old table. */
+/* Adds, for each role check (a health check that exactly one node should pass), the number of nodes that pass
+ * it. A node without a majority adds nothing, because its table may be stale. */
 static void add_role_metrics(struct metrics_writer *writer)
 {
     const struct table *table = writer->call->table;
@@ -348,7 +349,7 @@ static void add_service_metrics(struct metrics_writer *writer, const struct api_
     add_single_metric(writer, "service_flows_moved_total", "counter",
                       "Flows of services that were moved to another backend or reset.", metrics->flows_moved);
     add_single_metric(writer, "service_flows_known", "gauge",
-                      "Entries in this node's table of flows, which has room for 131072.",
+                      "Entries in this node's table of flows, which holds at most 131072.",
                       metrics->flows_known);
     add_single_metric(writer, "service_flows_forgotten_total", "counter",
                       "Flows that were evicted because the table was full, longest idle first.",

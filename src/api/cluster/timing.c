@@ -127,7 +127,7 @@ void api_add_timing_finding(const struct api_call *call)
      * The delays may have been counted while a faster timing was in force. They matter only if they also
      * exceed what the current timing tolerates.
      */
-    bool too_long = delay.ms > timing_get_max_delay_ms(&table->timing);
+    bool too_long = delay.ms > timing_get_max_tolerated_delay_ms(&table->timing);
     bool can_slow_down = is_auto && table->timing.interval_ms < table->settings.range.slowest_ms;
     if (delay.times >= PROBLEM_DELAYS_MIN && too_long && !can_slow_down) {
         api_add_problem(

@@ -450,7 +450,7 @@ const char *api_describe_move_reason(const struct table *table, enum reason reas
     case REASON_REBALANCE:
         return "to spread the VIPs evenly";
     case REASON_PREFER:
-        return "it prefers that node";
+        return "a placement rule applies (prefer, nodes, group or apart-from)";
     case REASON_RETURN:
         return "it returned to its previous node";
     }
@@ -647,9 +647,12 @@ static const char *choose_message_template(const struct history *entry, const ch
     return EVENT_KINDS[entry->kind].message;
 }
 
-/* Describes a HISTORY_REFUSED or HISTORY_ACCEPTED event, which is about the kernel or about the provider. */
-static void describe_refusal(const struct table *table, const struct history *entry, const char *detail,
-                             struct buffer *out)
+/*
+ * Describes a HISTORY_REFUSED or HISTORY_ACCEPTED event. For a VIP that a provider routes, the message says
+ * that the VIP's attach program fails or works again. For other VIPs, the message is about the node's kernel.
+ */
+static void describe_kernel_or_provider_refusal(const struct table *table, const struct history *entry,
+                                                const char *detail, struct buffer *out)
 {
     const char *node = api_get_node_name_at_index(table, entry->to, entry->index);
     int vip = table_vip_by_name(table, entry->subject);
@@ -668,9 +671,11 @@ typedef void describe_event_fn(const struct table *table, const struct history *
 
 /* This table has the kinds of event whose message needs more than a template. */
 static describe_event_fn *const DESCRIBERS[HISTORY_KINDS_N] = {
-    [HISTORY_MOVE] = describe_vip_move,      [HISTORY_OUTAGE] = describe_outage,
-    [HISTORY_VIP_SET] = describe_vip_change, [HISTORY_REFUSED] = describe_refusal,
-    [HISTORY_ACCEPTED] = describe_refusal,
+    [HISTORY_MOVE] = describe_vip_move,
+    [HISTORY_OUTAGE] = describe_outage,
+    [HISTORY_VIP_SET] = describe_vip_change,
+    [HISTORY_REFUSED] = describe_kernel_or_provider_refusal,
+    [HISTORY_ACCEPTED] = describe_kernel_or_provider_refusal,
 };
 
 void api_describe_event(const struct table *table, const struct history *entry, const char *detail,

@@ -66,7 +66,7 @@ static void lower_severity_of_planned_node_event(const struct table *table, stru
 
 bool notice_classify_event(const struct table *table, uint64_t number, struct notice_event *ret)
 {
-    const struct history *entry = history_entry(table, number);
+    const struct history *entry = history_get_entry(table, number);
     const struct event_kind *kind = &EVENT_KINDS[entry->kind];
 
     if ((kind->flags & EVENT_NOTIFIED) == 0) {
@@ -153,9 +153,10 @@ static bool filter_matches_service(const struct table *table, const struct recei
     return false;
 }
 
-/* Returns whether the receiver's filters match one of the VIPs that have the role check `name`. */
-static bool filter_matches_vip_of_role(const struct table *table, const struct receiver *receiver,
-                                       const char *name)
+/* Returns whether the receiver's filters match one of the VIPs that use the health check `name`. The check is
+ * a role check, which exactly one node should pass. */
+static bool filter_matches_vip_with_role_check(const struct table *table, const struct receiver *receiver,
+                                               const char *name)
 {
     int check = table_check_by_name(table, name);
 
@@ -190,7 +191,7 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
         return filter_matches_service(table, receiver, entry->subject);
     }
     if (entry->kind >= HISTORY_ROLE_MISSING && entry->kind <= HISTORY_ROLE_SPLIT_END &&
-        filter_matches_vip_of_role(table, receiver, entry->subject)) {
+        filter_matches_vip_with_role_check(table, receiver, entry->subject)) {
         return true;
     }
     if (!is_about_vip && (receiver->vips[0] != '\0' || receiver->groups[0] != '\0')) {

@@ -48,7 +48,10 @@ static enum problem_cause get_absent_node_cause(const struct api_call *call, int
     if (api_format_peer_rejection(call, slot)[0] != '\0') {
         return PROBLEM_NODE_REJECTED;
     }
-    return call->table->nodes[slot].leaving ? PROBLEM_NODE_STOPPED : PROBLEM_NODE_DOWN;
+    if (call->table->nodes[slot].leaving) {
+        return PROBLEM_NODE_STOPPED;
+    }
+    return has_bit(call->daemon->connected, slot) ? PROBLEM_UDP_BLOCKED : PROBLEM_NODE_DOWN;
 }
 
 static void find_node(const struct api_call *call, int slot)
@@ -60,7 +63,17 @@ static void find_node(const struct api_call *call, int slot)
 
     api_diagnose_node(call, slot, &trouble);
     const char *since = api_format_since_time(call, trouble.since_ms);
-    if (state == NODE_STATE_FENCED || state == NODE_STATE_DOWN) {
+    bool is_absent = state == NODE_STATE_FENCED || state == NODE_STATE_DOWN;
+    if (is_absent && get_absent_node_cause(call, slot) == PROBLEM_UDP_BLOCKED) {
+        api_add_finding(call, api_format(call, "node %s is %s%s: it is connected by TCP, but its UDP heartbeats do not arrive", name, api_node_state_to_string(state), since),
+                        &(struct finding){
+                            .check = "node",
+                            .cause = PROBLEM_UDP_BLOCKED,
+                            .node = name,
+                            .since_ms = trouble.since_ms,
+                            .advice = api_format(call, "allow UDP to and from %s in the firewalls, and check that the node listens at that address", ENDPOINT_TEXT(&node->at)),
+                        });
+    } else if (is_absent) {
         api_add_finding(call, api_format(call, api_format_peer_rejection(call, slot)[0] != '\0' ? "node %s is %s%s: %s" : "node %s is %s%s (%s)", name,
                                          api_node_state_to_string(state), since, trouble.why),
                         &(struct finding){
@@ -556,6 +569,12 @@ static bool would_help(const struct table *table, int node, bool votes, const ch
            (api_get_failing_checks(table, vip, node) & table->required & ~table->roles) == 0;
 }
 
+/* Returns whether `problem` is the report of the running node `node` that another node's heartbeats do not reach it. */
+static bool is_about_peer(const struct api_call *call, const struct value *problem, int node)
+{
+    return problem_cause_from_string(value_get_string(problem, "cause", "")) == PROBLEM_UDP_BLOCKED && !has_bit(call->daemon->connected, node);
+}
+
 /* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
 static void find_redundancy(const struct api_call *call)
 {
@@ -579,7 +598,7 @@ static void find_redundancy(const struct api_call *call)
         quorum &= value_get_bool(loss, "quorum", true);
         vip = vip != NULL ? vip : value_as_string(value_first(value_get(loss, "vips")), NULL);
     }
-    const char *effect = api_format(call, "%s%s", (others & ~lost) == 0 ? "no other node can fail without an outage" : api_format(call, "a failure of %s would cause an outage", api_join_node_names(call, lost, NAMED)),
+    const char *effect = api_format(call, "%s%s", (others & ~lost) == 0 ? "no other node can fail without an outage" : api_format(call, "a failure of %s%s would cause an outage", __builtin_popcountll(lost) > 1 ? "any one of " : "", api_join_node_names(call, lost, NAMED)),
                                     quorum && vip != NULL ? api_format(call, ": no other node can hold %s", vip) : "");
     for (size_t i = 0; i < LENGTH(CAUSES); i++) {
         if (!quorum && !streq(CAUSES[i], "node")) {
@@ -588,7 +607,7 @@ static void find_redundancy(const struct api_call *call)
         for (struct value *cause = api_get_first_problem(call, CAUSES[i]); cause != NULL; cause = cause->next) {
             int node = table_node_by_name(table, value_get_string(cause, "node", ""));
 
-            if (node != SLOT_NONE && would_help(table, node, !quorum, vip)) {
+            if (node != SLOT_NONE && !is_about_peer(call, cause, node) && would_help(table, node, !quorum, vip)) {
                 value_fill(call->arena, cause, "effect %s", api_format(call, "until %s, %s", streq(CAUSES[i], "drain") ? "the node is undrained" : "the node is back", effect));
                 return;
             }

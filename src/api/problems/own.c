@@ -51,8 +51,17 @@ static bool diagnose_listen_address_mismatch(const struct api_call *call, int se
     return true;
 }
 
-/* Says what the loss of the quorum means for the VIPs. This node cannot tell whether the `silent` voters are
- * down or only unreachable. */
+/* Returns whether this node would have a quorum if the voters that it reaches only by TCP could also be
+ * reached by UDP. */
+static bool is_quorum_blocked_by_udp(const struct api_call *call, uint64_t silent, int n_needed)
+{
+    uint64_t maybe_down = silent & ~call->daemon->connected;
+
+    return __builtin_popcountll(call->table->voters & ~maybe_down) >= n_needed;
+}
+
+/* Says what the loss of the quorum means for the VIPs. Unless it is connected to them by TCP, this node
+ * cannot tell whether the `silent` voters are down or only unreachable. */
 static const char *describe_effect_of_silent_voters(const struct api_call *call, uint64_t silent,
                                                     int n_needed)
 {
@@ -69,6 +78,12 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
     if (n_silent < n_needed) {
         return api_format(call, "All VIPs may be down, because no quorum is possible without %s.", names);
     }
+    if (is_quorum_blocked_by_udp(call, silent, n_needed)) {
+        uint64_t running = silent & call->daemon->connected;
+        return api_format(call, "The VIPs may be up elsewhere, because %s %s running.",
+                          api_join_node_names(call, running, LISTED_SILENT_NODES_MAX),
+                          __builtin_popcountll(running) == 1 ? "is" : "are");
+    }
     return api_format(
         call,
         "If %s %s down, all VIPs are down. If only the network to %s has failed, the VIPs may be up there.",
@@ -76,8 +91,8 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
 }
 
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
- * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address,
- * another problem already gives the remedy. */
+ * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address, or
+ * only UDP is blocked, another problem already gives the remedy. */
 static void add_no_quorum_problem(const struct api_call *call, uint64_t others, int64_t since_ms,
                                   bool has_wrong_address)
 {
@@ -101,19 +116,18 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
                 : "This node holds no VIP. If the other nodes have no quorum either, all VIPs are down.";
         finding.command = api_format(call, "vipctl status  # on %s",
                                      api_join_node_names(call, others, SUGGESTED_NODES_MAX));
-        api_add_finding(
-            call,
-            api_format(call,
-                       "%s has no quorum%s: it receives heartbeats from %d of %d voters, but too few of them "
-                       "acknowledge its heartbeats",
-                       daemon->node, since, n_reached, n_voters),
-            &finding);
+        api_add_finding(call,
+                        api_format(call,
+                                   "%s has no quorum%s: it reaches %d of %d voters, but too few of them "
+                                   "acknowledge its heartbeats",
+                                   daemon->node, since, n_reached, n_voters),
+                        &finding);
         return;
     }
     finding.effect = describe_effect_of_silent_voters(call, silent, n_needed);
     finding.command =
         api_format(call, "vipctl status  # on %s", api_join_node_names(call, silent, SUGGESTED_NODES_MAX));
-    if (!has_wrong_address) {
+    if (!has_wrong_address && !is_quorum_blocked_by_udp(call, silent, n_needed)) {
         finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
                          "and UDP to vipd's port (7400 by default). If the voters are lost for good, create "
                          "a cluster of one node with vipd --recover (see docs/recovery.md).";
@@ -215,6 +229,24 @@ static void diagnose_host_network(const struct api_call *call)
     }
 }
 
+/* Returns the advice for a node whose kernel has refused each packet fence that `configured` permits. */
+static const char *advise_on_missing_fence(enum config_fence configured)
+{
+    switch (configured) {
+    case CONFIG_FENCE_KERNEL:
+        return "remove `fence: kernel` from the node configuration file, so that vipd may use nftables; or "
+               "boot a kernel that supports the eBPF packet fence";
+    case CONFIG_FENCE_NFTABLES:
+        return "remove `fence: nftables` from the node configuration file, so that vipd may use eBPF; or "
+               "boot a kernel that supports nftables";
+    case CONFIG_FENCE_AUTO:
+    case CONFIG_FENCE_ADDRESSES:
+        break;
+    }
+    return "vipd can use neither eBPF nor nftables: boot a kernel that supports one of them, or, in a "
+           "container, allow vipd to use one";
+}
+
 static void diagnose_packet_fence(const struct api_call *call)
 {
     const char *why = call->daemon->fence_why;
@@ -229,11 +261,7 @@ static void diagnose_packet_fence(const struct api_call *call)
                 .ok = is_witness,
                 .effect = is_witness ? "a witness does not need a packet fence"
                                      : "the node votes, but holds no VIP",
-                .advice =
-                    is_witness
-                        ? NULL
-                        : "remove `fence: kernel` from the node configuration file, so that vipd may use "
-                          "nftables; or boot a kernel that supports the eBPF packet fence",
+                .advice = is_witness ? NULL : advise_on_missing_fence(call->daemon->configured_fence),
             });
     } else if (streq(call->daemon->fence, "nftables") && call->daemon->fence_error[0] != '\0') {
         api_add_problem(call, "fence", PROBLEM_PACKET_FENCE,

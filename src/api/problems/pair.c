@@ -7,10 +7,9 @@
 #include "wire/value.h"
 
 #define REASON_SIZE 512
-#define FAILURE_SHOWN_MS                                                                                     \
-    600000 /* for which a failure of the program stays a problem after the peer's return */
+#define FAILURE_SHOWN_MS 600000 /* how long a failed arbiter query is reported as a problem */
 
-static const char *describe_program_answer(const struct api_pair *pair, char ret[REASON_SIZE])
+static const char *describe_arbiter_program_result(const struct api_pair *pair, char ret[REASON_SIZE])
 {
     const char *name = pair->terms.arbiter;
     const char *separator = pair->detail[0] != '\0' ? ": " : "";
@@ -30,7 +29,8 @@ static const char *describe_program_answer(const struct api_pair *pair, char ret
     return text_format(ret, REASON_SIZE, "it is waiting for the arbiter %s", name);
 }
 
-static const char *describe_gateway_answer(const struct api_pair *pair, bool is_leased, char ret[REASON_SIZE])
+static const char *describe_gateway_arbiter_result(const struct api_pair *pair, bool is_leased,
+                                                   char ret[REASON_SIZE])
 {
     if (is_leased && pair->state == API_ARBITER_REFUSED) {
         return text_format(ret, REASON_SIZE, "the address %s of %s still answers on the link", pair->detail,
@@ -45,15 +45,16 @@ static const char *describe_gateway_answer(const struct api_pair *pair, bool is_
                        ADDR_TEXT(&pair->terms.gateway), pair->peer);
 }
 
-/* Returns a clause that says why this node has not taken over. */
-static const char *describe_missing_takeover(const struct api_pair *pair, bool is_leased,
-                                             char ret[REASON_SIZE])
+/* Returns the reason why this node has not taken over from the other node of its pair, in words that can
+ * follow "because". */
+static const char *describe_why_no_takeover(const struct api_pair *pair, bool is_leased,
+                                            char ret[REASON_SIZE])
 {
     switch (pair_get_arbiter_kind(&pair->terms)) {
     case ARBITER_GATEWAY:
-        return describe_gateway_answer(pair, is_leased, ret);
+        return describe_gateway_arbiter_result(pair, is_leased, ret);
     case ARBITER_PROGRAM:
-        return describe_program_answer(pair, ret);
+        return describe_arbiter_program_result(pair, ret);
     case ARBITER_NONE:
         break;
     }
@@ -69,7 +70,7 @@ const char *api_describe_pair_wait(const struct api_pair *pair, char *ret, size_
         "this node has no quorum: it reaches 1 of 2 voters, and needs 2 (unreachable: %s); all "
         "VIPs may be down. It does not take over, because %s. Start %s, or repair the network; "
         "if %s is off, run vipctl takeover %s",
-        pair->peer, describe_missing_takeover(pair, false, reason), pair->peer, pair->peer, pair->peer);
+        pair->peer, describe_why_no_takeover(pair, false, reason), pair->peer, pair->peer, pair->peer);
 }
 
 bool api_is_pair_peer_silent(const struct api_call *call)
@@ -96,11 +97,13 @@ static const char *describe_effect_of_silent_peer(const struct api_call *call, b
     return api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", peer);
 }
 
-static const char *advise_on_silent_peer(const struct api_call *call)
+static const char *format_advice_for_silent_peer(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
 
-    /* A takeover would be refused now. */
+    /*
+     * While the arbiter refuses, `vipctl takeover` would be rejected too, so the advice does not suggest it.
+     */
     if (pair->state == API_ARBITER_REFUSED) {
         return api_format(call, "Start vipd on %s, or repair the network between the nodes.", pair->peer);
     }
@@ -125,8 +128,8 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
             .since_ms = known_since_ms,
             .effect = api_format(call, "%s It does not take over, because %s.",
                                  describe_effect_of_silent_peer(call, is_leased),
-                                 describe_missing_takeover(&call->daemon->pair, is_leased, reason)),
-            .advice = advise_on_silent_peer(call),
+                                 describe_why_no_takeover(&call->daemon->pair, is_leased, reason)),
+            .advice = format_advice_for_silent_peer(call),
         });
 }
 
@@ -141,7 +144,7 @@ static void add_arbiter_problem(const struct api_call *call, const char *message
                     });
 }
 
-static void add_program_finding(const struct api_call *call, const char *program)
+static void add_arbiter_program_finding(const struct api_call *call, const char *program)
 {
     const struct api_hooks *hooks = call->daemon->hooks;
     const struct api_pair *pair = &call->daemon->pair;
@@ -185,7 +188,7 @@ void api_add_arbiter_finding(const struct api_call *call)
             ADDR_TEXT(&terms->gateway));
         break;
     case ARBITER_PROGRAM:
-        add_program_finding(call, terms->arbiter);
+        add_arbiter_program_finding(call, terms->arbiter);
         break;
     }
 }

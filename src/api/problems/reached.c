@@ -39,8 +39,8 @@ static const char *get_unreachable_message_format(const struct vip *vip, enum re
     case REACH_ALONE:
         return "unreachable: no host in the subnet answers %.63s; check the cable and switch port of %.15s";
     case REACH_NO_ARP:
-        return "unreachable: %.63s ignores ARP requests on %.15s; set the sysctl arp_ignore to 1, also for "
-               "all, and run ip link set arp on";
+        return "unreachable: %.63s ignores ARP requests on %.15s; set arp_ignore to 1 for it and for "
+               "\"all\", and clear its NOARP flag";
     case REACH_DROPPED:
         return "unreachable: %.63s drops packets on %.15s because the return path differs; set "
                "net.ipv4.conf.all.rp_filter=2";

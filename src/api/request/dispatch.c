@@ -101,7 +101,7 @@ static bool is_noop_command(const struct table *table, const struct command *com
 {
     switch (command->type) {
     case COMMAND_APPLY:
-        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_blocks_any(table)) {
+        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_conflict_blocks_any_vip(table)) {
             return false;
         }
         return !cluster_changes(&command->apply);

@@ -117,7 +117,7 @@ static void guess_tracked_link_states(struct table *after)
     }
 }
 
-static void remove_own_address(struct node *node, const struct addr *addr)
+static void remove_address_from_node(struct node *node, const struct addr *addr)
 {
     FOR_FIRST(link, node->links, node->n_links) {
         uint8_t n_kept = 0;
@@ -132,8 +132,9 @@ static void remove_own_address(struct node *node, const struct addr *addr)
 }
 
 /*
- * Removes the addresses of a document's VIPs from the nodes in `copy` that still have them as their own, as
- * while keepalived runs. Adds a sentence to `warnings` for each, up to OWN_ADDRESS_WARNINGS_MAX.
+ * Prepares the dry run of a document. A node may still have the address of a new VIP as a host address, for
+ * example while keepalived runs. This function removes such addresses from the nodes in `copy`, and adds a
+ * message to `warnings` for each, up to OWN_ADDRESS_WARNINGS_MAX.
  */
 static void assume_addresses_are_free(struct table *copy, const struct apply_command *apply,
                                       struct value_arena *arena, struct value *warnings)
@@ -154,7 +155,7 @@ static void assume_addresses_are_free(struct table *copy, const struct apply_com
             n_warnings++;
         }
         FOR_ALL(holder, copy->nodes) {
-            remove_own_address(holder, addr);
+            remove_address_from_node(holder, addr);
         }
     }
 }

@@ -146,6 +146,11 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
         snprintf(why, WHY_SIZE, "%.63s is held, but program %.31s has not exited yet", vip->name, vip->settings.attach);
         return false;
     }
+    if (provider_get_dry_run_node(vip) != SLOT_NONE) {
+        snprintf(why, WHY_SIZE, "%.63s is about to move to %.63s, after a dry run of program %.31s there", vip->name,
+                 api_get_node_name(view->table, provider_get_dry_run_node(vip)), vip->settings.attach);
+        return false;
+    }
     if (to != SLOT_NONE && vip->owner != to) {
         snprintf(why, WHY_SIZE, "%.63s is still on %.63s", vip->name, api_get_node_name(view->table, vip->owner));
         return false;

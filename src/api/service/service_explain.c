@@ -222,7 +222,7 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
         api_get_service_health(service, api_get_primary_service_report(call, slot));
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL);
     bool allowed = client_arg == NULL || is_client_allowed(service, &client.addr);
-    const struct service *chooser = service_find_shared_hash_source(table, service);
+    const struct service *chooser = service_find_oldest_with_shared_hash(table, service);
     struct value *rows = value_array(call->arena);
     for (int i = 0; i < service->n_backends; i++) {
         const struct backend *backend = &service->backends[i];
@@ -231,9 +231,10 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
             continue;
         }
         if (has_bit(used, i)) {
-            pool[n_pool] = (struct slots_backend){.at = backend->at,
-                                                  .weight = backend->weight,
-                                                  .place = service_get_backend_position(chooser, backend)};
+            pool[n_pool] =
+                (struct slots_backend){.at = backend->at,
+                                       .weight = backend->weight,
+                                       .place = service_get_backend_hash_position(chooser, backend)};
             pool_to_index[n_pool] = i;
             n_pool++;
         }

@@ -353,8 +353,8 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
                SERVICE_ATTRIBUTES[SERVICE_ON_FAIL].words[service->keep],
                SERVICE_ATTRIBUTES[SERVICE_ALL_FAILED].words[service->refuse]);
     if (service->check.role) {
-        int n_ipv4 = __builtin_popcount(service_find_role_holders(service, &health, 4));
-        int n_ipv6 = __builtin_popcount(service_find_role_holders(service, &health, 6));
+        int n_ipv4 = __builtin_popcount(service_find_backends_passing_role_check(service, &health, 4));
+        int n_ipv6 = __builtin_popcount(service_find_backends_passing_role_check(service, &health, 6));
         value_fill(call->arena, row, "role_holders %u", MAX(n_ipv4, n_ipv6));
     }
     if (service->n_allow > 0) {

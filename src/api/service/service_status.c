@@ -111,13 +111,14 @@ static void diagnose_all_backends_drained_or_failing(const struct api_call *call
     }
 }
 
-/* Adds a problem if several backends of the address family `family` pass the service's role check. */
-static void diagnose_split_role(const struct api_call *call, int slot, unsigned family)
+/* Adds a problem if several backends of the address family `family` pass the service's role check, a health
+ * check that only one backend should pass. */
+static void diagnose_several_backends_with_role(const struct api_call *call, int slot, unsigned family)
 {
     const struct service *service = &call->table->services[slot];
     struct service_health health =
         api_get_service_health(service, api_get_primary_service_report(call, slot));
-    int n_holders = __builtin_popcount(service_find_role_holders(service, &health, family));
+    int n_holders = __builtin_popcount(service_find_backends_passing_role_check(service, &health, family));
 
     if (n_holders > 1) {
         api_add_finding(call,
@@ -187,8 +188,8 @@ void api_add_service_findings(const struct api_call *call)
         if (call->table->services[slot].name[0] != '\0') {
             diagnose_all_backends_drained_or_failing(call, slot, 4);
             diagnose_all_backends_drained_or_failing(call, slot, 6);
-            diagnose_split_role(call, slot, 4);
-            diagnose_split_role(call, slot, 6);
+            diagnose_several_backends_with_role(call, slot, 4);
+            diagnose_several_backends_with_role(call, slot, 6);
             diagnose_unanswered_connections(call, slot);
         }
     }

@@ -38,40 +38,69 @@ static const char *describe_session_error(const struct neighbor *neighbor)
 
 struct session_diagnosis
 {
-    const char *pattern;
     enum problem_cause cause;
     const char *advice; /* what to check, or NULL if the session's `why` is enough */
 };
 
-/* Classifies a session that is down or has a fault. Its `why` comes from BIRD or from daemon/vip/bgp.c. Nodes
- * store and exchange that string without a code, so the patterns are part of the data format. */
-static struct session_diagnosis diagnose_session(const struct neighbor *neighbor)
-{
-    static const struct session_diagnosis KNOWN[] = {
-        {NEIGHBOR_WHY_BIRD_NOT_RUNNING, PROBLEM_BIRD_NOT_RUNNING,
+/* The diagnoses of the faults that vipd finds itself. */
+static const struct session_diagnosis FAULT_DIAGNOSES[] = {
+    [NEIGHBOR_FAULT_BIRD_NOT_RUNNING] =
+        {PROBLEM_BIRD_NOT_RUNNING,
          "run systemctl status vipd-bgp on that node; if the host has its own routing daemon, set bgp: "
          "{daemon: own} in the node configuration file"},
-        {NEIGHBOR_WHY_BIRD_REJECTS, PROBLEM_BIRD_CONFIG_REJECTED,
-         "run journalctl -u vipd on that node to see BIRD's full message"},
-        {NEIGHBOR_WHY_BIRD_ANNOUNCES, PROBLEM_BIRD_ROUTES_MISSING,
-         "run journalctl -u vipd -u vipd-bgp on that node"},
-        {NEIGHBOR_WHY_BFD_OFF, PROBLEM_BFD_PORT_IN_USE,
+    [NEIGHBOR_FAULT_CONFIG_REJECTED] = {PROBLEM_BIRD_CONFIG_REJECTED,
+                                        "run journalctl -u vipd on that node to see BIRD's full message"},
+    [NEIGHBOR_FAULT_ROUTES_MISSING] = {PROBLEM_BIRD_ROUTES_MISSING,
+                                       "run journalctl -u vipd -u vipd-bgp on that node"},
+    [NEIGHBOR_FAULT_BFD_PORT_IN_USE] =
+        {PROBLEM_BFD_PORT_IN_USE,
          "run vipctl settings set bgp.bfd=off, or let that daemon announce the VIPs with bgp: {daemon: own}"},
-        {NEIGHBOR_WHY_BFD_DOWN, PROBLEM_BFD_DOWN,
+    [NEIGHBOR_FAULT_BFD_DOWN] =
+        {PROBLEM_BFD_DOWN,
          "enable BFD on the router; if the router requires source ports from 49152, set "
          "net.ipv4.ip_local_port_range to \"49152 65535\" on the node and restart vipd-bgp"},
-        {"Received: Bad peer AS", PROBLEM_BGP_LOCAL_AS_REJECTED,
-         "the router expects a different AS number; compare its configuration with vipctl bgp router"},
-        {"Bad peer AS", PROBLEM_BGP_ROUTER_AS_MISMATCH,
-         "the router's AS number is not the one that the node expects; for iBGP, list the router with its "
-         "'as' in the node configuration file"},
-        {"Connection refused", PROBLEM_BGP_CONNECTION_REFUSED,
-         "configure the router to accept BGP connections from the node; vipctl bgp router prints an example"},
-    };
+};
+_Static_assert(LENGTH(FAULT_DIAGNOSES) == NEIGHBOR_FAULTS_N, "each fault has a diagnosis");
 
-    FOR_ALL(known, KNOWN) {
-        if (strstr(neighbor->why, known->pattern) != NULL) {
-            return *known;
+/* The diagnoses of BIRD's error messages. The first pattern that a message contains applies. */
+static const struct bird_error
+{
+    const char *pattern;
+    struct session_diagnosis diagnosis;
+} BIRD_ERRORS[] = {
+    {"Received: Bad peer AS",
+     {PROBLEM_BGP_LOCAL_AS_REJECTED,
+      "the router expects a different AS number; compare its configuration with vipctl bgp router"}},
+    {"Bad peer AS",
+     {PROBLEM_BGP_ROUTER_AS_MISMATCH,
+      "the router's AS number is not the one that the node expects; for iBGP, list the router with its "
+      "'as' in the node configuration file"}},
+    {"Connection refused",
+     {PROBLEM_BGP_CONNECTION_REFUSED,
+      "configure the router to accept BGP connections from the node; vipctl bgp router prints an example"}},
+};
+
+/* Returns the fault of a session that was reported in a data format without `details`. */
+static enum neighbor_fault get_fault_from_earlier_format(const struct neighbor *neighbor)
+{
+    return streq(neighbor->why, BGP_WHY_BIRD_NOT_RUNNING) ? NEIGHBOR_FAULT_BIRD_NOT_RUNNING
+                                                          : NEIGHBOR_FAULT_NONE;
+}
+
+/* Classifies a session that is down or has a fault. */
+static struct session_diagnosis diagnose_session(const struct neighbor *neighbor)
+{
+    enum neighbor_fault fault = neighbor->details.fault;
+
+    if (neighbor->details.since_ms == 0) {
+        fault = get_fault_from_earlier_format(neighbor);
+    }
+    if (fault != NEIGHBOR_FAULT_NONE) {
+        return FAULT_DIAGNOSES[fault];
+    }
+    FOR_ALL(error, BIRD_ERRORS) {
+        if (strstr(neighbor->why, error->pattern) != NULL) {
+            return error->diagnosis;
         }
     }
     if (neighbor->why[0] != '\0') {
@@ -79,7 +108,8 @@ static struct session_diagnosis diagnose_session(const struct neighbor *neighbor
                                                                 : PROBLEM_BGP_SESSION_DOWN};
     }
     if (neighbor->up) {
-        /* This is the only fault that describe_session_fault() finds without a `why`. */
+        /* If a session is up and has no `why`, its only possible fault is that the router rejects an address
+         * family; see describe_session_fault(). */
         return (struct session_diagnosis){.cause = PROBLEM_BGP_FAMILY_REFUSED};
     }
     return (struct session_diagnosis){.cause = PROBLEM_BGP_NO_RESPONSE,
@@ -115,7 +145,7 @@ bool api_is_bgp_session_dispensable(const struct table *table, const struct node
     return false;
 }
 
-static const char *get_session_state_word(const struct neighbor *neighbor)
+static const char *get_session_state_name(const struct neighbor *neighbor)
 {
     if (!neighbor->up) {
         return "down";
@@ -123,7 +153,8 @@ static const char *get_session_state_word(const struct neighbor *neighbor)
     return neighbor->details.uses_host_daemon ? "unknown" : "up";
 }
 
-/* Returns BIRD's count of the session's routes, or the intended count if the node has reported none. */
+/* Returns the number of routes that BIRD announces in a BGP session. If the node has not reported that
+ * number, returns the number of routes that the node should announce. */
 static uint32_t count_session_routes(const struct neighbor *neighbor,
                                      const struct announced_counts *announced)
 {
@@ -142,7 +173,7 @@ static uint32_t count_session_routes(const struct neighbor *neighbor,
     return n;
 }
 
-static struct value *list_families(const struct api_call *call, uint8_t families)
+static struct value *list_address_family_names(const struct api_call *call, uint8_t families)
 {
     struct value *list = value_array(call->arena);
 
@@ -166,12 +197,12 @@ static void add_session_row(const struct api_call *call, struct value *rows, con
     struct value *row =
         value_row(call->arena, "node %s, neighbor %s, dev %s, as %u, state %s, vips %u", node->name,
                   ADDR_TEXT(&neighbor->at.addr), neighbor->dev, neighbor->as,
-                  get_session_state_word(neighbor), count_session_routes(neighbor, announced));
+                  get_session_state_name(neighbor), count_session_routes(neighbor, announced));
     if (local_addr.family != 0 || node_address_beside(node, &neighbor->at.addr, &local_addr)) {
         value_fill(call->arena, row, "address %s", ADDR_TEXT(&local_addr));
     }
     value_fill(call->arena, row, "families %p, needed %d, daemon %s",
-               list_families(call, neighbor_get_families(neighbor)),
+               list_address_family_names(call, neighbor_get_families(neighbor)),
                !api_is_bgp_session_dispensable(call->table, node, neighbor),
                details->uses_host_daemon ? "own" : "vipd");
     value_fill(call->arena, row, "since_ms %jd?, router_as %u?, bfd %s?, multihop %u?, password %d?",
@@ -280,7 +311,8 @@ static void add_rejected_routes_finding(const struct api_call *call, int node)
         });
 }
 
-/* Returns what is wrong with a session that is up, or NULL. */
+/* Returns a message that says what is wrong with an established BGP session. Returns NULL if the session is
+ * down or has no fault. */
 static const char *describe_session_fault(const struct api_call *call, const struct node *node,
                                           const struct neighbor *neighbor)
 {
@@ -388,4 +420,17 @@ void api_add_routed_in_subnet_finding(const struct api_call *call)
             return;
         }
     }
+}
+
+struct value *api_warn_of_bgp_session_reset(const struct api_call *call)
+{
+    const struct value *hold = value_get(value_get(call->request->args, "bgp"), "hold_ms");
+    struct value *warnings = value_array(call->arena);
+
+    if (hold != NULL && bgp_get_vip_families(call->table, SLOT_NONE) != 0) {
+        value_say(call->arena, warnings,
+                  "a change of bgp.hold resets all BGP sessions, which interrupts the clients of VIPs with "
+                  "--bgp for about a second");
+    }
+    return warnings;
 }

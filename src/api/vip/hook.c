@@ -74,6 +74,14 @@ static bool may_hold(const struct table *table, int node, const struct vip *vip)
            (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node));
 }
 
+/* Returns false for a VIP that certainly has no hook and no provider program. Each node checks all VIPs once a second, so this test is cheap. */
+static bool may_have_programs(const struct table *table, int slot)
+{
+    const struct vip *vip = &table->vips[slot];
+
+    return bitset_test(table->hooked, slot) || vip->group != SLOT_NONE || vip_is_attached(vip);
+}
+
 /* Empty: none is run then. */
 static const char *program_of(const struct table *table, const struct vip *vip, enum hook_point point)
 {
@@ -136,7 +144,7 @@ void api_add_hook_findings(const struct api_call *call)
                         "%s contains a token or password, and is readable by users who are not cluster administrators", hooks->exposed_secret);
     }
     for (int slot = 0; slot < table->vips_end; slot++) {
-        if (may_hold(table, self, &table->vips[slot])) {
+        if (may_have_programs(table, slot) && may_hold(table, self, &table->vips[slot])) {
             look_at_vip(call, &seen, slot);
         }
     }

@@ -41,7 +41,9 @@ void hook_describe(const struct table *table, uint16_t slot, const struct link *
     TEXT_COPY(event->group, vip->group != SLOT_NONE ? table->groups[vip->group].name : "");
     TEXT_COPY(event->dev, link ? link->name : vip->settings.dev);
     const char *other = NULL;
-    if (takes) {
+    if (event->cause == HOOK_DRY_RUN) {
+        other = table->nodes[vip->owner].name;
+    } else if (takes) {
         other = mover(table, event);
     } else if (event->cause == HOOK_MOVED && vip->owner >= 0) {
         other = table->nodes[vip->owner].name;
@@ -67,15 +69,22 @@ static const char *reason_of(const struct hook_event *event)
         return "lease";
     case HOOK_FOREIGN:
         return "foreign";
+    case HOOK_DRY_RUN:
+        return "planned";
     case HOOK_MOVED:
         break;
     }
     return reason_text(event->reason);
 }
 
+const char *hook_get_event_word(const struct hook_event *event)
+{
+    return event->cause == HOOK_DRY_RUN ? "dry-run" : hook_point_text(event->point);
+}
+
 void hook_text(const struct hook_event *event, const char *node, const char *cluster, struct hook_text *ret)
 {
-    const char *point = hook_point_text(event->point), *reason = reason_of(event), *address = ADDR_TEXT(&event->address.addr);
+    const char *point = hook_get_event_word(event), *reason = reason_of(event), *address = ADDR_TEXT(&event->address.addr);
     struct buffer env = buffer_from_array(ret->bytes, sizeof ret->bytes), json = buffer_from_array(ret->json, sizeof ret->json); /* all has its limit: nothing is cut */
     AUTO_ARENA(arena, 16 * HOOK_TEXT_MAX);
     int n = 0;

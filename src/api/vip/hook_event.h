@@ -33,6 +33,9 @@ struct hook_text
 /* Fills in the event of the VIP in that slot; its point, cause, `moved` and `stopping` are there. `link`: where it is on this node, or NULL. */
 void hook_describe(const struct table *table, uint16_t slot, const struct link *link, const char *node, struct hook_event *event);
 
+/* Returns the value of VIPD_EVENT. */
+const char *hook_get_event_word(const struct hook_event *event);
+
 /* `node` and `cluster` are this node's. */
 void hook_text(const struct hook_event *event, const char *node, const char *cluster, struct hook_text *ret);
 

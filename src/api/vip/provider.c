@@ -1,4 +1,5 @@
-/* Messages about VIPs that a provider's API moves. */
+/* Composes the error messages and warnings about VIPs that are moved between nodes through a hosting
+ * provider's API. */
 
 #include "api/vip/provider.h"
 
@@ -12,7 +13,7 @@
 #define MESSAGE_SIZE 352
 #define HETZNER_PROGRAM "hcloud"
 #define FLOATING_NETWORK_BITS 64
-#define COMPARED_NETWORKS_MAX 256 /* This limits the time that the comparison takes on the event loop. */
+#define COMPARED_NETWORKS_MAX 256 /* limits the time that the search for VIPs in one /64 takes */
 
 const char *api_describe_failed_provider_move(const struct table *table, const struct vip *vip, char *ret,
                                               size_t size)
@@ -70,7 +71,7 @@ void api_add_provider_findings(const struct api_call *call)
     api_add_finding(call, api_format(call, "%s", message), &finding);
 }
 
-static bool is_listed(const struct value *vip_rows, const struct vip *vip)
+static bool is_vip_in_rows(const struct value *vip_rows, const struct vip *vip)
 {
     FOR_ITEMS(row, vip_rows) {
         if (streq(value_get_string(row, "name", ""), vip->name)) {
@@ -80,7 +81,8 @@ static bool is_listed(const struct value *vip_rows, const struct vip *vip)
     return vip_rows == NULL;
 }
 
-/* Returns the element of `vips` that is in the same floating network as `vip`, or NULL. */
+/* Returns the element of `vips` that is in the same IPv6 /64 as `vip`, or NULL. Hetzner routes such a network
+ * to one server as a whole. */
 static const struct vip *find_vip_in_same_network(const struct vip *const *vips, unsigned n_vips,
                                                   const struct vip *vip)
 {
@@ -115,7 +117,7 @@ void api_warn_of_shared_floating_network(const struct table *table, struct value
             continue;
         }
         bool moves_together = vip->group != SLOT_NONE && vip->group == other->group;
-        if (!moves_together && (is_listed(vip_rows, vip) || is_listed(vip_rows, other))) {
+        if (!moves_together && (is_vip_in_rows(vip_rows, vip) || is_vip_in_rows(vip_rows, other))) {
             value_say(arena, warnings,
                       "VIPs %s and %s are in one /64, which Hetzner routes to one server: put them in one "
                       "group (--group), or one of them may be unreachable",

@@ -1,4 +1,6 @@
-/* Makes the findings about the systemd units that follow VIPs. */
+/*
+ * Diagnoses the systemd units that follow VIPs, which means that they run on the node that holds their VIP.
+ */
 
 #include "api/vip/units.h"
 
@@ -41,7 +43,7 @@ const char *api_describe_units_state(const struct api_call *call, int slot)
     return core_units_are_starting(call->core, slot) ? "starting" : "active";
 }
 
-static bool may_node_hold(const struct table *table, int node, const struct vip *vip)
+static bool may_node_hold_vip(const struct table *table, int node, const struct vip *vip)
 {
     if (node == SLOT_NONE || table->nodes[node].witness || !vip_is_there(vip)) {
         return false;
@@ -49,8 +51,8 @@ static bool may_node_hold(const struct table *table, int node, const struct vip 
     return vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node);
 }
 
-static void add_own_problem(const struct api_call *call, const struct api_unit *unit, const char *message,
-                            const char *effect, const char *command)
+static void add_local_unit_problem(const struct api_call *call, const struct api_unit *unit,
+                                   const char *message, const char *effect, const char *command)
 {
     api_add_finding(call, message,
                     &(struct finding){.check = CATEGORY,
@@ -60,15 +62,15 @@ static void add_own_problem(const struct api_call *call, const struct api_unit *
                                       .command = command});
 }
 
-/* Returns the unit's name as a word for a shell. */
+/* Returns the name of a systemd unit, in quotes if a shell would otherwise remove a backslash from it. */
 static const char *quote_unit_name(const struct api_call *call, const char *name)
 {
     return strchr(name, '\\') != NULL ? api_format(call, "'%s'", name) : name;
 }
 
-/* Returns the command that mends or explains a fault which keeps a unit from starting, or NULL if it has
- * none. */
-static const char *get_remedy(const struct api_call *call, const struct api_unit *unit)
+/* Returns a shell command that fixes or explains the fault that keeps a systemd unit from starting. Returns
+ * NULL if the unit has no such fault. */
+static const char *get_command_to_fix_unit(const struct api_call *call, const struct api_unit *unit)
 {
     const char *name = quote_unit_name(call, unit->name);
 
@@ -84,29 +86,30 @@ static const char *get_remedy(const struct api_call *call, const struct api_unit
     case UNIT_STATE_STARTING:
     case UNIT_STATE_ACTIVE:
     case UNIT_STATE_STOPPING:
-    case UNIT_STATE_FAILED: /* api_add_unit_findings() reports it from the table. */
+    case UNIT_STATE_FAILED: /* api_add_unit_findings() reports failed units. */
         break;
     }
     return NULL;
 }
 
-static void diagnose_own_unit(const struct api_call *call, const struct api_unit *unit)
+static void diagnose_local_unit(const struct api_call *call, const struct api_unit *unit)
 {
     const char *vip = call->table->vips[unit->vip].name;
-    const char *remedy = get_remedy(call, unit);
+    const char *remedy = get_command_to_fix_unit(call, unit);
 
     if (remedy != NULL) {
         const char *fault = api_describe_unit_fault(unit->state);
         if (unit->state == UNIT_STATE_UNREACHABLE) {
             fault = api_format(call, "%s (%s)", fault, strerror(call->daemon->units.connect_error));
         }
-        add_own_problem(call, unit,
-                        api_format(call, "unit %s of VIP %s cannot run here: %s", unit->name, vip, fault),
-                        "the VIP's service does not work on this node", remedy);
+        add_local_unit_problem(
+            call, unit, api_format(call, "unit %s of VIP %s cannot run here: %s", unit->name, vip, fault),
+            "the VIP's service does not work on this node", remedy);
     } else if (unit->is_enabled) {
-        add_own_problem(call, unit, api_format(call, "unit %s of VIP %s is enabled here", unit->name, vip),
-                        "systemd starts it at boot, while it may be running on another node",
-                        api_format(call, "systemctl disable %s", quote_unit_name(call, unit->name)));
+        add_local_unit_problem(call, unit,
+                               api_format(call, "unit %s of VIP %s is enabled here", unit->name, vip),
+                               "systemd starts it at boot, while it may be running on another node",
+                               api_format(call, "systemctl disable %s", quote_unit_name(call, unit->name)));
     }
 }
 
@@ -117,8 +120,8 @@ void api_add_own_unit_findings(const struct api_call *call)
 
     for (unsigned i = 0; i < units->n; i++) {
         const struct api_unit *unit = &units->units[i];
-        if (may_node_hold(call->table, self, &call->table->vips[unit->vip])) {
-            diagnose_own_unit(call, unit);
+        if (may_node_hold_vip(call->table, self, &call->table->vips[unit->vip])) {
+            diagnose_local_unit(call, unit);
         }
     }
 }

@@ -120,7 +120,7 @@ static struct admission_decision decide_admission_of_member(const struct admissi
     if (is_from_wrong_address(admission, hello, from, &info)) {
         peer.expected = &info.at.addr;
     }
-    return admission_decide(&self, &peer, hello);
+    return admission_decide_for_member(&self, &peer, hello);
 }
 
 static struct admission_decision decide_admission_of_joining_node(const struct admission *admission,
@@ -136,7 +136,7 @@ static struct admission_decision decide_admission_of_joining_node(const struct a
     return admission_decide_join(&self, identity, hello, ret_id);
 }
 
-/* ---------------------------------------------------------------- The exclusion of this node */
+/* -------------------------------------------- Stopping the daemon when the cluster has excluded this node */
 
 static const char *describe_exclusion_reason(enum exclusion exclusion)
 {
@@ -281,7 +281,7 @@ void admission_on_table_changed(struct admission *admission)
     admission->has_logged_address = has_other_address;
 }
 
-/* ---------------------------------------------------------------- The hellos of peers */
+/* ------------------------------------------------------ Admitting or refusing a peer by its hello message */
 
 void admission_fill_outgoing_hello(const struct admission *admission, uint64_t to, struct hello *hello)
 {

@@ -178,8 +178,9 @@ static bool check_proof_of_identity(const struct admission_peer *peer, const str
     return true;
 }
 
-struct admission_decision admission_decide(const struct admission_self *self,
-                                           const struct admission_peer *peer, const struct hello *hello)
+struct admission_decision admission_decide_for_member(const struct admission_self *self,
+                                                      const struct admission_peer *peer,
+                                                      const struct hello *hello)
 {
     struct admission_decision decision = {.exclusion = EXCLUSION_NONE};
 

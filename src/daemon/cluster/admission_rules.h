@@ -84,8 +84,9 @@ struct admission_decision
 };
 
 /* Decides whether to admit a peer that already has a node id, based on its hello message. */
-struct admission_decision admission_decide(const struct admission_self *self,
-                                           const struct admission_peer *peer, const struct hello *hello);
+struct admission_decision admission_decide_for_member(const struct admission_self *self,
+                                                      const struct admission_peer *peer,
+                                                      const struct hello *hello);
 
 /*
  * Evaluates the hello of a node that is joining and has no node id yet. Its connection is always refused,

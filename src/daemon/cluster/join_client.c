@@ -21,9 +21,7 @@
 #define CONNECT_TIMEOUT_MS 3000
 #define ATTEMPTS_MAX 5         /* attempts with each member that closes the connection */
 #define REPLY_TIMEOUT_MS 20000 /* This is long because the member must wait for the leader. */
-#define REPLY_MARGIN_MS                                                                                      \
-    2000 /* The member gives up this much earlier, so that its reason arrives in time.                       \
-          */
+#define REPLY_MARGIN_MS 2000   /* The member times out this much earlier, so its error arrives in time. */
 #define INPUT_SIZE 4096
 #define FAILURES_SIZE 512
 
@@ -66,7 +64,7 @@ static int PRINTF(3, 4) print_error(enum error_cause cause, const char *hint, co
     return error_cause_get_exit_code(cause);
 }
 
-/* ---------------------------------------------------------------- Input */
+/* ------------------------------------------------- Parsing the invitation and the node's name and address */
 
 static int read_invitation(struct invitation *ret)
 {
@@ -74,7 +72,7 @@ static int read_invitation(struct invitation *ret)
     size_t len = fread(input, 1, sizeof input - 1, stdin);
 
     input[len] = '\0';
-    int err = invitation_find(input, ret);
+    int err = invitation_find_in_text(input, ret);
     explicit_bzero(input, sizeof input);
     return err;
 }
@@ -267,7 +265,7 @@ static int send_request_and_receive_reply(int fd, struct tls_session *session, c
     }
 }
 
-/* ---------------------------------------------------------------- The request and its reply */
+/* ------------------------------------------------------ Sending the join request, and verifying the reply */
 
 /* Prints the member's reply. Returns the exit status. */
 static int print_reply(const struct join_client *client, const struct control_reply *reply)
@@ -382,7 +380,7 @@ static int request_join(struct join_client *client, const uint8_t *fingerprint, 
     return print_reply(client, &reply);
 }
 
-/* ---------------------------------------------------------------- The node's own address */
+/* ----------------------------------------------- Validating the address at which the new node will listen */
 
 /* Returns 0 if this host can listen at the endpoint with TCP and UDP, or a negative errno. */
 static int check_can_listen_at(const struct endpoint *at)
@@ -435,7 +433,7 @@ static int validate_listen_address(const struct endpoint *at, const struct endpo
     return 0;
 }
 
-/* ---------------------------------------------------------------- All members of the invitation */
+/* ----------------------------------------------------------- Trying each member that the invitation lists */
 
 /*
  * Connects to the invitation's member number `index`, validates this node's address, and sends the join

@@ -20,7 +20,7 @@
 
 /* The time within which a node that has just started has the first results of its checks and probes. */
 #define FIRST_RESULTS_MS 1000
-#define SURVEY_BUDGET_MS 2u /* for one iteration of the loop */
+#define SURVEY_BUDGET_MS 2u /* time for the node failure analysis in one loop iteration */
 /*
  * The time limit for analysing which node failures the cluster survives. After it, the answer says that this
  * is unknown.
@@ -48,7 +48,7 @@ void call_leader_free(struct call_leader *leader)
     free(leader);
 }
 
-/* ---------------------------------------------------------------- Read rounds */
+/* --------------------------------------------- Confirming the leadership before a read (Raft's ReadIndex) */
 
 static bool needs_read_round(const struct call *call)
 {
@@ -100,7 +100,7 @@ bool call_leader_is_read_confirmed(const struct call_leader *leader, const struc
            leader->context->table->applied >= call->index;
 }
 
-/* ---------------------------------------------------------------- Changes */
+/* ------------------------------------------------------------- Turning change requests into Raft commands */
 
 /*
  * Translates the request into a Raft command in `ret`, and replaces call->note, which holds the details for
@@ -139,7 +139,7 @@ static void add_request_to_command(const struct call *call, struct command *comm
     api_pack_note(&call->note, ret_notes, &command->answer_size);
     command->answer = *ret_notes;
     if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
-        command->answer_size = 0; /* A repeated request then learns only the outcome. */
+        command->answer_size = 0; /* Without the details, a repeated request gets only the outcome. */
     }
 }
 
@@ -224,7 +224,8 @@ static bool needs_forked_child(const struct call_leader *leader, const struct ca
 }
 
 /* Forks a child that builds the command or answers the dry run. Returns false if the fork has failed. */
-static bool fork_for_change(struct call_leader *leader, struct call *call, const struct api_view *view)
+static bool fork_child_for_change_request(struct call_leader *leader, struct call *call,
+                                          const struct api_view *view)
 {
     static const struct call_child_ops DRY_RUN = {.make = answer_dry_run_in_child};
     static const struct call_child_ops CHANGE = {.make = make_command_in_child,
@@ -237,7 +238,7 @@ static bool fork_for_change(struct call_leader *leader, struct call *call, const
         return false;
     }
     fsm_prefault_for_command(leader->deps.fsm,
-                             call->len); /* Pages that were touched before the fork would be shared again. */
+                             call->len); /* This follows the fork, which makes all pages copy-on-write. */
     return true;
 }
 
@@ -286,13 +287,13 @@ static void handle_change_request(struct call_leader *leader, struct call *call)
         return;
     }
     struct api_view view = call_view(call, false);
-    if (uses_child && fork_for_change(leader, call, &view)) {
+    if (uses_child && fork_child_for_change_request(leader, call, &view)) {
         return;
     }
     process_change_without_fork(leader, call, &view);
 }
 
-/* ---------------------------------------------------------------- Other operations */
+/* --------------------------------------------------------------- Reads, waits and transfers of leadership */
 
 /* Starts a transfer of leadership. control/requests.c answers the call when this node no longer leads. */
 static void handle_leadership_transfer(struct call_leader *leader, struct call *call)
@@ -353,7 +354,7 @@ static void handle_wait_request(struct call_leader *leader, struct call *call)
         call->wait_until_ms = MIN(daemon_now_ms() + wait_ms, call->until_ms);
     }
     if (api_settled(&view, &call->request, &has_bad_arguments)) {
-        if (call_confirm(call)) { /* A deposed leader's heartbeats are as stale as its table. */
+        if (call_confirm(call)) { /* A deposed leader's view may be stale. */
             call_answer(leader->deps.answerer, call, false);
         }
     } else if (has_bad_arguments || daemon_now_ms() >= call->wait_until_ms) {

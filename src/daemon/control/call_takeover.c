@@ -8,8 +8,9 @@
 #include "io/net/sockaddr.h"
 
 #define POLL_MS 100
-#define TEST_MS 1000 /* for which the other node must not answer */
-/* After its start, a node asks an arbiter program by itself within this time. */
+#define TEST_MS 1000 /* how long the other node must stay silent before a takeover */
+/* A takeover request waits this long for the first result of the arbiter program. A node that has just
+ * started runs the program by itself within this time. */
 #define PROGRAM_WAIT_MS 4000
 #define DECIDED_BY_SIZE 64
 
@@ -21,7 +22,7 @@ struct call_takeover
     /* The following fields are about the call that is being handled. */
     uint64_t token;
     uint64_t begun_ms;
-    int tcp_fd; /* a connection attempt to the other node's port, or negative */
+    int tcp_fd; /* the socket that probes the other node's port, or negative */
     bool has_taken_over;
     struct pair_peer peer;
 };
@@ -42,7 +43,8 @@ void call_takeover_free(struct call_takeover *handler)
     free(handler);
 }
 
-static void finish(const struct call_takeover *handler, struct call *call, const char *peer, bool has_changed)
+static void reply_to_takeover_request(const struct call_takeover *handler, struct call *call,
+                                      const char *peer, bool has_changed)
 {
     CALL_ARENA(arena);
     struct value *result =
@@ -58,15 +60,17 @@ static void finish(const struct call_takeover *handler, struct call *call, const
     call_finish(call, &(struct control_reply){.result = result});
 }
 
-static bool leads_alone(const struct context *context)
+static bool is_leader_and_only_voter(const struct context *context)
 {
     int self = context_own_slot(context);
 
     return self != SLOT_NONE && core_is_leader(context->core) && context->table->voters == 1ull << self;
 }
 
-/* Answers a call at a node whose log has no terms of a pair. */
-static void answer_without_terms(const struct call_takeover *handler, struct call *call, const char *name)
+/* Replies to a takeover request on a node whose Raft log has no takeover terms of a pair. The request is
+ * rejected, unless this node is already the only voter and the named node is not up. */
+static void reply_to_takeover_outside_pair(const struct call_takeover *handler, struct call *call,
+                                           const char *name)
 {
     const struct context *context = handler->context;
     int named = table_node_find(context->table, name);
@@ -74,8 +78,9 @@ static void answer_without_terms(const struct call_takeover *handler, struct cal
     if (context->caught_up && named == SLOT_NONE) {
         call_refuse(call, ERROR_NOT_FOUND, "vipctl node list shows the nodes", "there is no node %.63s",
                     name);
-    } else if (leads_alone(context) && core_node_state(context->core, named, daemon_now()) != NODE_STATE_UP) {
-        finish(handler, call, context->table->nodes[named].name, false);
+    } else if (is_leader_and_only_voter(context) &&
+               core_node_state(context->core, named, daemon_now()) != NODE_STATE_UP) {
+        reply_to_takeover_request(handler, call, context->table->nodes[named].name, false);
     } else if (core_has_quorum(context->core, daemon_now())) {
         call_refuse(call, ERROR_UNSAFE, "to move the VIPs off a running node, use vipctl drain",
                     "node %s has a quorum, so there is nothing to take over", context->name);
@@ -87,14 +92,15 @@ static void answer_without_terms(const struct call_takeover *handler, struct cal
     }
 }
 
-static bool names_peer(const struct context *context, const struct pair_peer *peer, const char *name)
+static bool is_name_of_peer(const struct context *context, const struct pair_peer *peer, const char *name)
 {
     int named = table_node_find(context->table, name);
 
     return named != SLOT_NONE ? context->table->nodes[named].id == peer->id : streq(name, peer->name);
 }
 
-static void begin(struct call_takeover *handler, const struct call *call, const struct pair_peer *peer)
+static void begin_peer_liveness_test(struct call_takeover *handler, const struct call *call,
+                                     const struct pair_peer *peer)
 {
     struct endpoint endpoint;
 
@@ -108,7 +114,9 @@ static void begin(struct call_takeover *handler, const struct call *call, const 
     }
 }
 
-/* Refuses the call if the other node has answered since the call began. Returns whether it did. */
+/* Rejects the takeover request if the other node has shown any sign of life since the request began: a
+ * message of its vipd or, without --force, a reply to ARP, ND or TCP. Returns whether the request was
+ * rejected. */
 static bool refuse_if_peer_answers(struct call_takeover *handler, struct call *call)
 {
     const char *name = handler->peer.name;
@@ -142,8 +150,10 @@ static bool refuse_if_peer_answers(struct call_takeover *handler, struct call *c
     return false;
 }
 
-/* Takes over, unless an arbiter program has said no or has yet to be asked. */
-static void decide(struct call_takeover *handler, struct call *call)
+/* Takes over from the other node of the pair, which has stayed silent. If the arbiter is a program, this
+ * function first waits up to PROGRAM_WAIT_MS for its result. If the program refuses, the request is rejected
+ * unless it has --force. */
+static void take_over_unless_arbiter_refuses(struct call_takeover *handler, struct call *call)
 {
     struct api_pair pair = arbiter_get_state(handler->deps.arbiter);
     bool has_program = pair_get_arbiter_kind(&pair.terms) == ARBITER_PROGRAM;
@@ -162,7 +172,7 @@ static void decide(struct call_takeover *handler, struct call *call)
         return;
     }
     if (call->request.dry_run) {
-        finish(handler, call, pair.peer, true);
+        reply_to_takeover_request(handler, call, pair.peer, true);
         return;
     }
     TEXT_PRINT(decided_by, "vipctl takeover of uid %u", call->uid);
@@ -189,7 +199,7 @@ static int find_node_with_long_lease(const struct context *context, const char *
 }
 
 /* Proposes the entry which says that the fenced node's lease has ended. */
-static bool propose_clear(struct call_takeover *handler, const struct call *call, int slot)
+static bool propose_end_of_lease(struct call_takeover *handler, const struct call *call, int slot)
 {
     const struct node *node = &handler->context->table->nodes[slot];
     struct command command = {
@@ -202,7 +212,7 @@ static bool propose_clear(struct call_takeover *handler, const struct call *call
     return raft_node_propose(handler->deps.raft, &command) != 0;
 }
 
-static void advance_end_of_long_lease(struct call_takeover *handler, struct call *call, int slot)
+static void advance_request_to_end_long_lease(struct call_takeover *handler, struct call *call, int slot)
 {
     const struct node *node = &handler->context->table->nodes[slot];
 
@@ -215,32 +225,33 @@ static void advance_end_of_long_lease(struct call_takeover *handler, struct call
     if (handler->token != call->token) {
         struct pair_peer peer = {.id = node->id};
         TEXT_COPY(peer.name, node->name);
-        begin(handler, call, &peer);
+        begin_peer_liveness_test(handler, call, &peer);
     }
     if (handler->has_taken_over || refuse_if_peer_answers(handler, call)) {
         return;
     }
     if (daemon_now_ms() < handler->begun_ms + TEST_MS) {
-        presence_solicit(handler->deps.presence, node->id);
+        presence_solicit_peer_and_gateway(handler->deps.presence, node->id);
     } else if (call->request.dry_run) {
-        finish(handler, call, node->name, true);
+        reply_to_takeover_request(handler, call, node->name, true);
     } else {
-        handler->has_taken_over = propose_clear(handler, call, slot);
+        handler->has_taken_over = propose_end_of_lease(handler, call, slot);
     }
 }
 
-/* Returns whether the begun call has nothing left to wait for. */
-static bool is_complete(const struct call_takeover *handler)
+/* Returns whether the current takeover has taken effect. In a pair, this node must lead as the only voter. In
+ * a larger cluster, the other node must have been removed, or the end of its lease recorded. */
+static bool is_takeover_complete(const struct call_takeover *handler)
 {
     const struct node *peer = context_find_node(handler->context, handler->peer.id);
 
     if (handler->peer.terms.number != 0) {
-        return leads_alone(handler->context);
+        return is_leader_and_only_voter(handler->context);
     }
     return peer == NULL || peer->status == NODE_CLEARED;
 }
 
-static void advance(struct call_takeover *handler, struct call *call)
+static void advance_takeover_request(struct call_takeover *handler, struct call *call)
 {
     const char *name = value_get_string(call->request.args, "peer", "");
     int leased = find_node_with_long_lease(handler->context, name);
@@ -248,7 +259,7 @@ static void advance(struct call_takeover *handler, struct call *call)
     struct pair_peer peer;
 
     if (leased != SLOT_NONE) {
-        advance_end_of_long_lease(handler, call, leased);
+        advance_request_to_end_long_lease(handler, call, leased);
         return;
     }
     if (!call->local && !is_begun) {
@@ -256,33 +267,34 @@ static void advance(struct call_takeover *handler, struct call *call)
                     "the cluster is not waiting for node %.63s", name);
         return;
     }
-    /* Without terms, either this call or the arbiter has taken over meanwhile, or the other node is back. */
+    /* The pair's takeover terms disappear from the log when this request or the arbiter has taken over, or
+     * when the other node is back. */
     if (!pair_peer_find(handler->context, handler->deps.raft, &peer)) {
         if (!is_begun) {
-            answer_without_terms(handler, call, name);
-        } else if (is_complete(handler)) {
-            finish(handler, call, handler->peer.name, handler->has_taken_over);
+            reply_to_takeover_outside_pair(handler, call, name);
+        } else if (is_takeover_complete(handler)) {
+            reply_to_takeover_request(handler, call, handler->peer.name, handler->has_taken_over);
         } else if (!handler->has_taken_over) {
             (void)refuse_if_peer_answers(handler, call);
         }
         return;
     }
-    if (!names_peer(handler->context, &peer, name)) {
+    if (!is_name_of_peer(handler->context, &peer, name)) {
         call_refuse(call, ERROR_NOT_FOUND,
                     "run the command on the surviving node, and name the node that is powered off",
                     "the other node of this pair is %s, not %.63s", peer.name, name);
         return;
     }
     if (!is_begun) {
-        begin(handler, call, &peer);
+        begin_peer_liveness_test(handler, call, &peer);
     }
     if (refuse_if_peer_answers(handler, call)) {
         return;
     }
     if (daemon_now_ms() >= handler->begun_ms + TEST_MS) {
-        decide(handler, call);
+        take_over_unless_arbiter_refuses(handler, call);
     }
-    presence_solicit(handler->deps.presence, peer.id);
+    presence_solicit_peer_and_gateway(handler->deps.presence, peer.id);
 }
 
 void call_takeover_handle(struct call_takeover *handler, struct call *call)
@@ -291,9 +303,9 @@ void call_takeover_handle(struct call_takeover *handler, struct call *call)
 
     call_again(call, POLL_MS);
     if (current != NULL && current != call && current->state != CALL_DONE) {
-        return; /* Calls are handled one after the other. */
+        return; /* Takeover requests are handled one at a time. */
     }
-    advance(handler, call);
+    advance_takeover_request(handler, call);
     if (call->state == CALL_DONE) {
         fd_close(&handler->tcp_fd);
     }

@@ -39,7 +39,7 @@
 
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
-#define REJECTED_ATTEMPTS_MAX 8 /* for a message that the receiver rejects */
+#define REJECTED_ATTEMPTS_MAX 8 /* attempts to deliver a message that the receiver rejects */
 #define GIVE_UP_AFTER_MS 86400000
 
 /* The leader's state for one receiver. */
@@ -160,7 +160,7 @@ static struct notice_due find_due_message(const struct receiver_state *state)
  * Marks the new events in the table's history as seen, and starts or prolongs the gathering. Returns whether
  * one of them is a request to send a test message to this receiver.
  */
-static bool note_new_events(struct receiver_state *state, uint64_t now_ms)
+static bool mark_new_events_as_seen(struct receiver_state *state, uint64_t now_ms)
 {
     const struct table *table = state->notifications->context->table;
     const struct receiver *receiver = get_receiver(state);
@@ -195,7 +195,7 @@ static void poll_for_recovered_vips(struct receiver_state *state, uint64_t now_m
 /* Checks the table's history for new events. Returns whether the gathered events should be sent now. */
 static bool gather_events(struct receiver_state *state, uint64_t now_ms)
 {
-    if (note_new_events(state, now_ms)) {
+    if (mark_new_events_as_seen(state, now_ms)) {
         return true;
     }
     if (state->first_event_ms == 0) {
@@ -309,7 +309,7 @@ static void attempt_delivery(struct receiver_state *state)
     struct api_view view = view_make(notifications->view, false);
 
     (void)view_advance_failure_analysis(notifications->view, &view,
-                                        SURVEY_BUDGET_MS); /* The message can do without it. */
+                                        SURVEY_BUDGET_MS); /* An incomplete analysis is left out. */
     AUTO_FREE struct notice *notice = notice_compose_message(&view, get_receiver(state));
     state->update = (struct delivery_item){.what = DELIVERY_NONE};
     if (!notice) {
@@ -389,7 +389,7 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
     return true;
 }
 
-/* ---------------------------------------------------------------- Updates of the table */
+/* ---------------------------------------------- Recording the state of deliveries in the replicated table */
 
 /* Returns whether state->update need not be proposed any more, because the table has it or it is obsolete. */
 static bool is_update_applied_or_obsolete(const struct receiver_state *state)

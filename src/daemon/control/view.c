@@ -178,6 +178,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .id = r->context->self,
         .started_ms = r->context->started_ms,
         .fence = fence_kind(r),
+        .configured_fence = r->context->config->fence,
         .fence_why = fence_why(r),
         .fence_error = attachment_last_error(r->deps.attachment),
         .services_why = services_error[0] ? services_error : NULL,
@@ -210,7 +211,9 @@ struct api_view view_make(struct view_source *r, bool local)
         bool is_heard = peers_silent_ms(members_peers(r->deps.members), node->id) < HEARD_MS;
         r->refusals[slot] = members_get_refusal_reason(r->deps.members, node->id);
         r->daemon.heard |= (uint64_t)is_heard << slot;
-        r->daemon.connected |= (uint64_t)(!is_heard && peers_is_connected(members_peers(r->deps.members), node->id)) << slot & close; /* and nothing else comes of it */
+        if (has_bit(close, slot) && peers_get_tcp_only_ms(members_peers(r->deps.members), node->id) >= HEARD_MS) {
+            r->daemon.connected |= 1ull << slot;
+        }
     }
     return (struct api_view){.core = r->context->core,
                              .table = r->context->table,

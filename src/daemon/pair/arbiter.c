@@ -22,19 +22,20 @@ struct arbiter
     const struct context *context;
     struct arbiter_deps deps;
 
-    struct child *child;    /* the program, until it has ended */
-    struct pair_peer asked; /* what the program was last asked about */
+    struct child *child;    /* the running arbiter program, or NULL */
+    struct pair_peer asked; /* the peer and takeover terms of the program's last run */
     uint64_t asked_ms;
     bool core_waits; /* The ownership state machine waits for the result. */
 
-    /* The last result of the program, and the terms that it is about. */
+    /* The last result of the arbiter program, and the pair's takeover terms for which the program was run. */
     enum api_arbiter_state result;
     struct pair_terms result_terms;
     uint64_t result_ms;
     char detail[CHILD_WHY_SIZE];
 
-    /* A person has taken over while the program gave no answer. It is asked until it has recorded that, so
-     * that it refuses the other node. */
+    /* This is true after the user has forced a takeover that the arbiter program has not agreed to. The
+     * program is then run until it answers, so that it records the takeover and refuses one by the other
+     * node. */
     bool owes_claim;
     struct timer claim_timer;
 };
@@ -60,24 +61,25 @@ void arbiter_close(struct arbiter *arbiter)
     arbiter->child = NULL;
 }
 
-static void report_to_core(const struct arbiter *arbiter, uint64_t number, bool has_taken_over)
+static void post_takeover_result(const struct arbiter *arbiter, uint64_t number, bool has_taken_over)
 {
     context_post_result(arbiter->context,
                         &(struct event){.type = EV_ARBITER, .arbiter = {number, has_taken_over}});
 }
 
-static void start_program(struct arbiter *arbiter);
+static void start_arbiter_program(struct arbiter *arbiter);
 
-static void claim_number(void *ud)
+static void record_takeover_with_arbiter(void *ud)
 {
     struct arbiter *arbiter = ud;
 
-    /* When there are new terms, the other node is back, and has learned of the takeover from the log. */
+    /* Newer takeover terms show that the other node is back and has learned of the takeover from the Raft
+     * log. The arbiter program then need not record the takeover any more. */
     if (arbiter->context->table->pair.number > arbiter->asked.terms.number) {
         arbiter->owes_claim = false;
     }
     if (arbiter->owes_claim && arbiter->child == NULL) {
-        start_program(arbiter);
+        start_arbiter_program(arbiter);
     }
 }
 
@@ -96,18 +98,19 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
         return false;
     }
     log_write(LOG_TAKEOVER, "from=%s number=%ju by=\"%s\"", peer.name, number, decided_by);
-    report_to_core(arbiter, number, true);
+    post_takeover_result(arbiter, number, true);
 
     bool is_claimed = arbiter->result == API_ARBITER_AGREED && arbiter->result_terms.number == number;
     if (pair_get_arbiter_kind(&peer.terms) == ARBITER_PROGRAM && !is_claimed) {
         arbiter->asked = peer;
         arbiter->owes_claim = true;
-        timer_start(&arbiter->claim_timer, claim_number, NEXT_TURN);
+        timer_start(&arbiter->claim_timer, record_takeover_with_arbiter, NEXT_TURN);
     }
     return true;
 }
 
-static void record_result(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
+static void store_and_log_arbiter_result(struct arbiter *arbiter, enum api_arbiter_state result,
+                                         const char *detail)
 {
     const struct pair_terms *terms = &arbiter->asked.terms;
     bool is_new = result != arbiter->result || terms->number != arbiter->result_terms.number;
@@ -128,23 +131,23 @@ static void record_result(struct arbiter *arbiter, enum api_arbiter_state result
     }
 }
 
-static void finish_request(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
+static void handle_arbiter_result(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
 {
     uint64_t number = arbiter->asked.terms.number;
     bool core_waits = arbiter->core_waits;
 
-    record_result(arbiter, result, detail);
+    store_and_log_arbiter_result(arbiter, result, detail);
     arbiter->core_waits = false;
     if (result != API_ARBITER_FAILED) {
         arbiter->owes_claim = false;
     } else if (arbiter->owes_claim) {
-        timer_start(&arbiter->claim_timer, claim_number, CLAIM_RETRY_MS);
+        timer_start(&arbiter->claim_timer, record_takeover_with_arbiter, CLAIM_RETRY_MS);
     }
     if (result == API_ARBITER_AGREED && arbiter_take_over(arbiter, number, arbiter->asked.terms.arbiter)) {
         return;
     }
     if (core_waits) {
-        report_to_core(arbiter, number, false);
+        post_takeover_result(arbiter, number, false);
     }
 }
 
@@ -154,15 +157,15 @@ static void on_program_ended(void *ud, const struct child_result *result)
 
     arbiter->child = NULL;
     if (result->passed) {
-        finish_request(arbiter, API_ARBITER_AGREED, result->output);
+        handle_arbiter_result(arbiter, API_ARBITER_AGREED, result->output);
     } else if (result->end == CHILD_EXITED && result->code == PROGRAM_REFUSES) {
-        finish_request(arbiter, API_ARBITER_REFUSED, result->output);
+        handle_arbiter_result(arbiter, API_ARBITER_REFUSED, result->output);
     } else {
-        finish_request(arbiter, API_ARBITER_FAILED, result->why);
+        handle_arbiter_result(arbiter, API_ARBITER_FAILED, result->why);
     }
 }
 
-static void start_program(struct arbiter *arbiter)
+static void start_arbiter_program(struct arbiter *arbiter)
 {
     static const struct child_ops OPS = {.ended = on_program_ended};
     const struct context *context = arbiter->context;
@@ -182,36 +185,37 @@ static void start_program(struct arbiter *arbiter)
     TEXT_PRINT(variables[5], "VIPD_PEER=%s", peer->name);
     arbiter->asked_ms = daemon_now_ms();
     if (!hooks_make_path(context->config, peer->terms.arbiter, path)) {
-        finish_request(arbiter, API_ARBITER_FAILED, HOOKS_NO_PROGRAM);
+        handle_arbiter_result(arbiter, API_ARBITER_FAILED, HOOKS_NO_PROGRAM);
         return;
     }
     int err = child_start(&arbiter->child, context->launcher, &spec, &OPS, arbiter);
     if (err != 0) {
-        finish_request(arbiter, API_ARBITER_FAILED, strerror(-err));
+        handle_arbiter_result(arbiter, API_ARBITER_FAILED, strerror(-err));
     }
 }
 
-void arbiter_ask(struct arbiter *arbiter)
+void arbiter_request_takeover(struct arbiter *arbiter)
 {
     struct pair_peer peer;
 
     if (arbiter->child != NULL || !pair_peer_find(arbiter->context, arbiter->deps.raft, &peer) ||
         pair_get_arbiter_kind(&peer.terms) != ARBITER_PROGRAM) {
-        report_to_core(arbiter, 0, false);
+        post_takeover_result(arbiter, 0, false);
         return;
     }
     arbiter->asked = peer;
     arbiter->owes_claim = false;
     arbiter->core_waits = true;
-    start_program(arbiter);
+    start_arbiter_program(arbiter);
 }
 
-static void fill_program_state(const struct arbiter *arbiter, struct api_pair *state)
+static void fill_arbiter_program_state(const struct arbiter *arbiter, struct api_pair *state)
 {
     uint64_t now_ms = daemon_now_ms();
 
     if (streq(arbiter->result_terms.arbiter, state->terms.arbiter)) {
-        /* A refusal is about one number only, but a failure is about the program. */
+        /* The arbiter program's yes or no applies only to the takeover terms for which it was run. A failure
+         * of the program is also reported under later terms. */
         bool is_current = arbiter->result_terms.number == state->terms.number;
         if (is_current || arbiter->result == API_ARBITER_FAILED) {
             state->state = arbiter->result;
@@ -226,7 +230,7 @@ static void fill_program_state(const struct arbiter *arbiter, struct api_pair *s
     }
 }
 
-static void fill_gateway_state(const struct arbiter *arbiter, struct api_pair *state)
+static void fill_gateway_arbiter_state(const struct arbiter *arbiter, struct api_pair *state)
 {
     struct presence_reply reply = presence_get_last_peer_reply(arbiter->deps.presence);
 
@@ -253,10 +257,10 @@ struct api_pair arbiter_get_state(const struct arbiter *arbiter)
     case ARBITER_NONE:
         break;
     case ARBITER_GATEWAY:
-        fill_gateway_state(arbiter, &state);
+        fill_gateway_arbiter_state(arbiter, &state);
         break;
     case ARBITER_PROGRAM:
-        fill_program_state(arbiter, &state);
+        fill_arbiter_program_state(arbiter, &state);
         break;
     }
     return state;

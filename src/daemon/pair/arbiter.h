@@ -21,18 +21,19 @@ struct arbiter_deps
 struct arbiter *arbiter_new(const struct context *context, const struct arbiter_deps *deps);
 void arbiter_free(struct arbiter *arbiter);
 
-/* Kills the program, if it runs. */
+/* Kills the arbiter program, if it is running. */
 void arbiter_close(struct arbiter *arbiter);
 
-/* Executes ACT_ASK_ARBITER: starts the program that the terms in the log name, and takes over if it agrees.
- * The result is posted as EV_ARBITER. */
-void arbiter_ask(struct arbiter *arbiter);
+/* Executes ACT_ASK_ARBITER: starts the arbiter program that the pair's takeover terms name, and takes over
+ * from the other node if the program agrees. The result is posted as EV_ARBITER. */
+void arbiter_request_takeover(struct arbiter *arbiter);
 
-/* Takes over under the terms `number`, and logs who has decided that. Returns false if those terms are no
- * longer in force. */
+/* Takes over from the other node of the pair, and logs who has decided that. `number` identifies the pair's
+ * takeover terms on which the decision was based. Returns false if those terms are no longer in force. */
 bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by);
 
-/* Returns the state of the pair for `vipctl status`. Its `peer` is empty unless terms are in force. */
+/* Returns the state of the pair for `vipctl status`. The member `peer` is empty if the Raft log has no
+ * takeover terms in force. */
 struct api_pair arbiter_get_state(const struct arbiter *arbiter);
 
 #endif

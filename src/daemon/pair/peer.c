@@ -2,9 +2,10 @@
 
 #include "io/raft/replica.h"
 
-/* Raft's configuration has the name under which a node was added, which serves until there is a table. */
-static void find_name(const struct context *context, const struct consensus *consensus,
-                      struct pair_peer *peer)
+/* Copies the peer's name from the table to peer->name. If the table does not list the peer yet, the name
+ * comes from Raft's configuration, which has the name under which the node was added. */
+static void fill_in_peer_name(const struct context *context, const struct consensus *consensus,
+                              struct pair_peer *peer)
 {
     const struct node *node = context_find_node(context, peer->id);
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
@@ -28,11 +29,11 @@ bool pair_peer_find(const struct context *context, const struct raft_node *raft,
     if (consensus == NULL) {
         return false;
     }
-    struct pair_terms terms = replica_find_pair_terms(consensus, context->table);
+    struct pair_terms terms = replica_find_latest_takeover_terms(consensus, context->table);
     if (terms.number == 0) {
         return false;
     }
     *ret = (struct pair_peer){.id = consensus_get_other_voter(consensus), .terms = terms};
-    find_name(context, consensus, ret);
+    fill_in_peer_name(context, consensus, ret);
     return true;
 }

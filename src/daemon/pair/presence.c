@@ -2,7 +2,8 @@
 
 #include <stdlib.h>
 
-/* A host replies for all of its addresses or for none, so a few solicitations in each round are enough. */
+/* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
+ * host replies for all of its addresses or for none. */
 #define PEER_ADDRESSES_MAX 16
 #define VIPS_PER_ROUND 4
 #define REPLY_TIMEOUT_MS 1000
@@ -11,12 +12,12 @@ struct presence
 {
     const struct context *context;
     struct presence_deps deps;
-    uint64_t solicited_ms; /* when the last round was sent */
+    uint64_t solicited_ms; /* when the last ARP or ND probes were sent */
     uint64_t gateway_replied_ms;
     struct presence_reply peer_reply;
-    int next_vip; /* the slot at which the next round continues */
+    int next_vip; /* the slot of the next VIP to probe */
     unsigned n_peer_addresses;
-    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* those of the last round */
+    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* the addresses that were probed last */
 };
 
 struct presence *presence_new(const struct context *context, const struct presence_deps *deps)
@@ -67,7 +68,7 @@ static void solicit_peer_address(struct presence *presence, const struct addr *a
     }
 }
 
-static bool has_gateway(const struct link *link, const struct addr *gateway)
+static bool link_has_gateway(const struct link *link, const struct addr *gateway)
 {
     FOR_FIRST(hop, link->hops, link->n_hops) {
         if (addr_equal(hop, gateway)) {
@@ -96,9 +97,10 @@ static void solicit_peer(struct presence *presence, uint64_t peer)
     if (node == NULL) {
         return;
     }
-    /* The gateway's link comes first, because the assumption of `arbiter=gateway` is about that link. */
+    /* The peer's addresses on the interface with the gateway are probed first. The gateway is a safe arbiter
+     * only if two nodes that reach it also receive each other's ARP or ND packets on that link. */
     FOR_FIRST(link, node->links, node->n_links) {
-        if (has_gateway(link, &presence->context->table->pair.gateway)) {
+        if (link_has_gateway(link, &presence->context->table->pair.gateway)) {
             solicit_addresses_on_link(presence, link);
         }
     }
@@ -107,8 +109,9 @@ static void solicit_peer(struct presence *presence, uint64_t peer)
     }
 }
 
-/* Returns an address of the interface from which `target` can be solicited, or one of family 0. */
-static struct addr choose_source(const struct link *link, const struct addr *target)
+/* Returns the address of `link` to use as the source of an ARP or ND probe for `target`. The result has the
+ * family 0 if the interface has no suitable address. */
+static struct addr choose_solicitation_source(const struct link *link, const struct addr *target)
 {
     struct addr source = {0};
 
@@ -125,7 +128,7 @@ static struct addr choose_source(const struct link *link, const struct addr *tar
 
 static void solicit_on_link(struct presence *presence, const struct link *link, const struct addr *target)
 {
-    struct addr source = choose_source(link, target);
+    struct addr source = choose_solicitation_source(link, target);
 
     conflict_solicit(presence->deps.conflict, link->name, target, &source);
 }
@@ -157,13 +160,13 @@ static void solicit_gateway(struct presence *presence)
     const struct addr *gateway = &presence->context->table->pair.gateway;
 
     FOR_FIRST(link, report->links, report->n_links) {
-        if (link->up && has_gateway(link, gateway)) {
+        if (link->up && link_has_gateway(link, gateway)) {
             solicit_on_link(presence, link, gateway);
         }
     }
 }
 
-void presence_solicit(struct presence *presence, uint64_t peer)
+void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 {
     presence->solicited_ms = daemon_now_ms();
     solicit_peer(presence, peer);
@@ -174,7 +177,7 @@ void presence_solicit(struct presence *presence, uint64_t peer)
     }
 }
 
-static bool awaits_replies(const struct presence *presence)
+static bool is_waiting_for_solicited_replies(const struct presence *presence)
 {
     return presence->solicited_ms != 0 && daemon_now_ms() < presence->solicited_ms + REPLY_TIMEOUT_MS;
 }
@@ -187,7 +190,7 @@ static void report_peer_reply(struct presence *presence, const struct addr *addr
 
 void presence_handle_neighbour(struct presence *presence, const struct addr *address)
 {
-    if (!awaits_replies(presence)) {
+    if (!is_waiting_for_solicited_replies(presence)) {
         return;
     }
     if (is_peer_address(presence, address)) {
@@ -202,7 +205,8 @@ void presence_handle_neighbour(struct presence *presence, const struct addr *add
 void presence_handle_vip_claim(struct presence *presence, int vip)
 {
     /* With `probe: no`, the user has said that other hosts may reply for the address. */
-    if (awaits_replies(presence) && !presence->context->table->vips[vip].settings.no_probe) {
+    if (is_waiting_for_solicited_replies(presence) &&
+        !presence->context->table->vips[vip].settings.no_probe) {
         report_peer_reply(presence, context_vip_addr(presence->context, vip));
     }
 }

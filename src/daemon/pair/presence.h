@@ -18,25 +18,26 @@ struct presence_deps
     struct conflict_detector *conflict;
 };
 
-/* The last reply of the other node. */
+/* The last ARP or ND reply from the other node of the pair. */
 struct presence_reply
 {
-    uint64_t at_ms; /* by daemon_now_ms(), or 0 if there was none */
+    uint64_t at_ms; /* time of the reply by daemon_now_ms(), or 0 if there was none */
     struct addr address;
 };
 
 struct presence *presence_new(const struct context *context, const struct presence_deps *deps);
 void presence_free(struct presence *presence);
 
-/* Solicits the addresses of the node `peer`, some of its VIPs, and the gateway that the table's terms name.
- * Each reply is posted as EV_PRESENCE. */
-void presence_solicit(struct presence *presence, uint64_t peer);
+/* Sends ARP requests or neighbour solicitations for the addresses of the node `peer`, for some of its VIPs,
+ * and for the gateway that is the pair's arbiter. Each reply is posted as EV_PRESENCE. */
+void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer);
 
 /* Handles an ARP packet or neighbour advertisement in which another host claims `address`, which is no VIP.
  */
 void presence_handle_neighbour(struct presence *presence, const struct addr *address);
 
-/* Handles one in which another host claims a VIP that the table does not give to this node. */
+/* Handles an ARP packet or neighbour advertisement in which another host claims a VIP that this node does not
+ * own. */
 void presence_handle_vip_claim(struct presence *presence, int vip);
 
 struct presence_reply presence_get_last_peer_reply(const struct presence *presence);

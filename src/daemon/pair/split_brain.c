@@ -38,7 +38,8 @@ static int save_document(const struct table *table, const char *directory, const
     return 0;
 }
 
-void split_brain_yield(const struct context *context, struct storage *storage, const struct raft_node *raft)
+void split_brain_discard_takeover_and_stop(const struct context *context, struct storage *storage,
+                                           const struct raft_node *raft)
 {
     const char *directory = context->config->data;
     uint64_t takeover_index = context->table->takeover.index;
@@ -54,7 +55,8 @@ void split_brain_yield(const struct context *context, struct storage *storage, c
         context_stop(context, DAEMON_UNWANTED);
         return;
     }
-    /* A snapshot cannot be taken apart, so the log of before the takeover is lost. */
+    /* If a Raft snapshot already includes the takeover, the log cannot be truncated to the state before the
+     * takeover. The node must then be removed and join again. */
     if (consensus_snapshot_index(raft_node_consensus(raft)) >= takeover_index) {
         log_write(LOG_FATAL,
                   "what=\"split brain: both nodes took over, and this node yields\" saved=%s/%s advice=\"on "

@@ -9,6 +9,7 @@
 
 /* Executes ACT_YIELD: saves the configuration in the data directory, has the takeover and all later entries
  * deleted from the log, and ends the daemon. It waits for the disk, as the node holds no VIP any more. */
-void split_brain_yield(const struct context *context, struct storage *storage, const struct raft_node *raft);
+void split_brain_discard_takeover_and_stop(const struct context *context, struct storage *storage,
+                                           const struct raft_node *raft);
 
 #endif

@@ -17,7 +17,7 @@ struct link_check
 {
     const struct context *context;
     struct link_check_deps deps;
-    bool has_report_changed; /* in the current tick */
+    bool has_report_changed; /* The health report has changed in this tick. */
     struct link_state links[LINK_NAMES_MAX];
 };
 
@@ -35,10 +35,10 @@ void link_check_free(struct link_check *check)
     free(check);
 }
 
-void link_check_table_changed(struct link_check *check)
+void link_check_select_vip_per_link(struct link_check *check)
 {
     const struct table *table = check->context->table;
-    int self = reach_round_own_slot(check->deps.round);
+    int self = reach_round_get_own_node_slot(check->deps.round);
 
     FOR_FIRST(state, check->links, table->nodes[self].n_links) {
         state->vip = SLOT_NONE;
@@ -56,7 +56,7 @@ void link_check_table_changed(struct link_check *check)
 
 static bool has_node_replied(const struct link_check *check, int link, uint32_t max_age_ticks)
 {
-    int self = reach_round_own_slot(check->deps.round);
+    int self = reach_round_get_own_node_slot(check->deps.round);
 
     return reach_neighbours_any_node_replied(check->deps.neighbours, link, self, max_age_ticks);
 }
@@ -71,7 +71,7 @@ static const char *format_hosts_reply_state(bool is_answered, bool is_alone)
 
 static void report_link_state(struct link_check *check, const char *dev, bool is_answered, bool is_alone)
 {
-    if (own_report_set_link_answered(check->deps.own_report, dev, is_answered, is_alone)) {
+    if (own_report_set_link_reply_state(check->deps.own_report, dev, is_answered, is_alone)) {
         check->has_report_changed = true;
         log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev,
                   format_hosts_reply_state(is_answered, is_alone));
@@ -81,7 +81,7 @@ static void report_link_state(struct link_check *check, const char *dev, bool is
 /* Returns whether any node or other host has replied on the interface since it came up. */
 static enum host_presence find_host_presence_on_link(const struct link_check *check, int link)
 {
-    uint32_t age_ticks = reach_round_tick(check->deps.round) - check->links[link].since_tick;
+    uint32_t age_ticks = reach_round_get_current_tick(check->deps.round) - check->links[link].since_tick;
 
     if (age_ticks > 1 && has_node_replied(check, link, MIN(age_ticks - 1, OWN_PROOF_TICKS))) {
         return HOST_PRESENT;
@@ -109,12 +109,12 @@ static void solicit_next_node(struct link_check *check, const struct link *link,
  * Updates whether hosts reply on one interface, and probes other nodes there if that is due. Returns whether
  * no other node has replied there recently.
  */
-static bool check_link(struct link_check *check, int link)
+static bool check_replies_on_link(struct link_check *check, int link)
 {
-    const struct link *in_table = &reach_round_own_node(check->deps.round)->links[link];
+    const struct link *in_table = &reach_round_get_own_node(check->deps.round)->links[link];
     const struct link *reported = own_report_find_link(check->deps.own_report, in_table->name);
     struct link_state *state = &check->links[link];
-    uint32_t tick = reach_round_tick(check->deps.round);
+    uint32_t tick = reach_round_get_current_tick(check->deps.round);
 
     unsigned ifindex = netlink_index(check->context->netlink, in_table->name);
     if (reach_neighbours_update_ifindex(check->deps.neighbours, link, ifindex)) {
@@ -148,10 +148,10 @@ static bool check_link(struct link_check *check, int link)
     return !has_node_replied(check, link, OWN_PROOF_TICKS / 2);
 }
 
-const struct addr *link_check_run(struct link_check *check)
+const struct addr *link_check_test_due_links(struct link_check *check)
 {
-    const struct node *self = reach_round_own_node(check->deps.round);
-    uint32_t tick = reach_round_tick(check->deps.round);
+    const struct node *self = reach_round_get_own_node(check->deps.round);
+    uint32_t tick = reach_round_get_current_tick(check->deps.round);
     int16_t vips_on_silent_links[LINK_NAMES_MAX];
     unsigned n_silent = 0;
 
@@ -163,12 +163,12 @@ const struct addr *link_check_run(struct link_check *check)
         if (link >= EAGER_LINKS_MAX && (tick + (unsigned)link) % PROBE_TIMEOUT_TICKS != 0) {
             continue;
         }
-        if (check_link(check, link)) {
+        if (check_replies_on_link(check, link)) {
             vips_on_silent_links[n_silent++] = check->links[link].vip;
         }
     }
     if (check->has_report_changed) {
-        own_report_post(check->deps.own_report);
+        own_report_post_to_core(check->deps.own_report);
     }
     if (n_silent == 0) {
         return NULL;

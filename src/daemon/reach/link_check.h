@@ -28,12 +28,12 @@ struct link_check *link_check_new(const struct context *context, const struct li
 void link_check_free(struct link_check *check);
 
 /* Finds for each interface a VIP that could be on it. Interfaces without one are not checked. */
-void link_check_table_changed(struct link_check *check);
+void link_check_select_vip_per_link(struct link_check *check);
 
 /*
  * Checks the interfaces that are due in this tick, and updates this node's health report. Returns the
  * address of a VIP in a subnet where no node has replied lately, or NULL.
  */
-const struct addr *link_check_run(struct link_check *check);
+const struct addr *link_check_test_due_links(struct link_check *check);
 
 #endif

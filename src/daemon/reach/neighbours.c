@@ -7,8 +7,7 @@
 #include "io/net/neighbours.h"
 #include "io/net/route.h"
 
-#define SNAPSHOT_INTERVAL_MS                                                                                 \
-    800 /* This is less than a second, so a request once a second is always granted. */
+#define SNAPSHOT_INTERVAL_MS 800 /* It is below 1 s, so that one snapshot per second is always allowed. */
 #define SNAPSHOT_MAX_AGE_MS 5000
 #define REPLY_MAX_AGE_MS                                                                                     \
     3000 /* A neighbour counts as present if it replied this recently before the snapshot. */
@@ -20,7 +19,7 @@ struct link_replies
 {
     unsigned ifindex;
     uint32_t reply_ticks[NODES_MAX];
-    uint64_t echoing_nodes;     /* a set of slots */
+    uint64_t echoing_nodes;     /* bit set of the nodes that reply to ICMP echoes */
     unsigned n_empty_snapshots; /* consecutive snapshots without a present neighbour */
 };
 
@@ -33,8 +32,7 @@ struct neighbour_snapshot
     uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64];
     struct neighbours entries;
     struct resolve_list to_resolve; /* the addresses to resolve again after this snapshot */
-    struct resolve_list
-        resolved; /* after the previous one, so this snapshot shows which of them have replied */
+    struct resolve_list resolved;   /* the addresses that were resolved again after the previous snapshot */
 };
 
 /*
@@ -57,9 +55,9 @@ struct reach_neighbours
     struct link_replies links[LINK_NAMES_MAX];
 };
 
-/* ---------------------------------------------------------------- Snapshots */
+/* ------------------------------------------------------- Taking snapshots of the kernel's neighbour table */
 
-static bool resolve_list_has(const struct resolve_list *list, const struct addr *addr)
+static bool is_address_in_resolve_list(const struct resolve_list *list, const struct addr *addr)
 {
     FOR_FIRST(listed, list->addrs, list->n) {
         if (addr_equal(listed, addr)) {
@@ -69,9 +67,9 @@ static bool resolve_list_has(const struct resolve_list *list, const struct addr 
     return false;
 }
 
-static void resolve_list_add(struct resolve_list *list, const struct addr *addr)
+static void add_address_to_resolve_list(struct resolve_list *list, const struct addr *addr)
 {
-    if (list->n < RESOLVE_LIST_MAX && !resolve_list_has(list, addr)) {
+    if (list->n < RESOLVE_LIST_MAX && !is_address_in_resolve_list(list, addr)) {
         list->addrs[list->n++] = *addr;
     }
 }
@@ -95,7 +93,7 @@ static int compare_reply_age(const void *a, const void *b)
 }
 
 /* Adds the interface's IPv4 gateway to the list or, if it has none, its IPv6 gateway. */
-static void add_gateway_to_resolve(struct resolve_list *list, unsigned ifindex)
+static void add_gateway_to_resolve_list(struct resolve_list *list, unsigned ifindex)
 {
     struct gateways found = {.family = 4, .ifindex = (int)ifindex};
 
@@ -105,7 +103,7 @@ static void add_gateway_to_resolve(struct resolve_list *list, unsigned ifindex)
         (void)!route_read_default_gateways(&found);
     }
     if (found.n > 0) {
-        resolve_list_add(list, &found.hops[0].via);
+        add_address_to_resolve_list(list, &found.hops[0].via);
     }
 }
 
@@ -125,14 +123,14 @@ static void run_snapshot_job(void *data)
     for (unsigned i = 0; i < snapshot->n_links; i++) {
         if (bitset_test(snapshot->may_have_gateway, (int)i) &&
             !has_recent_reply(snapshot, snapshot->ifindex[i], RESOLVE_AFTER_MS)) {
-            add_gateway_to_resolve(&snapshot->to_resolve, snapshot->ifindex[i]);
+            add_gateway_to_resolve_list(&snapshot->to_resolve, snapshot->ifindex[i]);
         }
     }
     /* The neighbours that replied last are the most likely to be still there. */
     qsort(snapshot->entries.list, snapshot->entries.n, sizeof *snapshot->entries.list, compare_reply_age);
     FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
         if (!has_recent_reply(snapshot, entry->ifindex, RESOLVE_AFTER_MS)) {
-            resolve_list_add(&snapshot->to_resolve, &entry->addr);
+            add_address_to_resolve_list(&snapshot->to_resolve, &entry->addr);
         }
     }
     /* If this fails, the kernel still resolves these addresses again by itself, only later. */
@@ -179,7 +177,7 @@ static void on_snapshot_taken(void *ud)
 void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent)
 {
     const struct context *context = neighbours->context;
-    const struct node *self = reach_round_own_node(neighbours->round);
+    const struct node *self = reach_round_get_own_node(neighbours->round);
     struct neighbour_snapshot *snapshot = &neighbours->job.snapshot;
 
     if (daemon_now_ms() - neighbours->snapshot.taken_ms < SNAPSHOT_INTERVAL_MS ||
@@ -216,7 +214,7 @@ enum host_presence reach_neighbours_find_address(const struct reach_neighbours *
 {
     const struct neighbour_snapshot *snapshot = &neighbours->snapshot;
 
-    if (is_snapshot_stale(neighbours) || !resolve_list_has(&snapshot->resolved, addr)) {
+    if (is_snapshot_stale(neighbours) || !is_address_in_resolve_list(&snapshot->resolved, addr)) {
         return HOST_UNKNOWN;
     }
     FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
@@ -263,22 +261,22 @@ bool reach_neighbours_update_ifindex(struct reach_neighbours *neighbours, int li
     return true;
 }
 
-unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int link)
+unsigned reach_neighbours_get_ifindex(const struct reach_neighbours *neighbours, int link)
 {
     return neighbours->links[link].ifindex;
 }
 
-void reach_neighbours_note_reply(struct reach_neighbours *neighbours, int link, int node)
+void reach_neighbours_record_reply(struct reach_neighbours *neighbours, int link, int node)
 {
-    neighbours->links[link].reply_ticks[node] = reach_round_tick(neighbours->round);
+    neighbours->links[link].reply_ticks[node] = reach_round_get_current_tick(neighbours->round);
 }
 
-void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, int node)
+void reach_neighbours_record_echo_reply(struct reach_neighbours *neighbours, int link, int node)
 {
     neighbours->links[link].echoing_nodes |= UINT64_C(1) << node;
 }
 
-uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, int link, int node)
+uint32_t reach_neighbours_get_last_reply_tick(const struct reach_neighbours *neighbours, int link, int node)
 {
     return neighbours->links[link].reply_ticks[node];
 }
@@ -291,7 +289,7 @@ bool reach_neighbours_has_replied_to_echo(const struct reach_neighbours *neighbo
 bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours, int link, int except,
                                        uint32_t max_age_ticks)
 {
-    uint32_t tick = reach_round_tick(neighbours->round);
+    uint32_t tick = reach_round_get_current_tick(neighbours->round);
 
     for (int node = 0; node < NODES_MAX; node++) {
         uint32_t reply_tick = neighbours->links[link].reply_ticks[node];

@@ -45,16 +45,16 @@ void reach_neighbours_close(struct reach_neighbours *neighbours);
 bool reach_neighbours_update_ifindex(struct reach_neighbours *neighbours, int link, unsigned ifindex);
 
 /* Returns the interface index that reach_neighbours_update_ifindex() last got for `link`. */
-unsigned reach_neighbours_ifindex(const struct reach_neighbours *neighbours, int link);
+unsigned reach_neighbours_get_ifindex(const struct reach_neighbours *neighbours, int link);
 
 /* Records that the node has replied on `link` in this tick. */
-void reach_neighbours_note_reply(struct reach_neighbours *neighbours, int link, int node);
+void reach_neighbours_record_reply(struct reach_neighbours *neighbours, int link, int node);
 
 /* Records that the node replies to ICMP echoes on `link`, which shows that no firewall drops them. */
-void reach_neighbours_note_echo(struct reach_neighbours *neighbours, int link, int node);
+void reach_neighbours_record_echo_reply(struct reach_neighbours *neighbours, int link, int node);
 
 /* Returns the tick of the node's last reply on `link`, or 0. */
-uint32_t reach_neighbours_last_reply(const struct reach_neighbours *neighbours, int link, int node);
+uint32_t reach_neighbours_get_last_reply_tick(const struct reach_neighbours *neighbours, int link, int node);
 
 /* Returns whether the node has ever replied to an ICMP echo on `link`. */
 bool reach_neighbours_has_replied_to_echo(const struct reach_neighbours *neighbours, int link, int node);

@@ -24,10 +24,16 @@ _Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_T
                "no probe is overwritten before its timeout");
 _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses can be resolved again");
 
+/*
+ * The tick timer is this much slower than REACH_TICK_MS, so that the heartbeat comes first and
+ * prober_tick_if_due() runs the tick. Otherwise the timer would often wake the loop a millisecond earlier.
+ */
+#define TICK_TIMER_SLACK_MS 4
+
 /* The prober's state for the VIP of another node. It is reset when the VIP moves. */
 struct vip_probe_state
 {
-    uint8_t n_timeouts;    /* consecutive */
+    uint8_t n_timeouts;    /* consecutive probes that have timed out */
     bool is_unreachable;   /* The kernel has found no host with the address. */
     bool needs_tcp;        /* The VIP replies only to TCP probes. */
     bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
@@ -72,7 +78,7 @@ struct prober
 static struct vip_probe_state *find_vip_state(struct prober *prober, const struct probe_target *target)
 {
     if (target->vip == SLOT_NONE ||
-        reach_round_move_index(prober->round, target->vip) != target->move_index) {
+        reach_round_get_vip_move_index(prober->round, target->vip) != target->move_index) {
         return NULL;
     }
     return &prober->vips[target->vip];
@@ -92,7 +98,7 @@ static int find_owner_link(const struct table *table, const struct probe_target 
 static void start_subnet_diagnosis(struct prober *prober, const struct addr *silent)
 {
     prober->diagnose_until_tick =
-        reach_round_tick(prober->round) + PROBE_INTERVAL_TICKS + PROBE_TIMEOUT_TICKS;
+        reach_round_get_current_tick(prober->round) + PROBE_INTERVAL_TICKS + PROBE_TIMEOUT_TICKS;
     prober->silent_addr = *silent;
 }
 
@@ -143,9 +149,9 @@ static void probe_owner_address(struct prober *prober, const struct probe_target
  */
 static void diagnose_unresponsive_vips(struct prober *prober)
 {
-    uint32_t tick = reach_round_tick(prober->round);
-    int link = reach_find_probe_interface(prober->context->table, reach_round_own_slot(prober->round),
-                                          &prober->silent_addr);
+    uint32_t tick = reach_round_get_current_tick(prober->round);
+    int link = reach_find_probe_interface(prober->context->table,
+                                          reach_round_get_own_node_slot(prober->round), &prober->silent_addr);
     bool is_subnet_suspect = prober->diagnose_until_tick != 0 &&
                              (int32_t)(prober->diagnose_until_tick - tick) >= 0 && link != SLOT_NONE;
     struct resolve_list silent = {.n = 1, .addrs = {prober->silent_addr}};
@@ -228,7 +234,7 @@ static bool has_route_beyond_subnet(const struct prober *prober, const struct ad
 {
     struct addr own;
 
-    return node_address_beside(reach_round_own_node(prober->round), vip, &own) &&
+    return node_address_beside(reach_round_get_own_node(prober->round), vip, &own) &&
            host_has_route(&own, host_get_sample_remote_address(&own));
 }
 
@@ -241,10 +247,11 @@ static void report_replying_vip(struct prober *prober, const struct probe_target
     if (prober->vips[target->vip].claimed_by_other) {
         queue_owner_probe(prober, target);
     } else {
-        reach_neighbours_note_reply(prober->neighbours, target->link, target->node);
+        reach_neighbours_record_reply(prober->neighbours, target->link, target->node);
     }
-    uint32_t reply_tick = reach_neighbours_last_reply(prober->neighbours, target->link, target->node);
-    if (!reach_round_is_recent(prober->round, reply_tick, OWN_PROOF_TICKS)) {
+    uint32_t reply_tick =
+        reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
+    if (!reach_round_is_tick_recent(prober->round, reply_tick, OWN_PROOF_TICKS)) {
         result = REACH_OTHER_MAC;
     } else if (has_route_beyond_subnet(prober, &target->addr)) {
         result = REACH_ANSWERED_FAR;
@@ -257,7 +264,7 @@ static void on_echo_answered(void *ud, const struct probe_target *target, bool i
 {
     struct prober *prober = ud;
     struct vip_probe_state *state = find_vip_state(prober, target);
-    uint32_t tick = reach_round_tick(prober->round);
+    uint32_t tick = reach_round_get_current_tick(prober->round);
 
     if (is_local) {
         if (state) {
@@ -270,13 +277,13 @@ static void on_echo_answered(void *ud, const struct probe_target *target, bool i
         state->is_unreachable = false;
         report_replying_vip(prober, target);
     } else if (target->vip == SLOT_NONE) {
-        reach_neighbours_note_reply(prober->neighbours, target->link, target->node);
+        reach_neighbours_record_reply(prober->neighbours, target->link, target->node);
         if (target->owner_link != SLOT_NONE) {
             prober->owner_reply_ticks[target->owner_link][target->node][target->addr.family == 6] = tick;
         }
     }
-    if (reach_neighbours_last_reply(prober->neighbours, target->link, target->node) == tick) {
-        reach_neighbours_note_echo(prober->neighbours, target->link, target->node);
+    if (reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node) == tick) {
+        reach_neighbours_record_echo_reply(prober->neighbours, target->link, target->node);
     }
 }
 
@@ -323,7 +330,8 @@ static void on_tcp_probe_finished(void *ud, const struct probe_target *target, b
     if (is_answered) {
         report_replying_vip(prober, target);
     } else {
-        uint32_t reply_tick = reach_neighbours_last_reply(prober->neighbours, target->link, target->node);
+        uint32_t reply_tick =
+            reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
         report_unresponsive_vip(prober, target, reply_tick != 0);
     }
 }
@@ -341,22 +349,22 @@ static void on_own_reply_dropped(void *ud, const struct addr *own)
     int vip = table_vip_by_addr(prober->context->table, own);
 
     if (vip != SLOT_NONE) {
-        self_check_note_dropped_reply(prober->self_check, vip);
+        self_check_record_dropped_reply(prober->self_check, vip);
     }
 }
 
-void prober_vip_claimed(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE])
+void prober_record_vip_claim(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE])
 {
     prober->vips[vip].claimed_by_other = !member_mac_is_of_cluster(prober->context->table, vip, mac);
 }
 
-void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE])
+void prober_record_neighbour_mac(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE])
 {
     const struct context *context = prober->context;
     int self = context_own_slot(context);
     struct addr own;
 
-    self_check_note_neighbour(prober->self_check, addr, mac);
+    self_check_record_gateway_mac(prober->self_check, addr, mac);
     if (self == SLOT_NONE) {
         return;
     }
@@ -366,19 +374,20 @@ void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const
     }
     FOR_OTHERS(slot, node, context) {
         if (node_address_beside(node, addr, &own) && addr_equal(&own, addr)) {
-            reach_neighbours_note_reply(prober->neighbours, link, slot);
+            reach_neighbours_record_reply(prober->neighbours, link, slot);
         }
     }
 }
 
-/* ---------------------------------------------------------------- The schedule */
+/* ---------------------------------------------------------------- Choosing the VIPs to probe in each tick */
 
-/* Probes the VIP of another node, if this node is among those selected to probe it. Returns whether it is. */
+/* Probes the VIP of another node, if this node is one of those selected to probe it. Returns false if this
+ * node is not selected, or has no interface for the probe. */
 static bool probe_remote_vip(struct prober *prober, int slot)
 {
     const struct table *table = prober->context->table;
     const struct vip *vip = &table->vips[slot];
-    int self = reach_round_own_slot(prober->round);
+    int self = reach_round_get_own_node_slot(prober->round);
 
     if (!has_bit(reach_select_probers(table, slot), self)) {
         return false;
@@ -407,22 +416,22 @@ static bool probe_vip_if_due(struct prober *prober, int slot)
 {
     const struct vip *vip = &prober->context->table->vips[slot];
 
-    if (!reach_round_is_due(prober->round, slot)) {
+    if (!reach_round_is_probe_due(prober->round, slot)) {
         return false;
     }
     reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);
     if (!vip_is_there(vip) || vip->owner == SLOT_NONE) {
         return false;
     }
-    if (vip->owner == reach_round_own_slot(prober->round)) {
-        return self_check_vip(prober->self_check, slot);
+    if (vip->owner == reach_round_get_own_node_slot(prober->round)) {
+        return self_check_test_vip_can_reply(prober->self_check, slot);
     }
     return probe_remote_vip(prober, slot);
 }
 
 static void probe_urgent_vips(struct prober *prober)
 {
-    const uint64_t *urgent = reach_round_urgent_vips(prober->round);
+    const uint64_t *urgent = reach_round_get_urgent_vips(prober->round);
     int end = prober->context->table->vips_end;
     int n_probed = 0;
 
@@ -461,7 +470,7 @@ static void reset_state_of_moved_vips_and_links(struct prober *prober)
         return;
     }
     prober->table_changed = table->changed;
-    link_check_table_changed(prober->link_check);
+    link_check_select_vip_per_link(prober->link_check);
     for (int vip = 0; vip < table->vips_end; vip++) {
         if (reach_round_detect_vip_move(prober->round, vip)) {
             prober->vips[vip] = (struct vip_probe_state){0};
@@ -480,7 +489,7 @@ static void run_prober_tick(void *ud)
     self_check_begin_tick(prober->self_check);
     reach_probes_poll(prober->probes);
     reset_state_of_moved_vips_and_links(prober);
-    const struct addr *in_silent_subnet = link_check_run(prober->link_check);
+    const struct addr *in_silent_subnet = link_check_test_due_links(prober->link_check);
     if (in_silent_subnet) {
         start_subnet_diagnosis(prober, in_silent_subnet);
     }
@@ -490,11 +499,19 @@ static void run_prober_tick(void *ud)
     reach_round_end_tick(prober->round);
 }
 
+static void start_tick_timer(struct prober *prober)
+{
+    const uint64_t period_ms = REACH_TICK_MS + TICK_TIMER_SLACK_MS;
+
+    timer_repeat(&prober->tick_timer, run_prober_tick, period_ms, period_ms);
+}
+
 void prober_tick_if_due(struct prober *prober)
 {
-    if (prober->is_open &&
-        timer_remaining_ms(&prober->tick_timer) <= prober->context->table->timing.interval_ms / 2) {
-        timer_repeat(&prober->tick_timer, run_prober_tick, REACH_TICK_MS, REACH_TICK_MS);
+    uint64_t early_ms = prober->context->table->timing.interval_ms / 2 + TICK_TIMER_SLACK_MS;
+
+    if (prober->is_open && timer_get_remaining_ms(&prober->tick_timer) <= early_ms) {
+        start_tick_timer(prober);
         run_prober_tick(prober);
     }
 }
@@ -546,7 +563,7 @@ bool prober_open(struct prober *prober)
         return false;
     }
     prober->is_open = true;
-    timer_repeat(&prober->tick_timer, run_prober_tick, REACH_TICK_MS, REACH_TICK_MS);
+    start_tick_timer(prober);
     return true;
 }
 

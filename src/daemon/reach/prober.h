@@ -29,9 +29,9 @@ void prober_close(struct prober *prober);
 void prober_tick_if_due(struct prober *prober);
 
 /* Records which MAC address has claimed the VIP of another node in ARP or ND. */
-void prober_vip_claimed(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE]);
+void prober_record_vip_claim(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE]);
 
 /* Records that an ARP or ND packet has shown the MAC address of a host whose address is not a VIP. */
-void prober_neighbour_seen(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
+void prober_record_neighbour_mac(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
 
 #endif

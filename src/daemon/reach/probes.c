@@ -81,7 +81,7 @@ static void log_probe_event(const struct reach_probes *probes, const struct prob
     reach_round_log_probe(probes->round, target->vip, &target->addr, protocol, event);
 }
 
-/* ---------------------------------------------------------------- Sending */
+/* ---------------------------------------------------------------- Sending probes */
 
 /* Returns the sequence number for a new echo to `target`. It reuses the oldest entry of the target's ring. */
 static unsigned allocate_sequence_number(struct reach_probes *probes, const struct probe_target *target)
@@ -98,7 +98,7 @@ bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_targ
     struct echo_probe *probe = &probes->echoes[number];
 
     probe->target = *target;
-    probe->target.sent_tick = reach_round_tick(probes->round);
+    probe->target.sent_tick = reach_round_get_current_tick(probes->round);
     probe->token = daemon_random();
     const struct echo_tag tag = {.number = (uint16_t)number, .token = probe->token, .repeated = is_repeated};
     int err = reach_round_send_echo(probes->round, &target->addr, NULL, &tag);
@@ -119,7 +119,7 @@ static struct tcp_probe *find_free_tcp_probe(struct reach_probes *probes)
 
 bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_target *target)
 {
-    const struct linger reset_on_close = {.l_onoff = 1}; /* Neither side keeps any state of the connection. */
+    const struct linger reset_on_close = {.l_onoff = 1}; /* A reset leaves no TIME_WAIT state behind. */
     const struct endpoint to = {.addr = target->addr,
                                 .port = probes->context->table->nodes[target->node].at.port};
     struct tcp_probe *probe = find_free_tcp_probe(probes);
@@ -132,10 +132,10 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
     if (probe->fd < 0) {
         return false;
     }
-    /* Without the option the connection merely ends with a FIN. */
+    /* An error is ignored: without SO_LINGER the connection merely ends with a FIN instead of a reset. */
     (void)setsockopt(probe->fd, SOL_SOCKET, SO_LINGER, &reset_on_close, sizeof reset_on_close);
     probe->target = *target;
-    probe->target.sent_tick = reach_round_tick(probes->round);
+    probe->target.sent_tick = reach_round_get_current_tick(probes->round);
     probe->is_outstanding = true;
     return true;
 }
@@ -144,13 +144,14 @@ bool reach_probes_start_tcp(struct reach_probes *probes, const struct probe_targ
  * Advances the round-robin cursor to the next node slot. Returns whether that slot has another node with an
  * address in the VIP's subnet; `ret` then has that node and address.
  */
-static bool try_next_node(struct reach_probes *probes, const struct addr *vip, struct probe_target *ret)
+static bool advance_to_next_node_in_subnet(struct reach_probes *probes, const struct addr *vip,
+                                           struct probe_target *ret)
 {
     int slot = (int)(probes->next_node++ % NODES_MAX);
     const struct node *node = &probes->context->table->nodes[slot];
 
     ret->node = (int8_t)slot;
-    return slot != reach_round_own_slot(probes->round) && node->used &&
+    return slot != reach_round_get_own_node_slot(probes->round) && node->used &&
            node_address_beside(node, vip, &ret->addr);
 }
 
@@ -160,7 +161,7 @@ void reach_probes_send_to_nodes(struct reach_probes *probes, int link, const str
     int n_sent = 0;
 
     for (int i = 0; i < NODES_MAX && n_sent < NODES_PROBED_PER_LINK; i++) {
-        if (!try_next_node(probes, vip, &target)) {
+        if (!advance_to_next_node_in_subnet(probes, vip, &target)) {
             continue;
         }
         if (reach_probes_send_echo(probes, &target, false)) {
@@ -174,7 +175,7 @@ bool reach_probes_pick_node_address(struct reach_probes *probes, const struct ad
     struct probe_target target;
 
     for (int i = 0; i < NODES_MAX; i++) {
-        if (try_next_node(probes, vip, &target)) {
+        if (advance_to_next_node_in_subnet(probes, vip, &target)) {
             *ret = target.addr;
             return true;
         }
@@ -188,8 +189,8 @@ bool reach_probes_pick_node_address(struct reach_probes *probes, const struct ad
  * Returns the probe to which an echo reply belongs. Returns NULL if the probe's entry has been reused since,
  * or if this module did not send the echo.
  */
-static struct echo_probe *match_echo(struct reach_probes *probes, const struct addr *from,
-                                     const struct echo_tag *tag)
+static struct echo_probe *find_probe_for_echo_reply(struct reach_probes *probes, const struct addr *from,
+                                                    const struct echo_tag *tag)
 {
     struct echo_probe *probe = &probes->echoes[tag->number % LENGTH(probes->echoes)];
 
@@ -200,7 +201,7 @@ static struct echo_probe *match_echo(struct reach_probes *probes, const struct a
     return probe;
 }
 
-static void finish_echo(struct reach_probes *probes, struct echo_probe *probe, bool is_local)
+static void finish_answered_echo_probe(struct reach_probes *probes, struct echo_probe *probe, bool is_local)
 {
     if (probe && probe->is_outstanding) {
         probe->is_outstanding = false;
@@ -213,17 +214,17 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
                              enum echo_outcome outcome)
 {
     struct reach_probes *probes = ud;
-    struct echo_probe *probe = match_echo(probes, from, tag);
+    struct echo_probe *probe = find_probe_for_echo_reply(probes, from, tag);
 
     switch (outcome) {
     case ECHO_REPLIED:
         if ((tag->number & ECHO_TO_ROUTER) != 0) {
             probes->ops->router_replied(probes->ud, from, tag);
         }
-        finish_echo(probes, probe, false);
+        finish_answered_echo_probe(probes, probe, false);
         break;
     case ECHO_REPLIED_LOCALLY:
-        finish_echo(probes, probe, true);
+        finish_answered_echo_probe(probes, probe, true);
         break;
     case ECHO_UNREACHABLE:
         if (probe) {
@@ -237,16 +238,16 @@ static void on_echo_received(void *ud, const struct addr *from, const struct ech
     }
 }
 
-static bool has_timed_out(const struct reach_probes *probes, const struct probe_target *target)
+static bool has_probe_timed_out(const struct reach_probes *probes, const struct probe_target *target)
 {
-    return reach_round_tick(probes->round) - target->sent_tick >= PROBE_TIMEOUT_TICKS;
+    return reach_round_get_current_tick(probes->round) - target->sent_tick >= PROBE_TIMEOUT_TICKS;
 }
 
 static void poll_tcp_probe(struct reach_probes *probes, struct tcp_probe *probe)
 {
     int err = socket_await(probe->fd, 0);
 
-    if (err == -ETIMEDOUT && !has_timed_out(probes, &probe->target)) {
+    if (err == -ETIMEDOUT && !has_probe_timed_out(probes, &probe->target)) {
         return;
     }
     fd_close(&probe->fd);
@@ -260,7 +261,7 @@ void reach_probes_poll(struct reach_probes *probes)
 {
     reach_round_receive_echoes(probes->round, ECHO_PROBES_MAX, on_echo_received, probes);
     FOR_FIRST(probe, probes->echoes, ECHO_PROBES_MAX) {
-        if (probe->is_outstanding && has_timed_out(probes, &probe->target)) {
+        if (probe->is_outstanding && has_probe_timed_out(probes, &probe->target)) {
             probe->is_outstanding = false;
             log_probe_event(probes, &probe->target, "icmp", "timeout");
             probes->ops->echo_timed_out(probes->ud, &probe->target);

@@ -1,5 +1,6 @@
 #include "daemon/reach/round.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -73,27 +74,27 @@ void reach_round_end_tick(struct reach_round *round)
     }
 }
 
-uint32_t reach_round_tick(const struct reach_round *round)
+uint32_t reach_round_get_current_tick(const struct reach_round *round)
 {
     return round->tick;
 }
 
-bool reach_round_is_recent(const struct reach_round *round, uint32_t tick, uint32_t max_age_ticks)
+bool reach_round_is_tick_recent(const struct reach_round *round, uint32_t tick, uint32_t max_age_ticks)
 {
     return tick != 0 && round->tick - tick <= max_age_ticks;
 }
 
-int reach_round_own_slot(const struct reach_round *round)
+int reach_round_get_own_node_slot(const struct reach_round *round)
 {
     return round->own_slot;
 }
 
-const struct node *reach_round_own_node(const struct reach_round *round)
+const struct node *reach_round_get_own_node(const struct reach_round *round)
 {
     return &round->context->table->nodes[round->own_slot];
 }
 
-uint64_t reach_round_move_index(const struct reach_round *round, int vip)
+uint64_t reach_round_get_vip_move_index(const struct reach_round *round, int vip)
 {
     return round->vips[vip].move_index;
 }
@@ -116,12 +117,12 @@ void reach_round_schedule_probe(struct reach_round *round, int vip, uint32_t del
     bitset_assign(round->urgent_vips, vip, is_urgent);
 }
 
-bool reach_round_is_due(const struct reach_round *round, int vip)
+bool reach_round_is_probe_due(const struct reach_round *round, int vip)
 {
     return (int32_t)(round->tick - round->vips[vip].due_tick) >= 0;
 }
 
-const uint64_t *reach_round_urgent_vips(const struct reach_round *round)
+const uint64_t *reach_round_get_urgent_vips(const struct reach_round *round)
 {
     return round->urgent_vips;
 }
@@ -200,6 +201,15 @@ void reach_round_resolve_neighbour(const struct reach_round *round, const struct
 
 void reach_round_receive_echoes(const struct reach_round *round, unsigned max, echo_cb *callback, void *ud)
 {
+    struct pollfd polled[LENGTH(round->sockets)];
+
+    /* One poll() is cheaper than reading the two queues of each socket, which are usually empty. */
+    for (size_t i = 0; i < LENGTH(polled); i++) {
+        polled[i] = (struct pollfd){.fd = round->sockets[i].fd, .events = POLLIN};
+    }
+    if (poll(polled, LENGTH(polled), 0) == 0) {
+        return;
+    }
     FOR_ALL(socket, round->sockets) {
         echo_receive(socket, max, callback, ud);
     }

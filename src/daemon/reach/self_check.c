@@ -9,20 +9,17 @@
 #include "table/bgp.h"
 
 #define GATEWAYS_TRACKED 4
-#define GATEWAY_FAILURES_MAX                                                                                 \
-    6 /* unanswered resolutions, a second apart, before a gateway counts as silent                           \
-       */
+#define GATEWAY_FAILURES_MAX 6     /* unanswered ARP or ND requests, 1 s apart, until a gateway is silent */
 #define GATEWAY_MAC_VALID_TICKS 50 /* The MAC address that a gateway has given is trusted this long. */
 /*
  * How long a reply that this host's firewall has dropped counts as a fault. The next probe of the VIP
  * arrives sooner, unless thousands of VIPs do not reply.
  */
 #define DROPPED_REPLY_VALID_TICKS 150
-#define CLEAR_REPEATS                                                                                        \
-    3 /* How many times the end of a fault is reported, because heartbeats can get lost.                     \
-       */
+/* The end of a fault is reported this many times, because heartbeats can get lost. */
+#define CLEAR_REPEATS 3
 #define CACHED_SUBNETS_PER_LINK 4
-#define ROUTED_VIPS_PER_TICK 8 /* Routers limit the rate of their own replies. */
+#define ROUTED_VIPS_PER_TICK 8 /* This is limited because routers rate-limit their replies. */
 /*
  * This bit marks an echo that is sent to a router from the node's own address, not from the VIP. The rest of
  * the sequence number is ECHO_TO_ROUTER and the VIP's slot.
@@ -104,9 +101,9 @@ void self_check_forget_vip(struct self_check *check, int vip)
     check->vips[vip] = (struct own_vip_state){0};
 }
 
-void self_check_note_dropped_reply(struct self_check *check, int vip)
+void self_check_record_dropped_reply(struct self_check *check, int vip)
 {
-    check->vips[vip].dropped_reply_tick = reach_round_tick(check->round);
+    check->vips[vip].dropped_reply_tick = reach_round_get_current_tick(check->round);
 }
 
 /* ---------------------------------------------------------------- The gateway to clients outside the subnet
@@ -148,11 +145,12 @@ static struct gateway_state *find_or_add_gateway(struct self_check *check, const
     return gateway;
 }
 
-void self_check_note_neighbour(struct self_check *check, const struct addr *addr, const uint8_t mac[MAC_SIZE])
+void self_check_record_gateway_mac(struct self_check *check, const struct addr *addr,
+                                   const uint8_t mac[MAC_SIZE])
 {
     FOR_ALL(gateway, check->gateways) {
         if (addr_equal(&gateway->hop.via, addr)) {
-            gateway->mac_tick = reach_round_tick(check->round);
+            gateway->mac_tick = reach_round_get_current_tick(check->round);
             memcpy(gateway->mac, mac, MAC_SIZE);
         }
     }
@@ -174,7 +172,7 @@ static enum reach check_static_gateway_entry(struct self_check *check, const str
     const char *dev = mirror_name(netlink_mirror(check->context->netlink), gateway->hop.ifindex);
 
     conflict_solicit(check->conflict, dev, &gateway->hop.via, &(struct addr){0});
-    if (reach_round_is_recent(check->round, gateway->mac_tick, GATEWAY_MAC_VALID_TICKS) &&
+    if (reach_round_is_tick_recent(check->round, gateway->mac_tick, GATEWAY_MAC_VALID_TICKS) &&
         memcmp(gateway->mac, static_mac, MAC_SIZE) != 0) {
         return REACH_NO_GATEWAY;
     }
@@ -207,7 +205,7 @@ static enum reach find_gateway_fault(struct self_check *check, const struct addr
     abort();
 }
 
-/* ---------------------------------------------------------------- A VIP in the subnet of an interface */
+/* ---------------------------------- Checking a VIP that is in the subnet of one of this node's interfaces */
 
 /* Finds the address from which one of the other nodes probes the VIP. Returns false if there is none. */
 static bool find_prober_address(const struct table *table, int vip, struct addr *ret)
@@ -222,7 +220,7 @@ static bool find_prober_address(const struct table *table, int vip, struct addr 
 
 static bool is_alone_on_link(const struct self_check *check, int link)
 {
-    int self = reach_round_own_slot(check->round);
+    int self = reach_round_get_own_node_slot(check->round);
 
     return !reach_neighbours_any_node_replied(check->neighbours, link, self, OWN_PROOF_TICKS) &&
            reach_neighbours_find_any_host(check->neighbours, link, UINT64_MAX) == HOST_ABSENT;
@@ -234,7 +232,7 @@ static enum reach find_reply_fault(struct self_check *check, const struct addr *
                                    const struct addr *prober, const char *dev, int probe_link)
 {
     const struct context *context = check->context;
-    const struct node *self = reach_round_own_node(check->round);
+    const struct node *self = reach_round_get_own_node(check->round);
     struct addr own;
 
     if (!host_has_route(vip, prober) || host_misroutes_subnet(context, self, vip, prober)) {
@@ -260,21 +258,21 @@ static enum reach find_reply_fault_cached(struct self_check *check, int vip, int
                                           const struct link *carrier)
 {
     const struct addr *addr = context_vip_addr(check->context, vip);
-    int position = (int)(carrier - reach_round_own_node(check->round)->links);
-    unsigned ifindex = reach_neighbours_ifindex(check->neighbours, position);
+    int position = (int)(carrier - reach_round_get_own_node(check->round)->links);
+    unsigned ifindex = reach_neighbours_get_ifindex(check->neighbours, position);
     struct cached_result *cached =
         &check->cache[position][probe_link % CACHED_SUBNETS_PER_LINK][addr->family == 6];
     struct addr prober;
 
     if (cached->ifindex == ifindex && cached->probe_link == probe_link &&
-        reach_round_is_recent(check->round, cached->tick, PROBE_TIMEOUT_TICKS - 1)) {
+        reach_round_is_tick_recent(check->round, cached->tick, PROBE_TIMEOUT_TICKS - 1)) {
         return (enum reach)cached->result;
     }
     if (!find_prober_address(check->context->table, vip, &prober)) {
         return REACH_UNKNOWN;
     }
     enum reach result = find_reply_fault(check, addr, &prober, carrier->name, probe_link);
-    *cached = (struct cached_result){.tick = reach_round_tick(check->round),
+    *cached = (struct cached_result){.tick = reach_round_get_current_tick(check->round),
                                      .ifindex = ifindex,
                                      .probe_link = (int16_t)probe_link,
                                      .result = (uint8_t)result};
@@ -285,7 +283,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
 {
     const struct table *table = check->context->table;
     struct own_vip_state *state = &check->vips[vip];
-    int self = reach_round_own_slot(check->round);
+    int self = reach_round_get_own_node_slot(check->round);
     int probe_link = reach_find_probe_interface(table, self, &table->vips[vip].address.addr);
     const struct link *carrier = table_link_for(table, self, &table->vips[vip]);
 
@@ -293,7 +291,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
         return false;
     }
     enum reach result = REACH_MUTE;
-    if (!reach_round_is_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
+    if (!reach_round_is_tick_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
         result = find_reply_fault_cached(check, vip, probe_link, carrier);
     }
     if (result != REACH_UNKNOWN) {
@@ -317,7 +315,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
 
 static uint64_t make_router_token(const struct self_check *check, int vip)
 {
-    return check->token_secret + reach_round_move_index(check->round, vip);
+    return check->token_secret + reach_round_get_vip_move_index(check->round, vip);
 }
 
 void self_check_handle_router_reply(struct self_check *check, const struct addr *router,
@@ -342,7 +340,7 @@ void self_check_handle_router_reply(struct self_check *check, const struct addr 
 static void send_router_echoes(struct self_check *check, int vip, bool is_from_own_address)
 {
     const struct addr *addr = context_vip_addr(check->context, vip);
-    const struct node *self = reach_round_own_node(check->round);
+    const struct node *self = reach_round_get_own_node(check->round);
     unsigned flags = is_from_own_address ? ECHO_TO_ROUTER | ECHO_FROM_OWN_ADDRESS : ECHO_TO_ROUTER;
     const struct echo_tag tag = {.number = (uint16_t)(flags | (unsigned)vip),
                                  .token = make_router_token(check, vip)};
@@ -398,7 +396,7 @@ static bool check_routed_vip(struct self_check *check, int vip)
     return true;
 }
 
-bool self_check_vip(struct self_check *check, int vip)
+bool self_check_test_vip_can_reply(struct self_check *check, int vip)
 {
     const struct vip *entry = &check->context->table->vips[vip];
 

@@ -31,14 +31,14 @@ void self_check_forget_vip(struct self_check *check, int vip);
  * Checks whether a VIP that this node owns can reply to clients. Returns whether that counts against the
  * tick's limit on probes.
  */
-bool self_check_vip(struct self_check *check, int vip);
+bool self_check_test_vip_can_reply(struct self_check *check, int vip);
 
 /* Records that this host's firewall has dropped the VIP's reply to another node's probe. */
-void self_check_note_dropped_reply(struct self_check *check, int vip);
+void self_check_record_dropped_reply(struct self_check *check, int vip);
 
 /* Records the MAC address that a host has given for itself, in case it is the gateway of a VIP. */
-void self_check_note_neighbour(struct self_check *check, const struct addr *addr,
-                               const uint8_t mac[MAC_SIZE]);
+void self_check_record_gateway_mac(struct self_check *check, const struct addr *addr,
+                                   const uint8_t mac[MAC_SIZE]);
 
 /* Handles the reply to an echo with the bit ECHO_TO_ROUTER. */
 void self_check_handle_router_reply(struct self_check *check, const struct addr *router,

@@ -1,4 +1,5 @@
-/* Records failures of backends and alarms of roles in the table; see alarms.h. */
+/* Records in the replicated table which backends fail, and which role checks are passed by no server or by
+ * several; see alarms.h. */
 
 #include "daemon/services/alarms.h"
 
@@ -12,7 +13,8 @@
 #define PROPOSALS_PER_POLL_MAX 16
 #define REPORT_DELAY_MS 1000u /* A node's result may take this long to reach the leader. */
 
-/* An alarm that this node observes, and since when it has done so. */
+/* The alarm state that the leader currently sees for one role check or service, and since when it has seen
+ * that state. */
 struct observed_alarm
 {
     enum alarm alarm;
@@ -33,8 +35,8 @@ struct alarms
     struct api_services reports;
     uint64_t polled_ms;
     uint64_t n_polls;
-    unsigned n_proposals;             /* in the current poll */
-    struct observed_alarms *observed; /* NULL until this node leads a cluster with a service or a role */
+    unsigned n_proposals;             /* commands proposed in the current poll */
+    struct observed_alarms *observed; /* NULL until this node leads and has something to poll */
 };
 
 struct alarms *alarms_new(const struct context *context, struct raft_node *raft,
@@ -54,17 +56,20 @@ void alarms_free(struct alarms *alarms)
     free(alarms);
 }
 
-/* Returns how long it can take until the results of all nodes or backends show that a role has moved.
- * Meanwhile none or two of them pass, though nothing is wrong. */
-static uint64_t get_role_change_ms(uint32_t every_ms, uint32_t timeout_ms, unsigned fall, unsigned rise)
+/* Returns how long the results of a role check can take to reflect that the role, such as a database's
+ * primary, has moved to another server. During that time no server or two servers may pass the check,
+ * although nothing is wrong. */
+static uint64_t compute_role_change_delay_ms(uint32_t every_ms, uint32_t timeout_ms, unsigned fall,
+                                             unsigned rise)
 {
     return (uint64_t)every_ms * (fall + rise) + timeout_ms + REPORT_DELAY_MS;
 }
 
-/* Notes that this poll observes `alarm`. Returns whether that is to be recorded: an alarm after it has lasted
- * for `delay_ms` without a break, and its end at once. */
-static bool confirm_alarm(const struct alarms *alarms, struct observed_alarm *observed, enum alarm alarm,
-                          uint64_t delay_ms)
+/* Records that the current poll has seen the state `alarm`. Returns whether that state should be written to
+ * the table. That is so for an alarm that has lasted `delay_ms` without a break, and immediately for
+ * ALARM_OFF. */
+static bool debounce_alarm(const struct alarms *alarms, struct observed_alarm *observed, enum alarm alarm,
+                           uint64_t delay_ms)
 {
     if (observed->alarm != alarm || observed->last_poll + 1 != alarms->n_polls) {
         observed->alarm = alarm;
@@ -74,8 +79,8 @@ static bool confirm_alarm(const struct alarms *alarms, struct observed_alarm *ob
     return alarm == ALARM_OFF || alarms->polled_ms >= observed->since_ms + delay_ms;
 }
 
-/* Proposes the command. The next poll repeats one that is left out or lost, and a repetition has no effect.
- */
+/* Proposes a COMMAND_ALARM to Raft, unless this poll has reached its limit of proposals. If the command is
+ * skipped or lost, the next poll proposes it again; a duplicate has no effect. */
 static void propose_alarm(struct alarms *alarms, const struct alarm_command *alarm)
 {
     if (alarms->n_proposals == PROPOSALS_PER_POLL_MAX) {
@@ -96,8 +101,9 @@ static void poll_role_check(struct alarms *alarms, int slot)
     if (!role_find_alarm(alarms->context->table, check, &command.alarm)) {
         return;
     }
-    uint64_t delay_ms = get_role_change_ms(spec->every_ms, spec->timeout_ms, spec->fall, spec->rise);
-    if (confirm_alarm(alarms, &alarms->observed->of_checks[slot], command.alarm, delay_ms) &&
+    uint64_t delay_ms =
+        compute_role_change_delay_ms(spec->every_ms, spec->timeout_ms, spec->fall, spec->rise);
+    if (debounce_alarm(alarms, &alarms->observed->of_checks[slot], command.alarm, delay_ms) &&
         command.alarm != check->alarm) {
         TEXT_COPY(command.name, spec->name);
         propose_alarm(alarms, &command);
@@ -118,7 +124,7 @@ static const struct api_service_report *find_report_of_owner(const struct alarms
     return NULL;
 }
 
-static void poll_service(struct alarms *alarms, int slot)
+static void poll_service_alarms(struct alarms *alarms, int slot)
 {
     const struct service *service = &alarms->context->table->services[slot];
     const struct service_check *check = &service->check;
@@ -130,7 +136,8 @@ static void poll_service(struct alarms *alarms, int slot)
     }
     const struct service_health health = api_get_service_health(service, report);
     const uint32_t recorded = service_get_recorded_failures(service);
-    /* A drained backend is expected to fail. A backend without a result keeps the recorded one. */
+    /* A drained backend is expected to fail, so its failure is not recorded. A backend that has no check
+     * result keeps the state that the table has for it. */
     const uint32_t failing = health.failing & service_get_non_draining_backends(service);
     struct alarm_command command = {.is_service = true,
                                     .changed = service->changed,
@@ -140,10 +147,10 @@ static void poll_service(struct alarms *alarms, int slot)
     enum alarm alarm;
 
     if (check->role) {
-        delay_ms = get_role_change_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
+        delay_ms = compute_role_change_delay_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
     }
-    if (service_find_alarm(service, &health, &alarm) &&
-        confirm_alarm(alarms, &alarms->observed->of_services[slot], alarm, delay_ms)) {
+    if (service_compute_alarm_state(service, &health, &alarm) &&
+        debounce_alarm(alarms, &alarms->observed->of_services[slot], alarm, delay_ms)) {
         command.alarm = alarm;
     }
     if (command.alarm != service->alarm || command.failed_backends != recorded) {
@@ -182,7 +189,7 @@ void alarms_poll(struct alarms *alarms)
     }
     for (int slot = 0; slot < table->services_end; slot++) {
         if (table->services[slot].name[0] != '\0') {
-            poll_service(alarms, slot);
+            poll_service_alarms(alarms, slot);
         }
     }
 }

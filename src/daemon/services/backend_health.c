@@ -19,7 +19,7 @@ static uint8_t count_required_passes(const struct service_check *check, const st
     return (uint8_t)MAX(check->rise, n_passes);
 }
 
-static void update_verdict_reason(struct backend_health *health, const struct backend_result *result)
+static void update_health_state_reason(struct backend_health *health, const struct backend_result *result)
 {
     bool is_recovering = result->has_passed && health->damping.verdict == DAMPING_FAILS;
 
@@ -53,10 +53,11 @@ bool backend_health_add_result(struct backend_health *health, const struct servi
         rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
     health->has_last_run_failed = !result->has_passed;
-    /* A server that denies having the role is believed at once. */
+    /* A role check tests whether the server is, for example, a database's primary. If the server answers with
+     * an HTTP error status, one failed run is enough. */
     uint8_t fall = check->role && result->is_denied ? 1 : check->fall;
     bool has_changed = damping_result(damping, result->has_passed, fall, rise, result->now_ms);
-    update_verdict_reason(health, result);
+    update_health_state_reason(health, result);
     if (has_changed) {
         health->counters.changes++;
     }

@@ -81,7 +81,7 @@ static struct checked_backend *find_backend(const struct checked_service *servic
     return NULL;
 }
 
-/* ---------------------------------------------------------------- Results */
+/* ---------------------------------------------------------------- Recording the results of health checks */
 
 /* Maps the service's health check to the kind of check that io/check runs for it. */
 static enum check_kind choose_check_kind(const struct service *service)
@@ -202,7 +202,7 @@ static struct endpoint make_backend_endpoint(const struct checked_backend *backe
 }
 
 /* Makes the eBPF program send the connection from the socket `own` to the selected VIP. */
-static int redirect_to_vip(void *ud, const struct endpoint *own)
+static int redirect_check_connection_to_vip(void *ud, const struct endpoint *own)
 {
     const struct checked_backend *backend = ud;
     const struct service *service = get_service(backend);
@@ -211,7 +211,8 @@ static int redirect_to_vip(void *ud, const struct endpoint *own)
     const struct endpoint vip = {
         .addr = *context_vip_addr(backend->backends->context, service->vips[backend->vip]), .port = at.port};
 
-    return balance_redirect_health_check(datapath_balance(backend->backends->datapath), own, &at, &vip);
+    return balance_redirect_health_check(datapath_get_load_balancer(backend->backends->datapath), own, &at,
+                                         &vip);
 }
 
 static void on_vip_probe_result(void *ud, bool has_passed, const char *detail);
@@ -224,7 +225,7 @@ static void start_vip_probe(struct checked_backend *backend, const struct addr *
 {
     const struct endpoint at = make_backend_endpoint(backend, 0);
     struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = backend->check.timeout_ms};
-    const struct check_job job = {.spec = &spec, .own = own, .opening = redirect_to_vip};
+    const struct check_job job = {.spec = &spec, .own = own, .opening = redirect_check_connection_to_vip};
 
     endpoint_format(&at, spec.target);
     backend->probes_own_address = !own;
@@ -250,7 +251,7 @@ static const struct addr *find_source_for_vip_test(const struct checked_backend 
     const struct context *context = backend->backends->context;
     const struct datapath *datapath = backend->backends->datapath;
 
-    if (get_service(backend)->mode != SERVICE_DIRECT || !datapath_balance(datapath) ||
+    if (get_service(backend)->mode != SERVICE_DIRECT || !datapath_get_load_balancer(datapath) ||
         datapath_error(datapath)[0] != '\0') {
         return NULL;
     }
@@ -260,7 +261,7 @@ static const struct addr *find_source_for_vip_test(const struct checked_backend 
     return datapath_find_own_address(context, &backend->status.at.addr);
 }
 
-/* ---------------------------------------------------------------- Runs of checks */
+/* ---------------------------------------------------------------- Running the health checks */
 
 static void on_check_result(void *ud, bool has_passed, const char *detail)
 {
@@ -349,7 +350,7 @@ static void run_check(uv_timer_t *timer)
                                   .udp_port = checked.port,
                                   .launcher = context->launcher,
                                   .own = backend->checks_at_vip ? own : NULL,
-                                  .opening = redirect_to_vip};
+                                  .opening = redirect_check_connection_to_vip};
     check_start(&backend->run, context->loop, &job, on_check_result, backend);
 }
 
@@ -364,7 +365,7 @@ static void update_check_timer(struct checked_backend *backend)
     }
 }
 
-/* ---------------------------------------------------------------- Changes of the table */
+/* ------------------------------------------------------ Starting and stopping checks when services change */
 
 static bool is_same_check(const struct service_check *a, const struct service_check *b)
 {
@@ -397,7 +398,7 @@ static void update_backend(struct checked_backend *backend, const struct service
         health->why[0] = '\0';
         uv_timer_stop(&backend->timer);
     }
-    if (!is_removed) { /* For a removed backend, the next count of its connections decides. */
+    if (!is_removed) { /* A removed backend's timer is updated when its flows are next counted. */
         update_check_timer(backend);
     }
 }
@@ -438,7 +439,7 @@ static void update_service_backends(struct backends *backends, int slot, const s
             backend = create_backend(backends, slot, &service->backends[i].at);
         }
         if (!backend) {
-            continue; /* Its health stays unknown until the service changes. */
+            continue; /* Without memory, the backend is unchecked until the service changes. */
         }
         checked->backends[checked->status.n_backends++] = backend;
         update_backend(backend, service, i);
@@ -520,7 +521,7 @@ void backends_poll(struct backends *backends)
     backends->services_end = context->table->services_end;
 }
 
-/* ---------------------------------------------------------------- Counts of flows */
+/* ---------------------------------------------------------------- Storing the flow counts of backends */
 
 /*
  * Returns `n_unanswered` if the unanswered connections are a considerable share of the backend's recent
@@ -542,7 +543,7 @@ static uint32_t ignore_few_unanswered_flows(struct checked_backend *backend, uin
                                                                                               : 0;
 }
 
-void backends_store_count(struct backends *backends, const struct balance_count *count, uint64_t index)
+void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index)
 {
     struct checked_service *checked = &backends->services[count->service];
     struct checked_backend *backend = find_backend(checked, &count->at);
@@ -575,14 +576,14 @@ void backends_store_count(struct backends *backends, const struct balance_count 
     update_check_timer(backend);
 }
 
-/* ---------------------------------------------------------------- Queries */
+/* ------------------------------------------------------------ Reading the status of services and backends */
 
-bool backends_any_checked(const struct backends *backends)
+bool backends_is_any_service_checked(const struct backends *backends)
 {
     return backends->checks_any;
 }
 
-struct service_health backends_health(const struct backends *backends, int service)
+struct service_health backends_get_service_health(const struct backends *backends, int service)
 {
     const struct service *in_table = &backends->context->table->services[service];
     const struct checked_service *checked = &backends->services[service];
@@ -607,12 +608,13 @@ struct service_health backends_health(const struct backends *backends, int servi
     return health;
 }
 
-const struct service_status *backends_service_status(const struct backends *backends, int service)
+const struct service_status *backends_get_service_status(const struct backends *backends, int service)
 {
     return &backends->services[service].status;
 }
 
-const struct backend_status *backends_status_at(const struct backends *backends, int service, int position)
+const struct backend_status *backends_get_status_by_position(const struct backends *backends, int service,
+                                                             int position)
 {
     return &backends->services[service].backends[position]->status;
 }

@@ -17,7 +17,7 @@ struct backend_status
 {
     struct endpoint at;
     struct backend_health health;
-    int64_t verdict_since_ms; /* Unix time */
+    int64_t verdict_since_ms; /* Unix time at which the backend last went up or down */
     bool is_counted;          /* The following numbers have been read from the flow table. */
     uint32_t n_open;
     uint32_t n_unanswered;
@@ -47,19 +47,20 @@ void backends_close(struct backends *backends);
 void backends_poll(struct backends *backends);
 
 /* Returns whether this node checks any service. */
-bool backends_any_checked(const struct backends *backends);
+bool backends_is_any_service_checked(const struct backends *backends);
 
 /* Returns which backends pass and which fail, by their positions in the table's current service. */
-struct service_health backends_health(const struct backends *backends, int service);
+struct service_health backends_get_service_health(const struct backends *backends, int service);
 
 /* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
-void backends_store_count(struct backends *backends, const struct balance_count *count, uint64_t index);
+void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index);
 
 /* Returns the status of the service in that slot. */
-const struct service_status *backends_service_status(const struct backends *backends, int service);
+const struct service_status *backends_get_service_status(const struct backends *backends, int service);
 
 /* Returns the status of a service's backend. `position` is below the service's `n_backends`. */
-const struct backend_status *backends_status_at(const struct backends *backends, int service, int position);
+const struct backend_status *backends_get_status_by_position(const struct backends *backends, int service,
+                                                             int position);
 
 /* Returns the status of the service's backend with that endpoint, or NULL if this node does not check it. */
 const struct backend_status *backends_find_status(const struct backends *backends, int service,

@@ -7,8 +7,8 @@
 #include "daemon/timer.h"
 
 #define FIRST_REPORT_DELAY_MS 100
-#define REPORT_INTERVAL_MS 1000u /* while something changes */
-#define REPORT_REPEAT_MS 5000u   /* while nothing changes */
+#define REPORT_INTERVAL_MS 1000u /* time between reports while their content changes */
+#define REPORT_REPEAT_MS 5000u   /* time after which an unchanged report is sent again */
 #define REPORT_EXPIRY_MS 15000u  /* The leader ignores a report that is older than this. */
 #define REPORT_ARENA_BYTES ((size_t)128 << 10)
 #define NO_SERVICES_PREFIX "its node cannot run services: "
@@ -96,7 +96,7 @@ static void fill_backend_report(const struct backends_report *report, const stru
 static void fill_service_report(const struct backends_report *report, int slot,
                                 struct api_service_report *ret)
 {
-    const struct service_status *status = backends_service_status(report->deps.backends, slot);
+    const struct service_status *status = backends_get_service_status(report->deps.backends, slot);
 
     memset(ret, 0, sizeof *ret); /* Reports are compared with memcmp(). */
     ret->created = status->created_index;
@@ -113,7 +113,8 @@ static void fill_service_report(const struct backends_report *report, int slot,
     }
     ret->n = status->n_backends;
     for (int i = 0; i < status->n_backends; i++) {
-        fill_backend_report(report, backends_status_at(report->deps.backends, slot, i), &ret->backends[i]);
+        fill_backend_report(report, backends_get_status_by_position(report->deps.backends, slot, i),
+                            &ret->backends[i]);
     }
 }
 
@@ -121,7 +122,7 @@ static void fill_service_report(const struct backends_report *report, int slot,
 static void send_service_report(struct backends_report *report, int slot, bool is_forced)
 {
     const struct service *service = &report->context->table->services[slot];
-    uint64_t created_index = backends_service_status(report->deps.backends, slot)->created_index;
+    uint64_t created_index = backends_get_service_status(report->deps.backends, slot)->created_index;
     struct timed_report *sent = &report->sent[slot];
     uint64_t now_ms = daemon_now_ms();
     struct api_service_report current;
@@ -158,7 +159,7 @@ static void send_reports(void *ud)
 
 void backends_report_poll(struct backends_report *report)
 {
-    if (!backends_any_checked(report->deps.backends)) {
+    if (!backends_is_any_service_checked(report->deps.backends)) {
         timer_stop(&report->timer);
     } else if (!timer_is_active(&report->timer)) {
         timer_repeat(&report->timer, send_reports, FIRST_REPORT_DELAY_MS, REPORT_INTERVAL_MS);
@@ -167,12 +168,12 @@ void backends_report_poll(struct backends_report *report)
     }
 }
 
-void backends_report_leader_changed(struct backends_report *report)
+void backends_report_schedule_full_report(struct backends_report *report)
 {
     report->informed_leader = 0;
 }
 
-void backends_report_peer_connected(struct backends_report *report, uint64_t id)
+void backends_report_on_peer_connected(struct backends_report *report, uint64_t id)
 {
     if (id == report->informed_leader) {
         report->informed_leader = 0;
@@ -197,7 +198,7 @@ void backends_report_receive(struct backends_report *report, uint64_t from,
     }
 }
 
-/* ---------------------------------------------------------------- Callbacks for answers */
+/* --------------------------------------------- Callbacks through which the API reads reports and counters */
 
 static const struct api_service_report *find_service_report(const void *ud, int node, int slot)
 {

@@ -28,14 +28,15 @@ struct backends_report *backends_report_new(const struct context *context,
                                             const struct backends_report_deps *deps);
 void backends_report_free(struct backends_report *report);
 
-/* Starts or stops the periodic reports, and reports at once to a leader that has had none. */
+/* Starts or stops the periodic reports about backends. If the current leader has not received a report from
+ * this node yet, a report is due at once. */
 void backends_report_poll(struct backends_report *report);
 
 /* Makes the next poll report everything, because another node may lead now. */
-void backends_report_leader_changed(struct backends_report *report);
+void backends_report_schedule_full_report(struct backends_report *report);
 
 /* Makes the next poll report everything if that node is the leader, which may have restarted. */
-void backends_report_peer_connected(struct backends_report *report, uint64_t id);
+void backends_report_on_peer_connected(struct backends_report *report, uint64_t id);
 
 /* Stores the request "service.report" of another node. */
 void backends_report_receive(struct backends_report *report, uint64_t from,

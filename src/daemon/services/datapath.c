@@ -6,7 +6,8 @@
 #include "io/net/neighbours.h"
 #include "table/bgp.h"
 
-/* Runs balance_adopt_masqueraded_flows(). */
+/* The worker job that takes over the open connections of masqueraded local clients, such as containers, by
+ * calling balance_adopt_masqueraded_flows(). */
 struct adopt_connections_job
 {
     struct job job;
@@ -32,12 +33,12 @@ struct datapath
     uint32_t resets_until_s[VIPS_MAX];
 };
 
-struct balance *datapath_balance(const struct datapath *datapath)
+struct balance *datapath_get_load_balancer(const struct datapath *datapath)
 {
     return datapath->balance;
 }
 
-void datapath_set_balance(struct datapath *datapath, struct balance *balance)
+void datapath_set_load_balancer(struct datapath *datapath, struct balance *balance)
 {
     if (!balance) {
         worker_cancel(datapath->context->workers[WORKER_TABLES], &datapath->adopt_job.job);
@@ -103,7 +104,7 @@ const struct addr *datapath_find_own_address(const struct context *context, cons
     return NULL;
 }
 
-/* ---------------------------------------------------------------- The list of VIPs */
+/* ------------------------------------------- Tracking the forwarding state of each VIP that has a service */
 
 /*
  * Returns the state that the eBPF programs should have for the VIP with the address `addr`. That VIP was in
@@ -128,7 +129,7 @@ static enum balance_state compute_vip_state(const struct context *context, int s
     return BALANCE_ELSEWHERE;
 }
 
-void datapath_begin_rewrite(struct datapath *datapath)
+void datapath_begin_map_rewrite(struct datapath *datapath)
 {
     datapath->n_vips = 0;
     datapath->standby_nodes = 0;
@@ -151,7 +152,7 @@ enum balance_state datapath_add_vip(struct datapath *datapath, int slot)
     return state;
 }
 
-const struct served_vip *datapath_vips(const struct datapath *datapath, int *ret_n)
+const struct served_vip *datapath_get_served_vips(const struct datapath *datapath, int *ret_n)
 {
     *ret_n = datapath->n_vips;
     return datapath->vips;
@@ -167,18 +168,18 @@ const struct served_vip *datapath_find_vip(const struct datapath *datapath, cons
     return NULL;
 }
 
-uint64_t datapath_standby_nodes(const struct datapath *datapath)
+uint64_t datapath_get_standby_nodes(const struct datapath *datapath)
 {
     return datapath->standby_nodes;
 }
 
-void datapath_begin_resets(struct datapath *datapath, int slot)
+void datapath_begin_connection_resets(struct datapath *datapath, int slot)
 {
     datapath->resets_until_s[slot] = (uint32_t)(daemon_now_ms() / 1000) + BALANCE_RESET_GRACE_S;
     datapath->is_stale = true;
 }
 
-uint32_t datapath_resets_until_s(const struct datapath *datapath, int slot)
+uint32_t datapath_get_connection_resets_end_s(const struct datapath *datapath, int slot)
 {
     uint32_t until_s = datapath->resets_until_s[slot];
 
@@ -202,10 +203,10 @@ void datapath_update_vip_states(struct datapath *datapath)
         if (state == vip->state) {
             continue;
         }
-        if (datapath_resets_until_s(datapath, vip->slot) != 0) {
+        if (datapath_get_connection_resets_end_s(datapath, vip->slot) != 0) {
             /*
-             * The VIP's connections are being reset. That only continues if its state is set by a rewrite of
-             * all maps.
+             * The VIP's connections are being reset. Setting only the VIP's state would end the resets, so a
+             * rewrite of all maps is requested.
              */
             datapath->is_stale = true;
         } else {
@@ -278,7 +279,7 @@ static void delete_vip_neighbour_entry(struct datapath *datapath, const struct s
                                     sizeof neighbour);
     }
     datapath->has_deleted_neighbour[vip->slot] = err != REQUESTER_BUSY;
-    if (!requester_is_late_or_busy(err)) {
+    if (!requester_is_overdue_or_busy(err)) {
         (void)log_error(LOG_NETLINK, "deleting the neighbour entry of a VIP", err);
     }
 }
@@ -298,7 +299,7 @@ void datapath_prepare_vip_handover(struct datapath *datapath)
     }
 }
 
-void datapath_before_address_added(struct datapath *datapath, int slot)
+void datapath_clear_neighbour_deleted_flag(struct datapath *datapath, int slot)
 {
     datapath->has_deleted_neighbour[slot] = false;
 }
@@ -309,7 +310,7 @@ bool datapath_begin_vip_handover(struct datapath *datapath, const struct addr *a
 
     FOR_FIRST(vip, datapath->vips, datapath->n_vips) {
         if (addr_equal(&vip->addr, addr) && vip->state == BALANCE_HERE &&
-            datapath_resets_until_s(datapath, vip->slot) == 0) {
+            datapath_get_connection_resets_end_s(datapath, vip->slot) == 0) {
             delete_vip_neighbour_entry(datapath, vip);
             datapath_record_error_if_failed(datapath, balance_hand_over_vip(datapath->balance, addr));
             was_forwarded = true;

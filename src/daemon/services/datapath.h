@@ -33,10 +33,10 @@ void datapath_free(struct datapath *datapath);
  * Sets the loaded eBPF programs. The caller keeps ownership of `balance`. With NULL, the function waits for
  * this module's worker job to end, and empties the list of VIPs.
  */
-void datapath_set_balance(struct datapath *datapath, struct balance *balance);
+void datapath_set_load_balancer(struct datapath *datapath, struct balance *balance);
 
 /* Returns the load balancer's loaded eBPF programs, or NULL if this node has none. */
-struct balance *datapath_balance(const struct datapath *datapath);
+struct balance *datapath_get_load_balancer(const struct datapath *datapath);
 
 /*
  * Records whether the eBPF programs cannot be loaded: the kernel has refused them, or there is no packet
@@ -63,23 +63,23 @@ const char *datapath_error(const struct datapath *datapath);
  */
 void datapath_mark_stale(struct datapath *datapath);
 
-/* Returns whether datapath_mark_stale() was called since datapath_begin_rewrite(). */
+/* Returns whether datapath_mark_stale() was called since datapath_begin_map_rewrite(). */
 bool datapath_is_stale(const struct datapath *datapath);
 
 /* Empties the list of VIPs, before all maps are written again. */
-void datapath_begin_rewrite(struct datapath *datapath);
+void datapath_begin_map_rewrite(struct datapath *datapath);
 
 /* Appends a VIP to the list. Returns its current state, which the caller writes into the maps. */
 enum balance_state datapath_add_vip(struct datapath *datapath, int slot);
 
 /* Returns the VIPs that have services, and stores their number in `*ret_n`. */
-const struct served_vip *datapath_vips(const struct datapath *datapath, int *ret_n);
+const struct served_vip *datapath_get_served_vips(const struct datapath *datapath, int *ret_n);
 
 /* Returns the first listed VIP with that address, or NULL. */
 const struct served_vip *datapath_find_vip(const struct datapath *datapath, const struct addr *addr);
 
 /* Returns a bit mask of the node slots of the other nodes that may hold any VIP that has a service. */
-uint64_t datapath_standby_nodes(const struct datapath *datapath);
+uint64_t datapath_get_standby_nodes(const struct datapath *datapath);
 
 /* Writes the current state of each VIP into the maps. */
 void datapath_update_vip_states(struct datapath *datapath);
@@ -91,7 +91,7 @@ void datapath_update_vip_states(struct datapath *datapath);
 void datapath_adopt_local_connections(struct datapath *datapath);
 
 /* Records that the address of the VIP is about to be added. */
-void datapath_before_address_added(struct datapath *datapath, int slot);
+void datapath_clear_neighbour_deleted_flag(struct datapath *datapath, int slot);
 
 /* Stops forwarding for a VIP whose address is about to be removed. Returns whether it was being forwarded;
  * the caller then sends its last flows, and calls datapath_finish_vip_handover(). */
@@ -107,10 +107,10 @@ void datapath_finish_vip_handover(struct datapath *datapath, const struct addr *
 void datapath_prepare_vip_handover(struct datapath *datapath);
 
 /* Starts to reset the connections of a disabled VIP. */
-void datapath_begin_resets(struct datapath *datapath, int slot);
+void datapath_begin_connection_resets(struct datapath *datapath, int slot);
 
 /* Returns until when the connections of a disabled VIP are reset, in seconds of daemon_now(), or 0. */
-uint32_t datapath_resets_until_s(const struct datapath *datapath, int slot);
+uint32_t datapath_get_connection_resets_end_s(const struct datapath *datapath, int slot);
 
 /* Returns this node's own address in the subnet of `addr`, or NULL if it has none there. */
 const struct addr *datapath_find_own_address(const struct context *context, const struct addr *addr);

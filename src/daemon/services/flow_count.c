@@ -11,16 +11,16 @@
 #define RESET_PAUSE_GROWTH 4
 #define RESET_PAUSE_MAX_MS 1000
 
-/* Scans the flow table. */
+/* The worker job that scans the flow table and counts the flows of each backend. */
 struct count_job
 {
     struct job job;
 
-    /* Input */
+    /* The event loop sets these fields before the scan. */
     struct balance *balance;
     size_t n_counts;
 
-    /* Output */
+    /* The scan stores its results in these fields. */
     int err;
     uint64_t cpu_ms;
     size_t n_flows;
@@ -37,23 +37,24 @@ struct flow_counter
     struct datapath *datapath;
     struct backends *backends;
     struct flows *flows;
-    uint64_t started_ms;    /* of the current or last scan */
-    uint64_t started_index; /* the last applied log index at that time */
+    uint64_t started_ms;    /* when the current or last scan began */
+    uint64_t started_index; /* the last applied log index when that scan began */
     uint64_t earliest_start_ms;
     uint64_t reset_pause_ms;
     uint64_t resets_done_ms;
     struct count_job scan;
 };
 
-static void run_count_job(void *data)
+static void run_flow_count_job(void *data)
 {
     struct count_job *job = data;
     uint64_t cpu_before_ms = clock_ns(CLOCK_THREAD_CPUTIME_ID) / MS;
 
-    job->err = balance_count(job->balance, job->counts, job->n_counts, &job->silent, &job->n_flows);
+    job->err =
+        balance_count_and_probe_flows(job->balance, job->counts, job->n_counts, &job->silent, &job->n_flows);
     job->cpu_ms = clock_ns(CLOCK_THREAD_CPUTIME_ID) / MS - cpu_before_ms;
     if (job->err == 0) {
-        job->err = balance_stats(job->balance, &job->stats);
+        job->err = balance_read_stats(job->balance, &job->stats);
     }
 }
 
@@ -85,14 +86,14 @@ static void store_scan_results(struct flow_counter *counter)
     struct count_job *scan = &counter->scan;
 
     update_metrics(counter->context->metrics, scan);
-    flows_end(counter->flows, scan->silent.flows, scan->silent.n);
+    flows_end_and_notify_standby_nodes(counter->flows, scan->silent.flows, scan->silent.n);
     if (!scan->silent.ending) {
         counter->resets_done_ms = counter->started_ms;
     }
     FOR_FIRST(count, scan->counts, scan->n_counts) {
         /* The slot may have been given to another service during the scan. */
         if (count->service < table->services_end && table->services[count->service].seed == count->seed) {
-            backends_store_count(counter->backends, count, counter->started_index);
+            backends_store_flow_counts(counter->backends, count, counter->started_index);
         }
     }
 }
@@ -105,7 +106,7 @@ static void on_flows_counted(void *ud)
     if (counter->scan.err == 0) {
         store_scan_results(counter);
     }
-    if (balance_has_pending_resets(datapath_balance(counter->datapath))) {
+    if (balance_has_pending_resets(datapath_get_load_balancer(counter->datapath))) {
         pause_ms = MAX(counter->scan.cpu_ms * RESET_PAUSE_FACTOR, counter->reset_pause_ms);
     }
     counter->earliest_start_ms = daemon_now_ms() + pause_ms;
@@ -132,7 +133,7 @@ void flow_counter_start(struct flow_counter *counter)
     if (job_is_pending(&counter->scan.job) || now_ms < counter->earliest_start_ms) {
         return;
     }
-    counter->scan.balance = datapath_balance(counter->datapath);
+    counter->scan.balance = datapath_get_load_balancer(counter->datapath);
     counter->scan.n_counts = 0;
     for (int slot = 0; slot < table->services_end; slot++) {
         if (table->services[slot].name[0] != '\0') {
@@ -150,7 +151,7 @@ void flow_counter_shorten_scan_pause(struct flow_counter *counter)
     counter->earliest_start_ms = 0;
 }
 
-uint64_t flow_counter_resets_done_ms(const struct flow_counter *counter)
+uint64_t flow_counter_get_resets_done_ms(const struct flow_counter *counter)
 {
     return counter->resets_done_ms;
 }
@@ -169,8 +170,8 @@ struct flow_counter *flow_counter_new(const struct context *context, struct data
     counter->datapath = datapath;
     counter->backends = backends;
     counter->flows = flows;
-    counter->scan.job =
-        (struct job){.work = run_count_job, .data = &counter->scan, .done = on_flows_counted, .ud = counter};
+    counter->scan.job = (struct job){
+        .work = run_flow_count_job, .data = &counter->scan, .done = on_flows_counted, .ud = counter};
     return counter;
 }
 

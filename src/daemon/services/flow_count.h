@@ -30,6 +30,6 @@ void flow_counter_shorten_scan_pause(struct flow_counter *counter);
  * Returns the start time of the last scan that found no connection left to reset, in the time of
  * daemon_now_ms().
  */
-uint64_t flow_counter_resets_done_ms(const struct flow_counter *counter);
+uint64_t flow_counter_get_resets_done_ms(const struct flow_counter *counter);
 
 #endif

@@ -11,10 +11,10 @@
 #define ACTIVE_INTERVAL_MS 20
 #define IDLE_INTERVAL_MS 100
 
-#define QUERY_INTERVAL_MS 1000 /* for a node that has confirmed all flows */
+#define QUERY_INTERVAL_MS 1000 /* time between queries to a node that has confirmed all flows */
 /* After a datagram was lost, a session is restarted only once it is this old. */
 #define SESSION_MIN_AGE_MS 1000
-#define DATAGRAMS_PER_TICK 48 /* of a full copy */
+#define DATAGRAMS_PER_TICK 48 /* limits the rate of a full copy of the flow table */
 /*
  * The limit on unacknowledged datagrams of a full copy. They delay the heartbeats that the receiver reads
  * from the same socket.
@@ -83,12 +83,12 @@ struct flow_sync
 
 static uint32_t count_sent_datagrams(const struct flow_sync *sync, int node)
 {
-    return flows_count_sent(sync->deps.flows, node);
+    return flows_get_sent_datagram_count(sync->deps.flows, node);
 }
 
-/* ---------------------------------------------------------------- The full copy */
+/* ---------------------------------------------------------------- Sending a full copy of the flow table */
 
-static void append_flow_to_copy(void *ud, const struct flow_copy *flow)
+static void append_flow_to_bulk_sync(void *ud, const struct flow_copy *flow)
 {
     struct copy_job *job = ud;
     size_t n_flows = atomic_load_explicit(&job->n_flows, memory_order_relaxed);
@@ -99,18 +99,18 @@ static void append_flow_to_copy(void *ud, const struct flow_copy *flow)
     }
 }
 
-static void run_copy_job(void *data)
+static void run_flow_export_job(void *data)
 {
     struct copy_job *job = data;
 
     /* Flows that an error leaves out are sent as updates when they are next used. */
-    (void)!balance_export_open_flows(job->balance, append_flow_to_copy, job);
+    (void)!balance_export_open_flows(job->balance, append_flow_to_bulk_sync, job);
 }
 
 /* Starts a full copy for the nodes that need one. */
-static void begin_full_copy(struct flow_sync *sync)
+static void begin_bulk_flow_sync(struct flow_sync *sync)
 {
-    FOR_BITS(node, datapath_standby_nodes(sync->deps.datapath)) {
+    FOR_BITS(node, datapath_get_standby_nodes(sync->deps.datapath)) {
         if (sync->sending[node].is_accepted && !sync->sending[node].has_full_copy) {
             sync->copy_receivers |= UINT64_C(1) << node;
         }
@@ -125,13 +125,13 @@ static void begin_full_copy(struct flow_sync *sync)
     if (!sync->copy.flows) {
         return;
     }
-    sync->copy.balance = datapath_balance(sync->deps.datapath);
+    sync->copy.balance = datapath_get_load_balancer(sync->deps.datapath);
     sync->copy.n_flows = 0;
     sync->n_copy_sent = 0;
     worker_queue(sync->context->workers[WORKER_TABLES], &sync->copy.job);
 }
 
-static void finish_full_copy(struct flow_sync *sync)
+static void finish_bulk_flow_sync(struct flow_sync *sync)
 {
     free(sync->copy.flows);
     sync->copy.flows = NULL;
@@ -164,13 +164,13 @@ static uint32_t count_datagrams_in_flight(const struct flow_sync *sync)
 }
 
 /* Starts a full copy, or sends the next datagrams of the current one. */
-static void advance_full_copy(struct flow_sync *sync)
+static void advance_bulk_flow_sync(struct flow_sync *sync)
 {
     bool is_read = !job_is_pending(&sync->copy.job);
 
     if (sync->copy_receivers == 0) {
         if (is_read) {
-            begin_full_copy(sync);
+            begin_bulk_flow_sync(sync);
         }
         return;
     }
@@ -185,13 +185,14 @@ static void advance_full_copy(struct flow_sync *sync)
                                                  sync->copy.flows + sync->n_copy_sent, n_left);
     }
     if (is_read && sync->n_copy_sent == n_flows) {
-        finish_full_copy(sync);
+        finish_bulk_flow_sync(sync);
     }
 }
 
-/* ---------------------------------------------------------------- Sessions */
+/* ------------------------------------------------------- Sessions with the nodes that may take over a VIP */
 
-static void send_query_or_answer(struct flow_sync *sync, int node, const struct flows_mark *mark)
+static void send_received_count_query_or_reply(struct flow_sync *sync, int node,
+                                               const struct flows_mark *mark)
 {
     uint8_t bytes[FLOWS_MARK_SIZE];
     size_t len = flows_encode_mark(mark, sync->context->table->cluster_id, bytes);
@@ -200,10 +201,10 @@ static void send_query_or_answer(struct flow_sync *sync, int node, const struct 
 }
 
 /* Asks the node how many datagrams of the session it has received. */
-static void send_query(struct flow_sync *sync, int node)
+static void send_received_count_query(struct flow_sync *sync, int node)
 {
     sync->sending[node].queried_ms = daemon_now_ms();
-    send_query_or_answer(
+    send_received_count_query_or_reply(
         sync, node,
         &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent_datagrams(sync, node)});
 }
@@ -212,7 +213,7 @@ static void begin_session(struct flow_sync *sync, int node)
 {
     sync->sending[node] =
         (struct send_session){.id = (uint32_t)daemon_random() | 1, .started_ms = daemon_now_ms()};
-    flows_reset_sent(sync->deps.flows, node);
+    flows_reset_sent_datagram_count(sync->deps.flows, node);
 }
 
 static void invalidate_session(struct send_session *session)
@@ -230,13 +231,14 @@ static void drop_standby_node(struct flow_sync *sync, int node)
     sync->copy_receivers &= ~(UINT64_C(1) << node);
 }
 
-void flow_sync_peer_connected(struct flow_sync *sync, uint64_t id)
+void flow_sync_on_peer_connected(struct flow_sync *sync, uint64_t id)
 {
     int node = table_node_by_id(sync->context->table, id);
 
-    if (datapath_balance(sync->deps.datapath) && !context_is_stopping(sync->context) && node != SLOT_NONE) {
+    if (datapath_get_load_balancer(sync->deps.datapath) && !context_is_stopping(sync->context) &&
+        node != SLOT_NONE) {
         drop_standby_node(sync, node);
-        flow_sync_wake(sync);
+        flow_sync_schedule_tick_now(sync);
     }
 }
 
@@ -257,23 +259,23 @@ static bool maintain_session(struct flow_sync *sync, int node)
     bool is_waiting = !session->is_accepted || (session->has_full_copy && !session->is_confirmed) ||
                       has_bit(sync->copy_receivers, node);
     if (is_waiting || (session->is_confirmed && daemon_now_ms() >= session->queried_ms + QUERY_INTERVAL_MS)) {
-        send_query(sync, node);
+        send_received_count_query(sync, node);
     }
     return is_waiting;
 }
 
-uint32_t flow_sync_receiving_since_s(const struct flow_sync *sync, int node)
+uint32_t flow_sync_get_receive_start_s(const struct flow_sync *sync, int node)
 {
     return sync->receiving[node].started_s;
 }
 
-/* ---------------------------------------------------------------- Releases that wait */
+/* -------------------------------------------- Delaying a VIP's release until the next owner has its flows */
 
 /*
  * Runs the user's before-release hook or, if there is none, tells the ownership state machine to go on with
  * the release.
  */
-static void continue_release(struct flow_sync *sync, const struct pending_release *release)
+static void run_hook_or_resume_vip_release(struct flow_sync *sync, const struct pending_release *release)
 {
     const struct table *table = sync->context->table;
 
@@ -291,54 +293,54 @@ static void continue_release(struct flow_sync *sync, const struct pending_releas
     hooks_queue(sync->deps.hooks, &action);
 }
 
-static bool is_release_ready(const struct flow_sync *sync, const struct pending_release *release)
+static bool can_resume_vip_release(const struct flow_sync *sync, const struct pending_release *release)
 {
     if (release->next_owner == SLOT_NONE) {
-        return flow_counter_resets_done_ms(sync->deps.counter) > release->started_ms;
+        return flow_counter_get_resets_done_ms(sync->deps.counter) > release->started_ms;
     }
     const struct send_session *session = &sync->sending[release->next_owner];
     return session->is_confirmed && (int32_t)(session->n_confirmed - release->n_needed) >= 0;
 }
 
 /* Continues the releases that are ready or whose deadline has passed. */
-static void continue_due_releases(struct flow_sync *sync)
+static void resume_ready_or_expired_vip_releases(struct flow_sync *sync)
 {
     for (int i = 0; i < sync->n_releases;) {
         const struct pending_release release = sync->releases[i];
-        if (!is_release_ready(sync, &release) && daemon_now_ms() < release.deadline_ms) {
+        if (!can_resume_vip_release(sync, &release) && daemon_now_ms() < release.deadline_ms) {
             i++;
             continue;
         }
         sync->n_releases--;
         sync->releases[i] = sync->releases[sync->n_releases];
-        continue_release(sync, &release);
+        run_hook_or_resume_vip_release(sync, &release);
     }
 }
 
 /* Returns whether the VIP has connections that must be copied to its next owner, or reset. */
-static bool must_delay_release(const struct flow_sync *sync, int slot)
+static bool must_delay_vip_release(const struct flow_sync *sync, int slot)
 {
     const struct datapath *datapath = sync->deps.datapath;
     const struct vip *vip = &sync->context->table->vips[slot];
     int n_served;
-    const struct served_vip *served = datapath_vips(datapath, &n_served);
+    const struct served_vip *served = datapath_get_served_vips(datapath, &n_served);
     bool is_served = false;
 
-    if (!datapath_balance(datapath)) {
+    if (!datapath_get_load_balancer(datapath)) {
         return false;
     }
     for (int i = 0; i < n_served; i++) {
         is_served |= served[i].slot == slot;
     }
     if (vip->owner != SLOT_NONE) {
-        return is_served && has_bit(datapath_standby_nodes(datapath), vip->owner);
+        return is_served && has_bit(datapath_get_standby_nodes(datapath), vip->owner);
     }
     /* The VIP's last service may have been deleted together with it. */
     return (vip->deleted || !vip->settings.enabled) &&
-           (is_served || balance_has_pending_resets(datapath_balance(datapath)));
+           (is_served || balance_has_pending_resets(datapath_get_load_balancer(datapath)));
 }
 
-void flow_sync_before_release(struct flow_sync *sync, const struct action *action)
+void flow_sync_delay_vip_release(struct flow_sync *sync, const struct action *action)
 {
     const struct table *table = sync->context->table;
     const struct vip *vip = &table->vips[action->hook.vip];
@@ -347,8 +349,8 @@ void flow_sync_before_release(struct flow_sync *sync, const struct action *actio
                                       .move_index = action->hook.moved,
                                       .hook_timeout_ms = action->hook.within_ms};
 
-    if (!must_delay_release(sync, release.vip) || sync->n_releases == SERVED_VIPS_MAX) {
-        continue_release(sync, &release);
+    if (!must_delay_vip_release(sync, release.vip) || sync->n_releases == SERVED_VIPS_MAX) {
+        run_hook_or_resume_vip_release(sync, &release);
         return;
     }
     /* The ownership state machine waits `within_ms`. If there is a user hook, half of that is left for it. */
@@ -362,33 +364,34 @@ void flow_sync_before_release(struct flow_sync *sync, const struct action *actio
         sync->sending[vip->owner].is_confirmed =
             false; /* The node may have restarted since the last query. */
     } else {
-        datapath_begin_resets(sync->deps.datapath, release.vip);
+        datapath_begin_connection_resets(sync->deps.datapath, release.vip);
         flow_counter_shorten_scan_pause(sync->deps.counter);
     }
     sync->releases[sync->n_releases++] = release;
-    flow_sync_wake(sync); /* One query then covers all VIPs that leave in this iteration. */
+    flow_sync_schedule_tick_now(sync); /* One query then covers all VIPs that leave in this iteration. */
 }
 
 /* ---------------------------------------------------------------- Received datagrams */
 
-static void answer_query(struct flow_sync *sync, int node, const struct flows_mark *query)
+static void answer_received_count_query(struct flow_sync *sync, int node, const struct flows_mark *query)
 {
     struct receive_session *session = &sync->receiving[node];
     bool is_refused = datapath_is_loading_refused(sync->deps.datapath);
 
-    if (!is_refused && (!datapath_balance(sync->deps.datapath) || !sync->context->caught_up)) {
+    if (!is_refused && (!datapath_get_load_balancer(sync->deps.datapath) || !sync->context->caught_up)) {
         return; /* This node cannot store flows yet. The query will be repeated. */
     }
     if (session->id != query->copy) {
         session->id = query->copy;
         session->started_s = (uint32_t)(daemon_now_ms() / 1000);
-        flows_reset_received(sync->deps.flows, node);
+        flows_reset_received_datagram_count(sync->deps.flows, node);
     }
     /*
      * A node that cannot run services confirms all datagrams, because sending them again would not help it.
      */
-    uint32_t n_received = is_refused ? query->sent : flows_count_received(sync->deps.flows, node);
-    send_query_or_answer(
+    uint32_t n_received =
+        is_refused ? query->sent : flows_get_received_datagram_count(sync->deps.flows, node);
+    send_received_count_query_or_reply(
         sync, node,
         &(struct flows_mark){.answer = true, .copy = query->copy, .sent = query->sent, .got = n_received});
 }
@@ -407,8 +410,8 @@ static void handle_query_answer(struct flow_sync *sync, int node, const struct f
          */
         session->is_accepted = true;
         session->n_acknowledged = 0;
-        flows_reset_sent(sync->deps.flows, node);
-        flow_sync_wake(sync);
+        flows_reset_sent_datagram_count(sync->deps.flows, node);
+        flow_sync_schedule_tick_now(sync);
         return;
     }
     if ((int32_t)(answer->sent - session->n_acknowledged) > 0 &&
@@ -428,7 +431,7 @@ static void handle_query_answer(struct flow_sync *sync, int node, const struct f
     } else if (session->has_full_copy) {
         session->is_confirmed = true;
         session->n_confirmed = answer->sent;
-        continue_due_releases(sync);
+        resume_ready_or_expired_vip_releases(sync);
     }
 }
 
@@ -443,7 +446,7 @@ void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size
         if (mark.answer) {
             handle_query_answer(sync, node, &mark);
         } else {
-            answer_query(sync, node, &mark);
+            answer_received_count_query(sync, node, &mark);
         }
     } else if (flows_decode(bytes, len, cluster_id, flows, &n_flows) == 0) {
         flows_receive(sync->deps.flows, node, flows, n_flows);
@@ -452,12 +455,12 @@ void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size
     }
 }
 
-/* ---------------------------------------------------------------- The timer */
+/* ---------------------------------------------------------------- The timer that sends flows and queries */
 
 static bool forwards_any_vip(const struct datapath *datapath)
 {
     int n_vips;
-    const struct served_vip *vips = datapath_vips(datapath, &n_vips);
+    const struct served_vip *vips = datapath_get_served_vips(datapath, &n_vips);
 
     FOR_FIRST(vip, vips, n_vips) {
         if (vip->state == BALANCE_HERE || vip->state == BALANCE_CO_FORWARDING) {
@@ -467,10 +470,11 @@ static bool forwards_any_vip(const struct datapath *datapath)
     return false;
 }
 
-/* Returns whether any session is waiting for an answer. */
+/* Starts, queries or ends the flow synchronisation session with each standby node, and continues a running
+ * full copy of the flow table. Returns whether any session is waiting for a reply. */
 static bool maintain_all_sessions(struct flow_sync *sync)
 {
-    uint64_t standby_nodes = datapath_standby_nodes(sync->deps.datapath);
+    uint64_t standby_nodes = datapath_get_standby_nodes(sync->deps.datapath);
     bool is_waiting = false;
 
     if (standby_nodes == 0 || !forwards_any_vip(sync->deps.datapath)) {
@@ -479,7 +483,7 @@ static bool maintain_all_sessions(struct flow_sync *sync)
         }
         return false;
     }
-    advance_full_copy(sync);
+    advance_bulk_flow_sync(sync);
     FOR_BITS(node, standby_nodes) {
         is_waiting |= maintain_session(sync, node);
     }
@@ -496,7 +500,7 @@ static void query_next_owners(struct flow_sync *sync)
 
     FOR_FIRST(release, sync->releases, sync->n_releases) {
         if (release->next_owner != SLOT_NONE && release->next_owner != previous_owner) {
-            send_query(sync, release->next_owner);
+            send_received_count_query(sync, release->next_owner);
         }
         previous_owner = release->next_owner;
     }
@@ -510,8 +514,8 @@ static void run_sync_tick(void *ud)
     bool has_sent_updates = datagrams_get_counters(sync->deps.datagrams)->sent != n_sent_before;
     bool is_waiting = maintain_all_sessions(sync);
 
-    continue_due_releases(sync);
-    bool is_resetting = balance_has_pending_resets(datapath_balance(sync->deps.datapath));
+    resume_ready_or_expired_vip_releases(sync);
+    bool is_resetting = balance_has_pending_resets(datapath_get_load_balancer(sync->deps.datapath));
     if (is_resetting) {
         flow_counter_start(sync->deps.counter);
     }
@@ -526,7 +530,7 @@ static void run_sync_tick(void *ud)
     timer_start(&sync->timer, run_sync_tick, interval_ms);
 }
 
-void flow_sync_wake(struct flow_sync *sync)
+void flow_sync_schedule_tick_now(struct flow_sync *sync)
 {
     timer_start(&sync->timer, run_sync_tick, 0);
 }
@@ -536,7 +540,7 @@ void flow_sync_stop(struct flow_sync *sync)
     timer_stop(&sync->timer);
     worker_cancel(sync->context->workers[WORKER_TABLES], &sync->copy.job);
     sync->n_releases = 0;
-    finish_full_copy(sync);
+    finish_bulk_flow_sync(sync);
     memset(sync->sending, 0, sizeof sync->sending);
     memset(sync->receiving, 0, sizeof sync->receiving);
 }
@@ -547,7 +551,7 @@ struct flow_sync *flow_sync_new(const struct context *context, const struct flow
 
     sync->context = context;
     sync->deps = *deps;
-    sync->copy.job = (struct job){.work = run_copy_job, .data = &sync->copy};
+    sync->copy.job = (struct job){.work = run_flow_export_job, .data = &sync->copy};
     timer_init(&sync->timer, context, sync);
     return sync;
 }

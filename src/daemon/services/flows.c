@@ -30,22 +30,22 @@ void flows_free(struct flows *flows)
     free(flows);
 }
 
-uint32_t flows_count_sent(const struct flows *flows, int node)
+uint32_t flows_get_sent_datagram_count(const struct flows *flows, int node)
 {
     return flows->n_sent[node];
 }
 
-uint32_t flows_count_received(const struct flows *flows, int node)
+uint32_t flows_get_received_datagram_count(const struct flows *flows, int node)
 {
     return flows->n_received[node];
 }
 
-void flows_reset_sent(struct flows *flows, int node)
+void flows_reset_sent_datagram_count(struct flows *flows, int node)
 {
     flows->n_sent[node] = 0;
 }
 
-void flows_reset_received(struct flows *flows, int node)
+void flows_reset_received_datagram_count(struct flows *flows, int node)
 {
     flows->n_received[node] = 0;
 }
@@ -65,7 +65,7 @@ size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flo
 
 static void send_to_standby_nodes(struct flows *flows, const struct flow_copy *list, size_t n)
 {
-    uint64_t nodes = datapath_standby_nodes(flows->datapath);
+    uint64_t nodes = datapath_get_standby_nodes(flows->datapath);
 
     if (nodes == 0) {
         return;
@@ -102,18 +102,18 @@ static void add_flow_update_to_batch(void *ud, const struct flow_copy *flow)
 
 bool flows_send_updates(struct flows *flows, uint32_t budget_us)
 {
-    int result = balance_poll_flow_events(datapath_balance(flows->datapath), add_flow_update_to_batch, flows,
-                                          budget_us);
+    int result = balance_poll_flow_events(datapath_get_load_balancer(flows->datapath),
+                                          add_flow_update_to_batch, flows, budget_us);
 
     datapath_record_error_if_failed(flows->datapath, result);
     flush_batch(flows);
     return result > 0;
 }
 
-void flows_end(struct flows *flows, struct flow_copy *list, size_t n)
+void flows_end_and_notify_standby_nodes(struct flows *flows, struct flow_copy *list, size_t n)
 {
     datapath_record_error_if_failed(flows->datapath,
-                                    balance_end_flows(datapath_balance(flows->datapath), list, &n));
+                                    balance_end_flows(datapath_get_load_balancer(flows->datapath), list, &n));
     if (n == 0) {
         return;
     }
@@ -124,7 +124,7 @@ void flows_end(struct flows *flows, struct flow_copy *list, size_t n)
 
 void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n)
 {
-    struct balance *balance = datapath_balance(flows->datapath);
+    struct balance *balance = datapath_get_load_balancer(flows->datapath);
     struct flow_copy ended[FLOWS_MAX];
     size_t n_to_store = 0;
     size_t n_ended = 0;
@@ -140,8 +140,7 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
         bool is_only_forwarder = vip && !vip->is_anycast && vip->state == BALANCE_HERE;
         if (!is_only_forwarder) {
             list[n_to_store++] = *flow;
-        } else if (flow->ended) { /* The only forwarder knows better than any other node which flows are open.
-                                   */
+        } else if (flow->ended) { /* This node alone forwards the VIP, so only ended flows count. */
             ended[n_ended++] = *flow;
         }
     }
@@ -149,6 +148,6 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
         datapath_record_error_if_failed(flows->datapath, balance_import_flows(balance, list, n_to_store));
     }
     if (n_ended > 0) {
-        flows_end(flows, ended, n_ended);
+        flows_end_and_notify_standby_nodes(flows, ended, n_ended);
     }
 }

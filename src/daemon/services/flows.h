@@ -34,21 +34,21 @@ bool flows_send_updates(struct flows *flows, uint32_t budget_us);
 size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flow_copy *list, size_t n);
 
 /* Ends flows in the kernel, and tells the standby nodes. The list is overwritten. */
-void flows_end(struct flows *flows, struct flow_copy *list, size_t n);
+void flows_end_and_notify_standby_nodes(struct flows *flows, struct flow_copy *list, size_t n);
 
 /* Stores the flows of one datagram from the node in that slot. The list is overwritten. */
 void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n);
 
-/* Returns the number of datagrams sent to the node since flows_reset_sent(). */
-uint32_t flows_count_sent(const struct flows *flows, int node);
+/* Returns the number of datagrams sent to the node since flows_reset_sent_datagram_count(). */
+uint32_t flows_get_sent_datagram_count(const struct flows *flows, int node);
 
-/* Returns the number of datagrams received from the node since flows_reset_received(). */
-uint32_t flows_count_received(const struct flows *flows, int node);
+/* Returns the number of datagrams received from the node since flows_reset_received_datagram_count(). */
+uint32_t flows_get_received_datagram_count(const struct flows *flows, int node);
 
 /* Sets the count of datagrams sent to the node to 0. */
-void flows_reset_sent(struct flows *flows, int node);
+void flows_reset_sent_datagram_count(struct flows *flows, int node);
 
 /* Sets the count of datagrams received from the node to 0. */
-void flows_reset_received(struct flows *flows, int node);
+void flows_reset_received_datagram_count(struct flows *flows, int node);
 
 #endif

@@ -16,8 +16,8 @@ struct service_maps
     struct datapath *datapath;
     const struct backends *backends;
     const struct flow_sync *flow_sync;
-    uint32_t
-        synced_since_s[VIPS_MAX]; /* since when this node has had the flows of the VIP's last other owner */
+    uint32_t synced_since_s[VIPS_MAX]; /* since when this node has been receiving the VIP's flows from another
+                                          owner */
 };
 
 /* The arguments of the calls that write the maps. */
@@ -80,7 +80,7 @@ static int write_nodes(const struct service_maps *maps, struct map_contents *con
         entry->n_macs = node->n_links;
         entry->n_addrs = (unsigned)(next_addr - entry->addrs);
     }
-    return balance_set_nodes(datapath_balance(maps->datapath), contents->nodes, NODES_MAX);
+    return balance_set_nodes(datapath_get_load_balancer(maps->datapath), contents->nodes, NODES_MAX);
 }
 
 /* Writes the host's own addresses with their interfaces. Returns 0 or a negative errno. */
@@ -94,7 +94,7 @@ static int write_subnets(const struct service_maps *maps, struct map_contents *c
                 .address = {.addr = entry->addr, .len = entry->len}, .ifindex = (unsigned)entry->ifindex};
         }
     }
-    return balance_set_subnets(datapath_balance(maps->datapath), contents->subnets, n_subnets);
+    return balance_set_subnets(datapath_get_load_balancer(maps->datapath), contents->subnets, n_subnets);
 }
 
 /* Returns this node's address in the VIP's subnet, or else its listening address if that has the VIP's
@@ -126,7 +126,7 @@ static struct balance_vip make_vip_map_entry(struct service_maps *maps, int slot
         .owner = vip->owner == self ? -1 : vip->owner,
         .before = vip->prev == self ? -1 : vip->prev,
         .own = choose_own_address(context, &vip->address.addr),
-        .ends_s = datapath_resets_until_s(maps->datapath, slot),
+        .ends_s = datapath_get_connection_resets_end_s(maps->datapath, slot),
     };
 
     entry.state = datapath_add_vip(maps->datapath, slot);
@@ -134,11 +134,12 @@ static struct balance_vip make_vip_map_entry(struct service_maps *maps, int slot
         maps->synced_since_s[slot] =
             0; /* A flow of an anycast VIP goes on even if no node has reported it. */
         if (self != SLOT_NONE) {
-            (void)bgp_find_owner_address_in_subnet(context->table, self, vip,
-                                                   &entry.beside); /* Otherwise it stays empty. */
+            (void)bgp_find_owner_address_in_subnet(
+                context->table, self, vip,
+                &entry.beside); /* Without such an address, `beside` stays empty. */
         }
     } else if (vip->owner != self && vip->owner != SLOT_NONE) {
-        maps->synced_since_s[slot] = flow_sync_receiving_since_s(maps->flow_sync, vip->owner);
+        maps->synced_since_s[slot] = flow_sync_get_receive_start_s(maps->flow_sync, vip->owner);
     }
     entry.since_s = maps->synced_since_s[slot];
     return entry;
@@ -160,7 +161,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
 {
     const struct context *context = maps->context;
     const struct service *service = &context->table->services[slot];
-    const struct service_health health = backends_health(maps->backends, slot);
+    const struct service_health health = backends_get_service_health(maps->backends, slot);
     uint32_t taking_new_flows = service_select_backends_for_new_flows(service, &health, NULL);
     uint32_t keeping_flows = service_select_backends_keeping_flows(service, &health);
 
@@ -170,8 +171,8 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
         ret[i] = (struct balance_backend){
             .at = backend->at,
             .weight = backend->weight ? backend->weight : 1,
-            .place =
-                i < service->n_backends ? service_get_backend_position(chooser, backend) : backend->place,
+            .place = i < service->n_backends ? service_get_backend_hash_position(chooser, backend)
+                                             : backend->place,
             .takes = has_bit(taking_new_flows, i),
             .keeps = has_bit(keeping_flows, i),
             .node = is_forwarding_node(context->table, &backend->at.addr),
@@ -183,7 +184,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
 static void append_service(struct service_maps *maps, int slot, struct map_contents *contents)
 {
     const struct service *service = &maps->context->table->services[slot];
-    const struct service *chooser = service_find_shared_hash_source(maps->context->table, service);
+    const struct service *chooser = service_find_oldest_with_shared_hash(maps->context->table, service);
     size_t position = contents->n_services++;
 
     for (int i = 0; i < service->n_vips; i++) {
@@ -220,7 +221,8 @@ static int write_all_maps(const struct service_maps *maps, struct map_contents *
     if (err != 0) {
         return err;
     }
-    return balance_set_services(datapath_balance(maps->datapath), contents->services, contents->n_services);
+    return balance_set_services(datapath_get_load_balancer(maps->datapath), contents->services,
+                                contents->n_services);
 }
 
 bool service_maps_write(struct service_maps *maps)
@@ -231,7 +233,7 @@ bool service_maps_write(struct service_maps *maps)
     if (!contents) {
         return false;
     }
-    datapath_begin_rewrite(maps->datapath);
+    datapath_begin_map_rewrite(maps->datapath);
     for (int slot = 0; slot < table->services_end; slot++) {
         if (table->services[slot].name[0] != '\0') {
             append_service(maps, slot, contents);

@@ -79,12 +79,12 @@ static bool has_services(const struct table *table)
     return false;
 }
 
-static bool is_loaded(const struct services *services)
+static bool are_programs_loaded(const struct services *services)
 {
-    return datapath_balance(services->deps.datapath) != NULL;
+    return datapath_get_load_balancer(services->deps.datapath) != NULL;
 }
 
-/* ---------------------------------------------------------------- The maps */
+/* ---------------------------------------------------------------- Writing the eBPF maps */
 
 static void write_maps(struct services *services)
 {
@@ -92,10 +92,10 @@ static void write_maps(struct services *services)
         return; /* The next round tries again. */
     }
     services->table_changed = services->context->table->changed;
-    bool is_resetting = balance_has_pending_resets(datapath_balance(services->deps.datapath));
+    bool is_resetting = balance_has_pending_resets(datapath_get_load_balancer(services->deps.datapath));
     if (is_resetting && !services->is_resetting) {
         flow_counter_shorten_scan_pause(services->deps.counter);
-        flow_sync_wake(services->deps.flow_sync);
+        flow_sync_schedule_tick_now(services->deps.flow_sync);
     }
     services->is_resetting = is_resetting;
     datapath_adopt_local_connections(services->deps.datapath);
@@ -126,7 +126,7 @@ void services_hand_over_vip(struct services *services, const struct addr *addr)
     }
 }
 
-/* ---------------------------------------------------------------- Loading and unloading */
+/* ---------------------------------------------------------------- Loading and unloading the eBPF programs */
 
 /* Sets why this node cannot forward services, for the log and for the cluster. "" clears the fault. */
 static void set_services_fault(struct services *services, const char *reason)
@@ -135,7 +135,7 @@ static void set_services_fault(struct services *services, const char *reason)
     own_report_set_services_fault(services->deps.own_report, reason);
 }
 
-static void run_load_job(void *data)
+static void run_ebpf_load_job(void *data)
 {
     struct load_job *job = data;
 
@@ -143,7 +143,7 @@ static void run_load_job(void *data)
     TEXT_COPY(job->error, job->has_failed ? fence_error() : "");
 }
 
-static void start_loading(struct services *services)
+static void start_loading_programs(struct services *services)
 {
     const struct fence *fence = fence_map_fence(services->deps.fence_map);
 
@@ -173,13 +173,13 @@ static void start_loading(struct services *services)
  */
 static void unload_programs(struct services *services, bool detaches)
 {
-    struct balance *balance = datapath_balance(services->deps.datapath);
+    struct balance *balance = datapath_get_load_balancer(services->deps.datapath);
 
     timer_stop(&services->timer);
     flow_sync_stop(services->deps.flow_sync);
     flow_counter_cancel(services->deps.counter);
     worker_cancel(services->context->workers[WORKER_TABLES], &services->load.job);
-    datapath_set_balance(services->deps.datapath, NULL);
+    datapath_set_load_balancer(services->deps.datapath, NULL);
     attachment_set_balance(services->deps.attachment, NULL);
     if (detaches && balance_detach_all() != 0) {
         log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
@@ -195,7 +195,7 @@ static void unload_programs(struct services *services, bool detaches)
  * Stores on the disk whether there are services. If so, the next start can load the eBPF programs while it
  * is still looking for the other nodes.
  */
-static void store_had_services(struct services *services, bool has_any)
+static void persist_whether_services_exist(struct services *services, bool has_any)
 {
     if (has_any != services->had_services) {
         /* After an error the next start merely takes a little longer. */
@@ -208,12 +208,13 @@ static void store_had_services(struct services *services, bool has_any)
  * Unloads the eBPF programs when the table has no service. Returns false if that must wait, because
  * connections are still being reset or programs are being attached.
  */
-static bool try_unloading(struct services *services)
+static bool try_unloading_programs(struct services *services)
 {
-    if (is_loaded(services) && services->unload_at_ms == 0) {
+    if (are_programs_loaded(services) && services->unload_at_ms == 0) {
         services->unload_at_ms = daemon_now_ms() + BALANCE_RESET_GRACE_S * 1000;
     }
-    if ((is_loaded(services) || !services->has_cleaned_up) && fence_map_fence(services->deps.fence_map)) {
+    if ((are_programs_loaded(services) || !services->has_cleaned_up) &&
+        fence_map_fence(services->deps.fence_map)) {
         if (attachment_is_busy(services->deps.attachment) || daemon_now_ms() < services->unload_at_ms) {
             return false;
         }
@@ -233,13 +234,13 @@ static void load_or_unload_programs(struct services *services)
     }
     if (has_any) {
         services->unload_at_ms = 0;
-        if (!is_loaded(services) && !datapath_is_loading_refused(services->deps.datapath)) {
-            start_loading(services);
+        if (!are_programs_loaded(services) && !datapath_is_loading_refused(services->deps.datapath)) {
+            start_loading_programs(services);
         }
-    } else if (!try_unloading(services)) {
+    } else if (!try_unloading_programs(services)) {
         return;
     }
-    store_had_services(services, has_any);
+    persist_whether_services_exist(services, has_any);
     services->has_cleaned_up = true;
     services->table_changed = services->context->table->changed;
 }
@@ -248,7 +249,7 @@ static void load_or_unload_programs(struct services *services)
  * Tries again to load the eBPF programs. The kernel may have refused them for a temporary reason, such as a
  * lack of memory.
  */
-static void retry_loading(void *ud)
+static void retry_loading_programs(void *ud)
 {
     struct services *services = ud;
 
@@ -260,7 +261,7 @@ static void store_flow_table_fds_in_systemd(const struct balance *balance)
 {
     struct balance_tables tables;
 
-    balance_tables(balance, &tables);
+    balance_get_persistent_map_fds(balance, &tables);
     for (int i = 0; i < BALANCE_TABLES_N; i++) {
         manager_forget(TABLE_NAMES[i]);
         manager_keep(TABLE_NAMES[i], tables.fds[i]);
@@ -271,7 +272,7 @@ static void store_flow_table_fds_in_systemd(const struct balance *balance)
  * Starts to use the eBPF programs that the load job has loaded, or records its error. The caller then has
  * the programs attached to the interfaces.
  */
-static void finish_loading(struct services *services)
+static void finish_loading_programs(struct services *services)
 {
     struct balance *balance = services->load.balance;
 
@@ -280,11 +281,11 @@ static void finish_loading(struct services *services)
     datapath_set_loading_refused(services->deps.datapath, services->load.has_failed);
     if (services->load.has_failed) {
         set_services_fault(services, services->load.error);
-        timer_start(&services->timer, retry_loading, LOAD_RETRY_MS);
+        timer_start(&services->timer, retry_loading_programs, LOAD_RETRY_MS);
         return;
     }
     services->load.balance = NULL;
-    datapath_set_balance(services->deps.datapath, balance);
+    datapath_set_load_balancer(services->deps.datapath, balance);
     attachment_set_balance(services->deps.attachment, balance);
     if (node_faults_include_services(&own_report_get(services->deps.own_report)->faults)) {
         set_services_fault(services, "");
@@ -295,38 +296,39 @@ static void finish_loading(struct services *services)
     store_flow_table_fds_in_systemd(balance);
     write_maps(services);
     timer_start(&services->timer, run_periodic_update, ROUND_INTERVAL_MS);
-    flow_sync_wake(services->deps.flow_sync);
+    flow_sync_schedule_tick_now(services->deps.flow_sync);
 }
 
 static void on_programs_loaded(void *ud)
 {
     struct services *services = ud;
 
-    if (services->context->caught_up) { /* Otherwise services_caught_up() takes the result. */
-        finish_loading(services);
+    if (services->context
+            ->caught_up) { /* Before that, services_wait_until_programs_are_loaded() finishes the loading. */
+        finish_loading_programs(services);
         attachment_start_full_round(services->deps.attachment);
     }
 }
 
 static void start_loading_if_needed(struct services *services)
 {
-    if (!is_loaded(services) && !services->is_loading && has_services(services->context->table)) {
-        start_loading(services);
+    if (!are_programs_loaded(services) && !services->is_loading && has_services(services->context->table)) {
+        start_loading_programs(services);
     }
 }
 
-void services_caught_up(struct services *services)
+void services_wait_until_programs_are_loaded(struct services *services)
 {
     start_loading_if_needed(services);
     if (!services->is_loading) {
         return;
     }
     worker_cancel(services->context->workers[WORKER_TABLES],
-                  &services->load.job); /* This waits if the job runs. */
+                  &services->load.job); /* This waits for a running job. */
     if (!services->load.balance && !services->load.has_failed) {
-        run_load_job(&services->load);
+        run_ebpf_load_job(&services->load);
     }
-    finish_loading(services); /* They are attached together with the fence. */
+    finish_loading_programs(services); /* The programs are attached later, with the packet fence. */
 }
 
 void services_poll(struct services *services)
@@ -346,13 +348,13 @@ void services_poll(struct services *services)
     if (has_table_changed || !services->has_cleaned_up || services->unload_at_ms != 0) {
         load_or_unload_programs(services);
     }
-    if (!is_loaded(services)) {
+    if (!are_programs_loaded(services)) {
         return;
     }
     if (has_table_changed || datapath_is_stale(datapath)) {
         write_maps(services);
-        flow_sync_wake(
-            services->deps.flow_sync); /* Other nodes cannot compute the flows of the earlier pool. */
+        flow_sync_schedule_tick_now(
+            services->deps.flow_sync); /* Other nodes cannot derive flows to the previous backends. */
     } else {
         datapath_update_vip_states(datapath);
     }
@@ -368,7 +370,7 @@ struct services *services_new(const struct context *context, const struct servic
     services->context = context;
     services->deps = *deps;
     services->load.job = (struct job){
-        .work = run_load_job, .data = &services->load, .done = on_programs_loaded, .ud = services};
+        .work = run_ebpf_load_job, .data = &services->load, .done = on_programs_loaded, .ud = services};
     services->load.inherited = &inherited_tables;
     timer_init(&services->timer, context, services);
     return services;
@@ -386,11 +388,11 @@ void services_begin(struct services *services)
 
     services->had_services = err == 0 && had_services != 0;
     if (services->had_services && fence_map_fence(services->deps.fence_map)) {
-        start_loading(services);
+        start_loading_programs(services);
     }
 }
 
 void services_close(struct services *services, bool keeps_programs)
 {
-    unload_programs(services, is_loaded(services) && !keeps_programs);
+    unload_programs(services, are_programs_loaded(services) && !keeps_programs);
 }

@@ -55,7 +55,7 @@ void services_close(struct services *services, bool keeps_programs);
  * Waits until the eBPF programs are loaded, and writes their maps. Call it when the table has caught up,
  * before this node holds any VIP.
  */
-void services_caught_up(struct services *services);
+void services_wait_until_programs_are_loaded(struct services *services);
 
 /*
  * Brings the eBPF programs and maps up to date with the table, the health of backends and the VIPs that this

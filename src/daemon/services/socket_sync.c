@@ -14,26 +14,28 @@
 enum socket_session_state
 {
     SESSION_NONE,
-    SESSION_BROKEN,      /* The node's copy may be wrong, so the next round begins a new session. */
+    SESSION_BROKEN,      /* The node's copy may be wrong; a new session begins after the next scan. */
     SESSION_UNCONFIRMED, /* The node has not yet confirmed all datagrams. */
     SESSION_CONFIRMED,
 };
 
-/* The session in which this node sends its table to one other node. */
+/* The session in which this node sends its socket table, the list of TCP connections on its VIPs, to one
+ * other node. */
 struct socket_send_session
 {
     enum socket_session_state state;
     uint32_t id;
-    uint32_t n_sent;     /* datagrams */
+    uint32_t n_sent;     /* datagrams sent in this session */
     uint32_t n_unsent;   /* the number of bits that are set in the node's `is_unsent` */
     uint32_t next_index; /* where the search for unsent entries continues */
 };
 
-/* The session in which another node sends its table to this one. */
+/* The session in which another node sends its socket table, the list of TCP connections on its VIPs, to this
+ * node. */
 struct socket_receive_session
 {
     uint32_t id;
-    uint32_t n_received; /* datagrams */
+    uint32_t n_received; /* datagrams received in this session */
 };
 
 struct socket_sync
@@ -48,10 +50,11 @@ struct socket_sync
     int last_served_node;
     struct socket_send_session sending[NODES_MAX];
     struct socket_receive_session receiving[NODES_MAX];
-    uint64_t is_unsent[NODES_MAX][CONNECTIONS_MAX / 64]; /* by node and index of the entry */
+    /* a bit for each node and each entry of the socket table */
+    uint64_t is_unsent[NODES_MAX][CONNECTIONS_MAX / 64];
 };
 
-static void send_mark(struct socket_sync *sync, int node, struct flows_mark mark)
+static void send_received_count_query_or_reply(struct socket_sync *sync, int node, struct flows_mark mark)
 {
     uint8_t bytes[FLOWS_MARK_SIZE];
 
@@ -61,14 +64,15 @@ static void send_mark(struct socket_sync *sync, int node, struct flows_mark mark
 }
 
 /* Asks the node how many datagrams of the session it has received. */
-static void send_query(struct socket_sync *sync, int node)
+static void send_received_count_query(struct socket_sync *sync, int node)
 {
     const struct socket_send_session *session = &sync->sending[node];
 
-    send_mark(sync, node, (struct flows_mark){.copy = session->id, .sent = session->n_sent});
+    send_received_count_query_or_reply(sync, node,
+                                       (struct flows_mark){.copy = session->id, .sent = session->n_sent});
 }
 
-static void set_unsent(struct socket_sync *sync, int node, uint32_t index)
+static void mark_entry_unsent(struct socket_sync *sync, int node, uint32_t index)
 {
     if (!bitset_test(sync->is_unsent[node], (int)index)) {
         bitset_assign(sync->is_unsent[node], (int)index, true);
@@ -77,11 +81,11 @@ static void set_unsent(struct socket_sync *sync, int node, uint32_t index)
     }
 }
 
-/* ---------------------------------------------------------------- Sending */
+/* -------------------------------------------------------- Sending the changed entries of the socket table */
 
-static struct flow_copy make_update(const struct socket_sync *sync, uint32_t index)
+static struct flow_copy make_socket_entry_update(const struct socket_sync *sync, uint32_t index)
 {
-    const struct connection *connection = socket_table_get(sync->table, index);
+    const struct connection *connection = socket_table_get_connection(sync->table, index);
 
     if (!connection) {
         return (struct flow_copy){.port = (uint16_t)index, .ended = true};
@@ -90,7 +94,8 @@ static struct flow_copy make_update(const struct socket_sync *sync, uint32_t ind
         .port = (uint16_t)index, .client = connection->remote, .vip = connection->local};
 }
 
-/* Returns the first unsent index from `index` on, continuing at 0 after the last. One must be unsent. */
+/* Returns the index of the first socket table entry, from `index` on, whose bit is set in `is_unsent`. The
+ * search wraps around at the end, so at least one bit must be set. */
 static uint32_t find_unsent_index(const uint64_t *is_unsent, uint32_t index)
 {
     for (;;) {
@@ -115,7 +120,7 @@ static void send_updates(struct socket_sync *sync, int node)
 
     FOR_FIRST(update, updates, n_updates) {
         index = find_unsent_index(sync->is_unsent[node], index);
-        *update = make_update(sync, index);
+        *update = make_socket_entry_update(sync, index);
         index++;
     }
     size_t len =
@@ -146,7 +151,7 @@ static void run_send_tick(void *ud)
             n_datagrams++;
         }
         if (session->n_unsent == 0) {
-            send_query(sync, node);
+            send_received_count_query(sync, node);
         }
     }
     FOR_BITS(node, sync->receivers) {
@@ -157,7 +162,7 @@ static void run_send_tick(void *ud)
     }
 }
 
-/* ---------------------------------------------------------------- Sessions */
+/* ---------------------------------------------------- Starting and maintaining the session with each node */
 
 static void begin_session(struct socket_sync *sync, int node)
 {
@@ -165,15 +170,15 @@ static void begin_session(struct socket_sync *sync, int node)
         (struct socket_send_session){.state = SESSION_UNCONFIRMED, .id = (uint32_t)daemon_random() | 1};
     sync->receivers |= UINT64_C(1) << node;
     memset(sync->is_unsent[node], 0, sizeof sync->is_unsent[node]);
-    for (uint32_t index = 0; index < socket_table_end(sync->table); index++) {
-        if (socket_table_get(sync->table, index)) {
-            set_unsent(sync, node, index);
+    for (uint32_t index = 0; index < socket_table_get_end_index(sync->table); index++) {
+        if (socket_table_get_connection(sync->table, index)) {
+            mark_entry_unsent(sync, node, index);
         }
     }
-    send_query(sync, node); /* The new id makes the node empty its copy. */
+    send_received_count_query(sync, node); /* A new session id makes the node clear its copy. */
 }
 
-static void break_session(struct socket_sync *sync, int node)
+static void mark_session_broken(struct socket_sync *sync, int node)
 {
     if (has_bit(sync->receivers, node)) {
         sync->sending[node].state = SESSION_BROKEN;
@@ -186,12 +191,13 @@ static void maintain_session(struct socket_sync *sync, int node)
     const struct node *member = &sync->context->table->nodes[node];
 
     if (!member->used || !peers_is_connected(members_peers(sync->members), member->id)) {
-        break_session(sync, node);
+        mark_session_broken(sync, node);
         return;
     }
     switch (sync->sending[node].state) {
     case SESSION_NONE:
-        if (socket_table_end(sync->table) > 0 && has_bit(socket_table_standby_nodes(sync->table), node)) {
+        if (socket_table_get_end_index(sync->table) > 0 &&
+            has_bit(socket_table_get_standby_nodes(sync->table), node)) {
             begin_session(sync, node);
         }
         break;
@@ -200,7 +206,7 @@ static void maintain_session(struct socket_sync *sync, int node)
         break;
     case SESSION_UNCONFIRMED:
         if (sync->sending[node].n_unsent == 0) {
-            send_query(sync, node); /* The last query or its reply was lost. */
+            send_received_count_query(sync, node); /* The last query or its reply was lost. */
         }
         break;
     case SESSION_CONFIRMED:
@@ -213,11 +219,11 @@ static void on_entry_changed(void *ud, uint32_t index)
     struct socket_sync *sync = ud;
 
     FOR_BITS(node, sync->receivers) {
-        set_unsent(sync, node, index);
+        mark_entry_unsent(sync, node, index);
     }
 }
 
-static void on_round_done(void *ud)
+static void on_socket_scan_done(void *ud)
 {
     struct socket_sync *sync = ud;
 
@@ -229,18 +235,18 @@ static void on_round_done(void *ud)
     run_send_tick(sync);
 }
 
-void socket_sync_peer_connected(struct socket_sync *sync, uint64_t id)
+void socket_sync_on_peer_connected(struct socket_sync *sync, uint64_t id)
 {
     int node = table_node_by_id(sync->context->table, id);
 
     if (node != SLOT_NONE) {
-        break_session(sync, node);
+        mark_session_broken(sync, node);
     }
 }
 
 /* ---------------------------------------------------------------- Received datagrams */
 
-static void answer_query(struct socket_sync *sync, int node, const struct flows_mark *query)
+static void answer_received_count_query(struct socket_sync *sync, int node, const struct flows_mark *query)
 {
     struct socket_receive_session *session = &sync->receiving[node];
 
@@ -248,9 +254,10 @@ static void answer_query(struct socket_sync *sync, int node, const struct flows_
         *session = (struct socket_receive_session){.id = query->copy};
         tickles_forget_node(sync->tickles, node);
     }
-    send_mark(sync, node,
-              (struct flows_mark){
-                  .answer = true, .copy = query->copy, .sent = query->sent, .got = session->n_received});
+    send_received_count_query_or_reply(
+        sync, node,
+        (struct flows_mark){
+            .answer = true, .copy = query->copy, .sent = query->sent, .got = session->n_received});
 }
 
 static void handle_query_answer(struct socket_sync *sync, int node, const struct flows_mark *answer)
@@ -261,7 +268,7 @@ static void handle_query_answer(struct socket_sync *sync, int node, const struct
         return;
     }
     if ((int32_t)(answer->got - answer->sent) < 0) {
-        break_session(sync, node);
+        mark_session_broken(sync, node);
     } else if (answer->sent == session->n_sent && session->n_unsent == 0) {
         session->state = SESSION_CONFIRMED;
     }
@@ -278,7 +285,7 @@ void socket_sync_receive(struct socket_sync *sync, int node, const void *bytes, 
         if (mark.answer) {
             handle_query_answer(sync, node, &mark);
         } else {
-            answer_query(sync, node, &mark);
+            answer_received_count_query(sync, node, &mark);
         }
         return;
     }
@@ -287,15 +294,15 @@ void socket_sync_receive(struct socket_sync *sync, int node, const void *bytes, 
         return;
     }
     /* A datagram that cannot be stored counts as lost, so the sender repeats it. */
-    if (tickles_store(sync->tickles, node, updates, n_updates) == 0) {
+    if (tickles_store_connection_updates(sync->tickles, node, updates, n_updates) == 0) {
         sync->receiving[node].n_received++;
     }
 }
 
-/* ---------------------------------------------------------------- Life cycle */
+/* ---------------------------------------------------------------- Start and stop */
 
 static const struct socket_table_ops TABLE_OPS = {.entry_changed = on_entry_changed,
-                                                  .round_done = on_round_done};
+                                                  .round_done = on_socket_scan_done};
 
 struct socket_sync *socket_sync_new(const struct context *context, const struct members *members,
                                     struct datagrams *datagrams, struct tickles *tickles)

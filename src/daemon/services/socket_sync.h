@@ -24,7 +24,7 @@ void socket_sync_close(struct socket_sync *sync);
 void socket_sync_poll(struct socket_sync *sync);
 
 /* Sends the whole table again to a node that has connected, because it may have restarted. */
-void socket_sync_peer_connected(struct socket_sync *sync, uint64_t id);
+void socket_sync_on_peer_connected(struct socket_sync *sync, uint64_t id);
 
 /* Handles a datagram about FLOWS_OF_SOCKETS from the node in that slot. */
 void socket_sync_receive(struct socket_sync *sync, int node, const void *bytes, size_t len);

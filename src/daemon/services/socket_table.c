@@ -30,19 +30,20 @@ struct scan_job
 {
     struct job job;
 
-    /* The input. The event loop does not change it while the job is pending. */
+    /* The following fields are the scan's input. The event loop does not change them while the job is
+     * pending. */
     const struct local_socket *entries;
     uint32_t end;
     bool is_forced; /* The sockets are listed even if the kernel's counters have not changed. */
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
 
-    /* The output. */
+    /* The scan stores its results in the following fields. */
     struct connection_counters counters;
     bool has_listed;
     int err;
     struct connection_list added;
-    uint64_t is_open[BITSET_WORDS]; /* by the index of an entry */
+    uint64_t is_open[BITSET_WORDS]; /* bit set of the entries whose connections still exist */
     uint64_t cpu_time_ns;
 };
 
@@ -63,7 +64,7 @@ struct socket_table
     struct local_socket entries[CONNECTIONS_MAX];
 };
 
-/* ---------------------------------------------------------------- The worker's part */
+/* ---------------------------------------------------- Scanning the kernel's sockets, on the worker thread */
 
 static int compare_endpoints(const struct endpoint *a, const struct endpoint *b)
 {
@@ -85,8 +86,9 @@ static int compare_connections(const void *left, const void *right)
     return compare_endpoints(&a->local, &b->local);
 }
 
-/* Marks the entries that are in `scan->added` as open, and removes them from that list. */
-static void match_entries(struct scan_job *scan)
+/* Compares the table's entries with the connections that the kernel has listed in `scan->added`. An entry
+ * that is in the list is marked as open and removed from the list, so only new connections remain there. */
+static void match_entries_with_kernel_sockets(struct scan_job *scan)
 {
     struct connection_list *list = &scan->added;
     uint64_t is_known[BITSET_WORDS] = {0};
@@ -113,7 +115,7 @@ static void match_entries(struct scan_job *scan)
 }
 
 /* Reads the kernel's counters. Returns whether a connection may have begun or ended since the last call. */
-static bool update_counters(struct scan_job *scan)
+static bool update_connection_counters(struct scan_job *scan)
 {
     const struct connection_counters previous = scan->counters;
 
@@ -129,31 +131,33 @@ static void run_scan_job(void *data)
     uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 
     scan->err = 0;
-    scan->has_listed = update_counters(scan) || scan->is_forced;
+    scan->has_listed = update_connection_counters(scan) || scan->is_forced;
     if (scan->has_listed) {
         memset(scan->is_open, 0, sizeof scan->is_open);
         if (scan->n_addrs > 0) {
             scan->err = connections_list_established(scan->addrs, scan->n_addrs, &scan->added);
         }
         if (scan->added.n_items > 0) {
-            match_entries(scan);
+            match_entries_with_kernel_sockets(scan);
         }
     }
     scan->cpu_time_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID) - begin_ns;
 }
 
-/* ---------------------------------------------------------------- The event loop's part */
+/* ---------------------------------------------- Applying a scan's results to the table, on the event loop */
 
-/* Returns whether this node is to report the connections of the VIP. */
-static bool is_tracked(const struct context *context, const struct vip *vip)
+/* Returns whether this node tracks the TCP connections on the VIP, so that the VIP's next owner can send
+ * their clients tickle ACKs. */
+static bool should_track_vip_connections(const struct context *context, const struct vip *vip)
 {
     /* The connections of a VIP that every node announces do not end when its owner changes. */
     return vip_is_there(vip) && context_owns_vip(context, vip) && !vip->settings.no_reset &&
            !vip_is_everywhere(vip);
 }
 
-/* Collects the addresses that the scans look for, and the nodes that may hold them. */
-static void collect_vips(struct socket_table *table)
+/* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
+ * hold those VIPs. */
+static void collect_tracked_vips(struct socket_table *table)
 {
     const struct context *context = table->context;
     struct scan_job *scan = &table->scan;
@@ -170,7 +174,7 @@ static void collect_vips(struct socket_table *table)
     }
     FOR_USED_VIPS(slot, vip, context->table) {
         uint64_t standby_nodes = vip->settings.nodes == 0 ? candidates : candidates & vip->settings.nodes;
-        if (standby_nodes != 0 && is_tracked(context, vip)) {
+        if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
             scan->addrs[scan->n_addrs++] = vip->address.addr;
             table->standby_nodes |= standby_nodes;
         }
@@ -222,7 +226,8 @@ static void remove_closed_entries(struct socket_table *table)
     }
 }
 
-/* Gives each new connection the lowest free index. Returns how many have found none. */
+/* Adds each new connection to the socket table, at the lowest free index. Returns the number of connections
+ * that were left out because the table is full. */
 static uint32_t add_new_entries(struct socket_table *table)
 {
     const struct connection_list *added = &table->scan.added;
@@ -248,7 +253,7 @@ static uint32_t add_new_entries(struct socket_table *table)
     return 0;
 }
 
-static void apply_scan(struct socket_table *table)
+static void apply_scan_results(struct socket_table *table)
 {
     struct scan_job *scan = &table->scan;
 
@@ -270,13 +275,13 @@ static void apply_scan(struct socket_table *table)
     }
 }
 
-static void begin_round(void *ud)
+static void begin_socket_scan(void *ud)
 {
     struct socket_table *table = ud;
     struct scan_job *scan = &table->scan;
 
     if (table->table_changed != table->context->table->changed) {
-        collect_vips(table);
+        collect_tracked_vips(table);
     }
     if (scan->n_addrs == 0 && table->end == 0) {
         return;
@@ -288,20 +293,20 @@ static void begin_round(void *ud)
     worker_queue(table->context->workers[WORKER_TABLES], &scan->job);
 }
 
-static void finish_round(void *ud)
+static void finish_socket_scan(void *ud)
 {
     struct socket_table *table = ud;
     struct scan_job *scan = &table->scan;
 
     if (scan->has_listed) {
-        apply_scan(table);
+        apply_scan_results(table);
     }
     free(scan->added.items);
     scan->added = (struct connection_list){0};
     table->ops->round_done(table->ud);
 
     uint64_t pause_ms = MAX(scan->cpu_time_ns * PAUSE_PER_SCAN_TIME / NS_PER_MS, ROUND_INTERVAL_MS);
-    timer_start(&table->timer, begin_round, MIN(pause_ms, ROUND_INTERVAL_MAX_MS));
+    timer_start(&table->timer, begin_socket_scan, MIN(pause_ms, ROUND_INTERVAL_MAX_MS));
 }
 
 void socket_table_poll(struct socket_table *table)
@@ -313,21 +318,21 @@ void socket_table_poll(struct socket_table *table)
     }
     if (table->table_changed != context->table->changed && !timer_is_active(&table->timer) &&
         !job_is_pending(&table->scan.job)) {
-        timer_start(&table->timer, begin_round, ROUND_INTERVAL_MS);
+        timer_start(&table->timer, begin_socket_scan, ROUND_INTERVAL_MS);
     }
 }
 
-const struct connection *socket_table_get(const struct socket_table *table, uint32_t index)
+const struct connection *socket_table_get_connection(const struct socket_table *table, uint32_t index)
 {
     return table->entries[index].is_used ? &table->entries[index].connection : NULL;
 }
 
-uint32_t socket_table_end(const struct socket_table *table)
+uint32_t socket_table_get_end_index(const struct socket_table *table)
 {
     return table->end;
 }
 
-uint64_t socket_table_standby_nodes(const struct socket_table *table)
+uint64_t socket_table_get_standby_nodes(const struct socket_table *table)
 {
     return table->standby_nodes;
 }
@@ -341,7 +346,7 @@ struct socket_table *socket_table_new(const struct context *context, const struc
     table->ops = ops;
     table->ud = ud;
     table->scan.job =
-        (struct job){.work = run_scan_job, .data = &table->scan, .done = finish_round, .ud = table};
+        (struct job){.work = run_scan_job, .data = &table->scan, .done = finish_socket_scan, .ud = table};
     table->scan.entries = table->entries;
     timer_init(&table->timer, context, table);
     return table;

@@ -15,7 +15,8 @@ struct socket_table_ops
 {
     /* The entry with this index has been filled or emptied. */
     void (*entry_changed)(void *ud, uint32_t index);
-    /* A round is over. There is one each second while the node has VIPs or entries. */
+    /* A scan of the kernel's sockets has finished. Scans run about once a second while the node has VIPs or
+     * the socket table has entries. */
     void (*round_done)(void *ud);
 };
 
@@ -26,16 +27,17 @@ void socket_table_free(struct socket_table *table);
 /* Waits for a running scan, and drops its result. */
 void socket_table_close(struct socket_table *table);
 
-/* Schedules a round if the cluster's table has changed, because this node may have got a VIP. */
+/* Schedules a scan of the kernel's sockets if the cluster's table has changed, because this node may have got
+ * a VIP. */
 void socket_table_poll(struct socket_table *table);
 
 /* Returns the connection with that index, or NULL. It is valid until the loop's next iteration. */
-const struct connection *socket_table_get(const struct socket_table *table, uint32_t index);
+const struct connection *socket_table_get_connection(const struct socket_table *table, uint32_t index);
 
 /* Returns one more than the highest index in use, or 0 if the table is empty. */
-uint32_t socket_table_end(const struct socket_table *table);
+uint32_t socket_table_get_end_index(const struct socket_table *table);
 
 /* Returns the bit mask of the other nodes that may hold a VIP of this node. */
-uint64_t socket_table_standby_nodes(const struct socket_table *table);
+uint64_t socket_table_get_standby_nodes(const struct socket_table *table);
 
 #endif

@@ -8,7 +8,8 @@
 #include "daemon/timer.h"
 #include "io/net/tickle.h"
 
-/* The first pass waits this long, so that the VIP's announcement reaches the clients before it. */
+/* The first tickle ACKs are sent after this delay, so that the VIP's ARP or ND announcement reaches the
+ * clients before them. */
 #define FIRST_PASS_DELAY_MS 20
 #define TICK_MS 10
 #define TICKLES_PER_TICK 128
@@ -36,7 +37,8 @@ struct remote_table
     uint32_t n_used;
 };
 
-/* One walk over all tables, which may take many ticks. */
+/* The state of one pass over the socket tables of all other nodes, which sends the tickle ACKs that are due.
+ * A pass may take many timer ticks. */
 struct tickle_pass
 {
     bool is_running;
@@ -61,7 +63,8 @@ struct tickles
 
 static void run_tickle_tick(void *ud);
 
-/* Returns the slot of the VIP with that address if this node holds it and may tickle, or else SLOT_NONE. */
+/* Returns the slot of the VIP with the address `addr`, if this node holds that VIP and the VIP's settings
+ * allow tickle ACKs. Returns SLOT_NONE otherwise. */
 static int find_held_vip(const struct context *context, const struct addr *addr)
 {
     int slot = table_vip_by_addr(context->table, addr);
@@ -93,13 +96,15 @@ static unsigned find_scope_ifindex(const struct context *context, int slot,
     return netlink_index(context->netlink, link->name);
 }
 
-/* Returns how many variants the entry's next attempt sends. For most clients, the first one is enough. */
-static unsigned count_segments(const struct remote_socket *entry)
+/* Returns how many variants of the tickle ACK the next attempt for `entry` sends. The first attempt sends
+ * only one, which is enough for most clients. */
+static unsigned count_tickle_segments(const struct remote_socket *entry)
 {
     return entry->n_attempts == 0 ? 1 : TICKLE_VARIANTS;
 }
 
-/* Makes one attempt. Returns 0, or a negative errno if no segment could be sent. */
+/* Sends the client of one connection a tickle ACK, in one or several variants. Returns 0, or a negative errno
+ * if no TCP segment could be sent. */
 static int send_tickle(struct tickles *tickles, int slot, const struct remote_socket *entry)
 {
     const struct connection *connection = &entry->connection;
@@ -114,7 +119,7 @@ static int send_tickle(struct tickles *tickles, int slot, const struct remote_so
         return *fd;
     }
     unsigned ifindex = find_scope_ifindex(tickles->context, slot, connection);
-    for (unsigned variant = 0; variant < count_segments(entry); variant++) {
+    for (unsigned variant = 0; variant < count_tickle_segments(entry); variant++) {
         int err = tickle_send(*fd, connection, ifindex, variant);
         if (err < 0) {
             result = err; /* This host's own firewall may refuse some variants, and pass another. */
@@ -143,7 +148,8 @@ static void clear_entry(struct remote_table *table, uint32_t index)
     }
 }
 
-/* Tickles the pass's current entry if that is due. Returns how many segments it has tried to send. */
+/* Sends a tickle ACK for the connection that the running pass has reached, if one is due. Returns how many
+ * TCP segments it has tried to send. */
 static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
 {
     struct tickle_pass *pass = &tickles->pass;
@@ -161,7 +167,7 @@ static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
         pass->next_pass_ms = MIN(entry->due_ms, pass->next_pass_ms);
         return 0;
     }
-    unsigned n_segments = count_segments(entry);
+    unsigned n_segments = count_tickle_segments(entry);
     int err = send_tickle(tickles, slot, entry);
     if (entry->n_attempts == 0) {
         pass->n_first_tickles++;
@@ -181,7 +187,7 @@ static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
     return n_segments;
 }
 
-static void finish_pass(struct tickles *tickles, uint64_t now_ms)
+static void finish_tickle_pass(struct tickles *tickles, uint64_t now_ms)
 {
     struct tickle_pass *pass = &tickles->pass;
 
@@ -229,26 +235,27 @@ static void run_tickle_tick(void *ud)
         n_visited++;
         pass->index++;
     }
-    finish_pass(tickles, now_ms);
+    finish_tickle_pass(tickles, now_ms);
 }
 
-static void schedule_pass(struct tickles *tickles)
+static void schedule_tickle_pass(struct tickles *tickles)
 {
     if (tickles->pass.is_running) {
-        tickles->pass.next_pass_ms = 0; /* The running pass may be beyond the entries that are due now. */
+        tickles->pass.next_pass_ms = 0; /* The running pass may have missed entries that are due now. */
         return;
     }
     timer_start_unless_due_sooner(&tickles->timer, run_tickle_tick, FIRST_PASS_DELAY_MS);
 }
 
-void tickles_address_added(struct tickles *tickles)
+void tickles_schedule_acks(struct tickles *tickles)
 {
     if (tickles->n_learned > 0) {
-        schedule_pass(tickles);
+        schedule_tickle_pass(tickles);
     }
 }
 
-int tickles_store(struct tickles *tickles, int node, const struct flow_copy *updates, size_t n)
+int tickles_store_connection_updates(struct tickles *tickles, int node, const struct flow_copy *updates,
+                                     size_t n)
 {
     struct remote_table *table = &tickles->tables[node];
 
@@ -270,7 +277,7 @@ int tickles_store(struct tickles *tickles, int node, const struct flow_copy *upd
         table->end = MAX(index + 1, table->end);
         tickles->n_learned++;
         if (find_held_vip(tickles->context, &update->vip.addr) != SLOT_NONE) {
-            schedule_pass(tickles); /* The previous owner's report has arrived after the VIP. */
+            schedule_tickle_pass(tickles); /* This node got the VIP before it learned of the connection. */
         }
     }
     return 0;

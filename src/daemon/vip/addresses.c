@@ -10,7 +10,7 @@
 
 #define BATCH_MAX NETLINK_RENEW_MAX
 #define BATCH_BUDGET_MS 8          /* The loop waits at most this long for one batch. */
-#define RENEW_BATCH_INTERVAL_MS 20 /* between the batches of one round of renewals */
+#define RENEW_BATCH_INTERVAL_MS 20 /* time between two batches of lifetime renewals */
 #define RENEWALS_PER_LIFETIME 3
 #define LIFETIME_MIN_S 3
 #define LIFETIME_MARGIN_S 2
@@ -46,7 +46,7 @@ struct addresses
  * preferred or deprecated. That depends on the host's own addresses on the interface
  * (docs/design/addresses.md).
  */
-static void choose_address_form(const struct link *link, struct netlink_item *item)
+static void choose_prefix_length_and_deprecation(const struct link *link, struct netlink_item *item)
 {
     const struct prefix *vip = &item->address;
     bool has_own_address = false;
@@ -54,7 +54,7 @@ static void choose_address_form(const struct link *link, struct netlink_item *it
 
     if (addr_zone(&vip->addr) != 0) {
         item->with_subnet_length =
-            true; /* It stays deprecated, so the host's own link-local address remains the source. */
+            true; /* The VIP stays deprecated, so the host's own link-local address is the source. */
         return;
     }
     if (vip->len == 0 || !prefix_is_subnet(vip)) {
@@ -83,13 +83,15 @@ static struct netlink_item make_address_request(const struct addresses *addresse
                                                 const struct link *link, uint8_t ret_mac[MAC_SIZE])
 {
     const struct vip *vip = &addresses->context->table->vips[slot];
+    enum adopted_form adopted = adopt_get_form(addresses->deps.adopt, slot);
     struct netlink_item item = {.address = vip->address,
-                                .keeps_form = adopt_keeps_form(addresses->deps.adopt, slot)};
+                                .keeps_form = adopted == ADOPTED_FORM_KEPT,
+                                .keeps_prefix_length = adopted == ADOPTED_FORM_PREFIX_LENGTH_KEPT};
 
     if (!link) {
         return item;
     }
-    choose_address_form(link, &item);
+    choose_prefix_length_and_deprecation(link, &item);
     if (vip->settings.vmac) {
         vmac_compute_address(&vip->address.addr, vip->settings.vmac, ret_mac);
         netlink_vmac_name((unsigned)slot, ret_mac, item.dev);
@@ -118,9 +120,9 @@ static int prepare_interface(struct addresses *addresses, int slot, struct netli
     return netlink_vmac_add(context->netlink, ret->dev, link->name, mac, &ret->reason);
 }
 
-/* ---------------------------------------------------------------- Announcements */
+/* ----------------------------------------- Announcing VIPs by gratuitous ARP and neighbour advertisements */
 
-static bool may_announce(void *ud, uint16_t slot)
+static bool may_announce_vip(void *ud, uint16_t slot)
 {
     const struct addresses *addresses = ud;
     const struct context *context = addresses->context;
@@ -136,7 +138,8 @@ static void probe_for_conflict(void *ud, uint16_t slot)
     conflict_probe_held_vip(addresses->deps.conflict, slot);
 }
 
-static int list_clients(void *ud, uint16_t slot, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+static int list_vip_clients(void *ud, uint16_t slot, uint32_t *at,
+                            struct announce_user ret[ANNOUNCE_USERS_MAX])
 {
     const struct addresses *addresses = ud;
 
@@ -166,7 +169,7 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
     }
 }
 
-void addresses_defend(struct addresses *addresses, uint16_t slot)
+void addresses_defend_vip(struct addresses *addresses, uint16_t slot)
 {
     if (addresses->announce) {
         announce_once(addresses->announce, slot);
@@ -180,7 +183,7 @@ void addresses_stop_announcing(struct addresses *addresses, uint16_t slot)
     }
 }
 
-void addresses_announce_link(struct addresses *addresses, const char *dev)
+void addresses_announce_vips_on_link(struct addresses *addresses, const char *dev)
 {
     const struct context *context = addresses->context;
 
@@ -266,7 +269,7 @@ static uint32_t grant_lifetime_s(struct addresses *addresses)
     return lifetime_s;
 }
 
-static uint64_t renewal_interval_ms(uint32_t lifetime_s)
+static uint64_t compute_renewal_interval_ms(uint32_t lifetime_s)
 {
     return (uint64_t)lifetime_s * 1000 / RENEWALS_PER_LIFETIME;
 }
@@ -280,7 +283,7 @@ static void on_batch_renewed(void *ud)
 
     if (addresses->next_renewed_slot == 0) {
         uint32_t lifetime_s = compute_lifetime_s(addresses);
-        delay_ms = renewal_interval_ms(MIN(lifetime_s, addresses->shortest_lifetime_s));
+        delay_ms = compute_renewal_interval_ms(MIN(lifetime_s, addresses->shortest_lifetime_s));
     }
     timer_start(&addresses->renew_timer, renew_next_batch, delay_ms);
 }
@@ -341,7 +344,7 @@ static void schedule_renewal_within(struct addresses *addresses, uint64_t delay_
 
 void addresses_reschedule_renewal(struct addresses *addresses)
 {
-    schedule_renewal_within(addresses, renewal_interval_ms(compute_lifetime_s(addresses)));
+    schedule_renewal_within(addresses, compute_renewal_interval_ms(compute_lifetime_s(addresses)));
 }
 
 void addresses_renew_soon(struct addresses *addresses)
@@ -349,7 +352,7 @@ void addresses_renew_soon(struct addresses *addresses)
     schedule_renewal_within(addresses, RENEW_BATCH_INTERVAL_MS);
 }
 
-/* ---------------------------------------------------------------- Corrections */
+/* --------------------------------------------- Correcting addresses that have the wrong interface or form */
 
 /* Deletes a VIP's address that is misplaced or that another program has written, and adds it again with
  * vipd's mark and lifetime. item->result receives the outcome. */
@@ -370,8 +373,8 @@ static void replace_address(struct addresses *addresses, int slot, struct netlin
     (void)!netlink_add(netlink, item, 1, grant_lifetime_s(addresses), 0);
 }
 
-static enum netlink_form check_address_form(const struct context *context, int slot, const struct link *link,
-                                            const struct netlink_item *item)
+static enum netlink_form compare_address_with_kernel(const struct context *context, int slot,
+                                                     const struct link *link, const struct netlink_item *item)
 {
     enum netlink_form form = netlink_check_form(context->netlink, item);
 
@@ -383,7 +386,22 @@ static enum netlink_form check_address_form(const struct context *context, int s
     return is_on_right_parent ? form : NETLINK_FORM_NEEDS_REPLACING;
 }
 
-enum netlink_form addresses_correct(struct addresses *addresses, int slot)
+/*
+ * Stops keeping the prefix length of an adopted IPv6 address if that length is the right one anyway. From
+ * then on the length follows the host's own addresses, like that of any other VIP.
+ */
+static void unpin_prefix_length_if_correct(struct addresses *addresses, int slot, struct netlink_item *item)
+{
+    struct netlink_item unrestricted = *item;
+
+    unrestricted.keeps_prefix_length = false;
+    if (netlink_check_form(addresses->context->netlink, &unrestricted) != NETLINK_FORM_NEEDS_REPLACING) {
+        adopt_drop_form(addresses->deps.adopt, slot);
+        *item = unrestricted;
+    }
+}
+
+enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot)
 {
     const struct context *context = addresses->context;
     const struct link *link = core_link_for(context->core, slot);
@@ -393,7 +411,10 @@ enum netlink_form addresses_correct(struct addresses *addresses, int slot)
         return NETLINK_FORM_CORRECT;
     }
     struct netlink_item item = make_address_request(addresses, slot, link, mac);
-    enum netlink_form form = check_address_form(context, slot, link, &item);
+    if (item.keeps_prefix_length) {
+        unpin_prefix_length_if_correct(addresses, slot, &item);
+    }
+    enum netlink_form form = compare_address_with_kernel(context, slot, link, &item);
 
     switch (form) {
     case NETLINK_FORM_CORRECT:
@@ -412,7 +433,7 @@ enum netlink_form addresses_correct(struct addresses *addresses, int slot)
     return item.result == 0 ? form : NETLINK_FORM_CORRECT;
 }
 
-/* ---------------------------------------------------------------- Actions of the core */
+/* ------------------------------------------ Adding and removing addresses for the ownership state machine */
 
 /* Adds the addresses of `n` actions to the kernel. Returns how many were handled within BATCH_BUDGET_MS. */
 static int add_address_batch(struct addresses *addresses, const struct action *actions, int n)
@@ -462,7 +483,7 @@ static int remove_address_batch(struct addresses *addresses, const struct action
      * After an error, the netlink cache is reloaded from the kernel.
      */
     int err = netlink_sync(netlink);
-    if (err != 0 && !requester_is_late_or_busy(err)) {
+    if (err != 0 && !requester_is_overdue_or_busy(err)) {
         log_write(LOG_NETLINK, "what=sync");
     }
     return n_done;
@@ -496,13 +517,13 @@ static void report_address_result(struct addresses *addresses, const struct netl
     if (is_addition && event.kernel.failed && is_refused) {
         event.kernel.error = (uint16_t)-item->result;
         own_report_add_kernel_error(addresses->deps.own_report, addr, true,
-                                    kernel_reason_text(&item->reason, item->result));
+                                    kernel_reason_to_string(&item->reason, item->result));
     } else if (is_addition && item->result == 0) {
         own_report_clear_kernel_error(addresses->deps.own_report, addr, true);
     }
     if (item->result != 0 && !event.kernel.late) {
         const char *error =
-            item->result < 0 ? kernel_reason_text(&item->reason, item->result) : "no such interface";
+            item->result < 0 ? kernel_reason_to_string(&item->reason, item->result) : "no such interface";
         log_write(LOG_ADDR_FAILED, "what=%s address=%s dev=%s error=\"%s\"", is_addition ? "add" : "remove",
                   PREFIX_TEXT(&item->address), item->dev, error);
     }
@@ -553,7 +574,7 @@ void addresses_free(struct addresses *addresses)
 int addresses_open(struct addresses *addresses)
 {
     static const struct announce_ops OPS = {
-        .may = may_announce, .doubt = probe_for_conflict, .users = list_clients};
+        .may = may_announce_vip, .doubt = probe_for_conflict, .users = list_vip_clients};
 
     timer_start(&addresses->renew_timer, renew_next_batch, RENEW_BATCH_INTERVAL_MS);
     return announce_init(&addresses->announce, addresses->context->loop, &OPS, addresses);

@@ -59,7 +59,7 @@ unsigned addresses_execute_actions(struct addresses *addresses, const struct act
  * prefix length, and announces it on a new interface. Returns which correction was made, or
  * NETLINK_FORM_CORRECT if none was needed or possible.
  */
-enum netlink_form addresses_correct(struct addresses *addresses, int slot);
+enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int slot);
 
 /*
  * Moves the next renewal of address lifetimes earlier if necessary. With fewer VIPs in the table, the
@@ -74,13 +74,13 @@ void addresses_renew_soon(struct addresses *addresses);
 void addresses_announce(struct addresses *addresses, uint16_t slot);
 
 /* Sends a single announcement, to defend the VIP against another host's claim. */
-void addresses_defend(struct addresses *addresses, uint16_t slot);
+void addresses_defend_vip(struct addresses *addresses, uint16_t slot);
 
 /* Stops the announcements of the VIP. */
 void addresses_stop_announcing(struct addresses *addresses, uint16_t slot);
 
 /* Announces all VIPs on an interface that has come up, including those with a virtual MAC address. */
-void addresses_announce_link(struct addresses *addresses, const char *dev);
+void addresses_announce_vips_on_link(struct addresses *addresses, const char *dev);
 
 /* Announces the VIPs that are directly on an interface whose MAC address has changed. */
 void addresses_announce_new_mac(struct addresses *addresses, const char *dev);

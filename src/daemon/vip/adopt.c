@@ -14,10 +14,7 @@
 
 #include "daemon/timer.h"
 #include "table/timing.h"
-
-/* Versions that write older formats gave addresses another form. Changing it deletes an entry of the address, which programs on
- * the host notice, and a rolling upgrade promises that this does not happen. So it waits for a restart after the upgrade. */
-#define GLOBAL_SCOPE_FORMAT 6
+#include "table/upgrade.h"
 
 struct adopt
 {
@@ -27,7 +24,8 @@ struct adopt
     uint32_t n_earlier;
     uint32_t adopt_ms; /* waited for the table: the longest lease that this node's file knows of, and then the table */
     struct timer adopt_timer;
-    bool keeps_form[VIPS_MAX]; /* by VIP slot */
+    bool awaits_conversion;  /* An address may be in the state ADOPTED_FORM_KEPT. */
+    uint8_t forms[VIPS_MAX]; /* enum adopted_form, by VIP slot */
 };
 
 struct adopt *adopt_new(const struct context *context, struct fence_map *map)
@@ -51,14 +49,29 @@ uint32_t adopt_count_earlier_addresses(const struct adopt *adopt)
     return adopt->n_earlier;
 }
 
-bool adopt_keeps_form(const struct adopt *adopt, int slot)
+enum adopted_form adopt_get_form(const struct adopt *adopt, int slot)
 {
-    return adopt->keeps_form[slot];
+    return (enum adopted_form)adopt->forms[slot];
+}
+
+bool adopt_awaits_conversion(const struct adopt *adopt)
+{
+    return adopt->awaits_conversion;
+}
+
+void adopt_allow_conversion(struct adopt *adopt)
+{
+    adopt->awaits_conversion = false;
+    FOR_USED_VIPS(slot, vip, adopt->context->table) {
+        if (adopt->forms[slot] == ADOPTED_FORM_KEPT) {
+            adopt->forms[slot] = vip->address.addr.family == 6 ? ADOPTED_FORM_PREFIX_LENGTH_KEPT : ADOPTED_FORM_NOT_KEPT;
+        }
+    }
 }
 
 void adopt_drop_form(struct adopt *adopt, int slot)
 {
-    adopt->keeps_form[slot] = false;
+    adopt->forms[slot] = ADOPTED_FORM_NOT_KEPT;
 }
 
 static int compare(const void *a, const void *b)
@@ -187,7 +200,10 @@ void adopt_fill_event(struct adopt *adopt, struct event *event)
         }
         int slot = table_vip_by_addr(adopt->context->table, &addr);
         if (slot != SLOT_NONE) {
-            adopt->keeps_form[slot] = adopt->context->table->format < GLOBAL_SCOPE_FORMAT;
+            if (!format_is_newest(adopt->context->table)) { /* A rolling upgrade is in progress. */
+                adopt->forms[slot] = ADOPTED_FORM_KEPT;
+                adopt->awaits_conversion = true;
+            }
             adopt->earlier[n++] = addr;
             continue;
         }

@@ -8,6 +8,17 @@
 
 struct adopt;
 
+/* An earlier version may have given an address another form: its scope, prefix length and flags. */
+enum adopted_form
+{
+    /* The address gets the form that this version chooses. */
+    ADOPTED_FORM_NOT_KEPT,
+    /* The address was adopted during a rolling upgrade, which promises to leave it untouched. */
+    ADOPTED_FORM_KEPT,
+    /* The upgrade is over, but the prefix length of an IPv6 address cannot change without an outage. */
+    ADOPTED_FORM_PREFIX_LENGTH_KEPT,
+};
+
 struct adopt *adopt_new(const struct context *context, struct fence_map *map);
 void adopt_free(struct adopt *adopt);
 
@@ -37,24 +48,31 @@ uint32_t adopt_count_earlier_addresses(const struct adopt *adopt);
  */
 bool adopt_has_earlier_address(const struct adopt *adopt, const struct addr *addr);
 
-/* Returns whether the table lets this node keep everything that the earlier process may still serve. */
+/* Returns whether the table still assigns to this node every VIP that the previous vipd process may have left
+ * working in the kernel, either as an address or as a forwarded service. Returns false if this node is not
+ * admitted. */
 bool adopt_table_agrees_with_kernel(const struct adopt *adopt);
 
 /* Adds the addresses of VIPs to the EV_DISK event with which the core catches up, and removes the other
  * addresses from the kernel. The event points to the list until adopt_forget(). */
 void adopt_fill_event(struct adopt *adopt, struct event *event);
 
-/* Frees the list of addresses. */
+/* Frees the list of the addresses that an earlier process has left. */
 void adopt_forget(struct adopt *adopt);
 
-/* Returns whether the VIP's address was adopted during a rolling upgrade, and so keeps its scope and prefix
- * length. */
-bool adopt_keeps_form(const struct adopt *adopt, int slot);
+/* Returns how much of the earlier version's form the VIP's address keeps. */
+enum adopted_form adopt_get_form(const struct adopt *adopt, int slot);
 
 /*
- * Clears adopt_keeps_form() for the VIP, because this process now adds the address itself, with the scope
- * and prefix length of this version.
+ * Returns whether addresses were adopted during a rolling upgrade, and adopt_allow_conversion() has not been
+ * called since.
  */
+bool adopt_awaits_conversion(const struct adopt *adopt);
+
+/* Lets the next repair make every change to the adopted addresses that does not interrupt them. */
+void adopt_allow_conversion(struct adopt *adopt);
+
+/* Sets the VIP's state to ADOPTED_FORM_NOT_KEPT. */
 void adopt_drop_form(struct adopt *adopt, int slot);
 
 #endif

@@ -8,9 +8,11 @@
 
 #define BFD_PORT 3784 /* RFC 5881 */
 #define SOCKET_LINE_SIZE 256
-#define CHECK_INTERVAL_MS 5000 /* between checks that keep giving the same result */
+#define CHECK_INTERVAL_MS 5000 /* time between checks of the BFD port while nothing changes */
 
-/* BIRD may have opened its own socket since it was last queried, so one check does not stop running BFD. */
+/* BFD that is already configured is turned off only after this many consecutive checks have found an extra
+ * socket on the BFD port. One check is not enough, because BIRD may have opened its own socket since it was
+ * last queried. */
 #define SUSPICIONS_MAX 3
 
 /* Counts the sockets with the BFD port in a file whose lines begin like "  12: 00000000:0EC8 ...". */
@@ -30,7 +32,7 @@ static int count_sockets_in_file(const char *path)
             n++;
         }
     }
-    (void)fclose(file); /* Nothing was written. */
+    (void)fclose(file); /* An error is harmless, as the file was only read. */
     return n;
 }
 
@@ -44,7 +46,8 @@ static int count_bfd_sockets(void *unused)
     return MAX(n_ipv4, n_ipv6);
 }
 
-void bfd_guard_poll(struct bfd_guard *guard, const struct context *context, bool is_in_file, bool is_running)
+void bfd_guard_poll_port_use(struct bfd_guard *guard, const struct context *context, bool is_in_file,
+                             bool is_running)
 {
     uint64_t now_ms = daemon_now_ms();
     char unused = 0;
@@ -58,7 +61,7 @@ void bfd_guard_poll(struct bfd_guard *guard, const struct context *context, bool
     }
     int n_sockets = requester_run_request(context->requester, count_bfd_sockets, &unused, sizeof unused);
     if (n_sockets < 0) {
-        guard->is_port_taken = !is_in_file; /* The file stays as it is until a check succeeds. */
+        guard->is_port_taken = !is_in_file; /* BIRD's BFD setting stays until a check succeeds. */
         return;
     }
     int n_own_sockets = is_running ? 1 : 0;

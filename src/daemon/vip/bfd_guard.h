@@ -8,7 +8,8 @@
 
 #include "daemon/context.h"
 
-/* The struct begins zeroed. */
+/* The result of the checks whether another daemon uses the BFD port. The caller initialises the struct with
+ * zeros. */
 struct bfd_guard
 {
     bool is_port_taken;    /* vipd's BIRD must not run BFD. */
@@ -18,6 +19,7 @@ struct bfd_guard
 
 /* Updates `is_port_taken`. `is_in_file` is whether BIRD's file has BFD, and `is_running` whether BIRD ran BFD
  * when it was last queried. The event loop calls this function before it generates the file. */
-void bfd_guard_poll(struct bfd_guard *guard, const struct context *context, bool is_in_file, bool is_running);
+void bfd_guard_poll_port_use(struct bfd_guard *guard, const struct context *context, bool is_in_file,
+                             bool is_running);
 
 #endif

@@ -15,17 +15,20 @@
 #define POLL_INTERVAL_MS 500
 #define BGP_PORT 179
 
-/* A session that lacks BFD or routes is reported after this time. Both follow the session by a moment. */
+/* An established BGP session that lacks BFD or routes is reported only after this time, because BFD and the
+ * routes normally come up shortly after the session. */
 #define FAULT_DELAY_MS 5000
 
-/* BIRD is given a file that it has rejected again at this interval, as an included file may be corrected. */
+/* If BIRD has rejected its configuration file, it is asked to reload the file at this interval, because the
+ * user may have corrected an included file. */
 #define RELOAD_RETRY_MS 5000
 
-/* With BFD, routers may give up a BIRD that is stuck long before the hold time has passed. */
+/* The time limit for BIRD's reply to a query if BFD is in use. With BFD, routers may drop the sessions of a
+ * hung BIRD long before the BGP hold time has passed. */
 #define REPLY_TIMEOUT_WITH_BFD_MS 3000
 
-/* After a pass over the routes, polls make no further one for this many times its duration. A pass takes tens
- * of milliseconds with the largest number of VIPs. */
+/* After reconciling the routes of VIPs, the polls wait this many times as long as that took before they
+ * reconcile again. With the largest number of VIPs, reconciling takes tens of milliseconds. */
 #define RECONCILE_PAUSE_FACTOR 100
 #define RECONCILE_PAUSE_MAX_MS 3000
 
@@ -61,7 +64,7 @@ struct bgp
     struct bgp_retention retentions[FAMILIES_N];
 };
 
-static bool is_enabled(const struct context *context)
+static bool is_bgp_enabled(const struct context *context)
 {
     if (context->config->witness) {
         return false;
@@ -81,13 +84,14 @@ static const struct neighbor *find_previous_session(const struct bgp *bgp, const
     return NULL;
 }
 
-/* Returns a session that is down, with everything that does not come from BIRD. */
-static struct neighbor make_session(const struct bgp *bgp, const struct bgp_neighbor *wanted)
+/* Returns the initial state of the BGP session with the neighbor `wanted`. The session is marked as down, and
+ * has only the fields that do not come from BIRD. */
+static struct neighbor make_initial_session_state(const struct bgp *bgp, const struct bgp_neighbor *wanted)
 {
     const struct config_bgp *own = &bgp->context->config->bgp;
     struct neighbor session = {
         .at = {.addr = wanted->session.addr, .port = BGP_PORT},
-        .as = bgp_file_get_as(bgp->context),
+        .as = bgp_file_get_as_number(bgp->context),
         .details = {.router_as = wanted->session.as,
                     .source = wanted->source,
                     .families = wanted->session.families,
@@ -159,7 +163,7 @@ static uint32_t count_wanted_routes(const struct context *context, uint8_t famil
     return n;
 }
 
-/* Describes in `why` what has been wrong with an established session for FAULT_DELAY_MS. */
+/* Records in `fault` and `why` what has been wrong with an established session for FAULT_DELAY_MS. */
 static void describe_lasting_fault(struct bgp *bgp, unsigned index, struct neighbor *session)
 {
     const struct neighbor_details *details = &session->details;
@@ -179,21 +183,24 @@ static void describe_lasting_fault(struct bgp *bgp, unsigned index, struct neigh
         return;
     }
     if (lacks_routes) {
-        TEXT_PRINT(session->why, NEIGHBOR_WHY_BIRD_ANNOUNCES " only %u of %u routes", details->n_routes,
-                   n_wanted);
+        session->details.fault = NEIGHBOR_FAULT_ROUTES_MISSING;
+        TEXT_PRINT(session->why, "BIRD announces only %u of %u routes", details->n_routes, n_wanted);
     } else if (bgp->bfd_guard.is_port_taken) {
-        TEXT_COPY(session->why, NEIGHBOR_WHY_BFD_OFF ", because another daemon uses its UDP port");
+        session->details.fault = NEIGHBOR_FAULT_BFD_PORT_IN_USE;
+        TEXT_COPY(session->why, "BFD is off, because another daemon uses its UDP port");
     } else {
-        TEXT_COPY(session->why, NEIGHBOR_WHY_BFD_DOWN);
+        session->details.fault = NEIGHBOR_FAULT_BFD_DOWN;
+        TEXT_COPY(session->why, "BFD is down");
     }
 }
 
 /* Returns the current state of the session with the wanted neighbor at `index`. `status` is NULL if BIRD does
  * not run. */
-static struct neighbor examine_session(struct bgp *bgp, unsigned index, const struct bird_status *status)
+static struct neighbor compute_session_state(struct bgp *bgp, unsigned index,
+                                             const struct bird_status *status)
 {
     const struct bgp_neighbor *wanted = &bgp->wanted.list[index];
-    struct neighbor session = make_session(bgp, wanted);
+    struct neighbor session = make_initial_session_state(bgp, wanted);
     const struct neighbor *previous = find_previous_session(bgp, &session);
 
     if (session.details.uses_host_daemon) {
@@ -201,15 +208,17 @@ static struct neighbor examine_session(struct bgp *bgp, unsigned index, const st
         session.details.up_families = session.up ? session.details.families : 0;
         TEXT_COPY(session.why, session.up ? "" : wanted->obstacle);
     } else if (!status) {
-        TEXT_COPY(session.why, NEIGHBOR_WHY_BIRD_NOT_RUNNING);
+        session.details.fault = NEIGHBOR_FAULT_BIRD_NOT_RUNNING;
+        TEXT_COPY(session.why, BGP_WHY_BIRD_NOT_RUNNING);
     } else {
         apply_bird_status(&session, wanted, previous, status);
         describe_lasting_fault(bgp, index, &session);
     }
     if (bgp->config_error[0] != '\0') {
-        /* The message begins with a path, of which the last component must suffice. */
+        /* BIRD's error message begins with a path. Only the file's name is kept, to save space. */
         const char *slash = memrchr(bgp->config_error, '/', strcspn(bgp->config_error, " "));
-        TEXT_PRINT(session.why, NEIGHBOR_WHY_BIRD_REJECTS " %.50s", slash ? slash + 1 : bgp->config_error);
+        session.details.fault = NEIGHBOR_FAULT_CONFIG_REJECTED;
+        TEXT_PRINT(session.why, "BIRD rejects %.50s", slash ? slash + 1 : bgp->config_error);
     }
     if (previous && previous->up == session.up && previous->details.since_ms != 0) {
         session.details.since_ms = previous->details.since_ms;
@@ -219,8 +228,9 @@ static struct neighbor examine_session(struct bgp *bgp, unsigned index, const st
     return session;
 }
 
-/* Continues from what the table has about this node, so that a restart of the daemon changes nothing. */
-static void resume_from_table(struct bgp *bgp)
+/* Restores the BGP sessions, and the interfaces that carry routed VIPs, from this node's entry in the
+ * replicated table. That way a restart of the daemon changes neither. */
+static void restore_bgp_state_from_table(struct bgp *bgp)
 {
     const struct node *self = context_find_node(bgp->context, bgp->context->self);
 
@@ -238,8 +248,9 @@ static void resume_from_table(struct bgp *bgp)
     }
 }
 
-/* Returns whether an interface has begun or ceased to carry routed VIPs without a session. */
-static bool update_retentions(struct bgp *bgp, bool bird_runs)
+/* Decides again, for each address family, whether this node keeps its routed VIPs although it has no BGP
+ * session (vip/bgp_retention.h). Returns whether the decision has changed for either family. */
+static bool update_routed_vip_retention(struct bgp *bgp, bool bird_runs)
 {
     struct bgp_retention_input input = {.table = bgp->context->table,
                                         .self = context_own_slot(bgp->context),
@@ -271,16 +282,16 @@ static void update_sessions(struct bgp *bgp, const struct bird_status *status)
     bool is_first_poll = !bgp->has_polled;
 
     if (is_first_poll) {
-        resume_from_table(bgp);
+        restore_bgp_state_from_table(bgp);
     }
     for (unsigned i = 0; i < bgp->wanted.n; i++) {
-        sessions[i] = examine_session(bgp, i, status);
+        sessions[i] = compute_session_state(bgp, i, status);
     }
     bool have_sessions_changed = !neighbors_equal(bgp->sessions, bgp->n_sessions, sessions, bgp->wanted.n);
     memcpy(bgp->sessions, sessions, sizeof sessions);
     bgp->n_sessions = bgp->wanted.n;
     bgp->has_polled = true;
-    bool has_retention_changed = update_retentions(bgp, status != NULL);
+    bool has_retention_changed = update_routed_vip_retention(bgp, status != NULL);
     if (is_first_poll || have_sessions_changed || has_retention_changed) {
         bgp->ops->sessions_changed(bgp->ud);
     }
@@ -302,12 +313,12 @@ static void on_bird_status(void *ud, const struct bird_status *status)
 
     bgp->bird_runs_bfd = status && status->runs_bfd;
     update_config_error(bgp, status);
-    if (is_enabled(bgp->context) && !bgp->context->config->bgp.uses_host_daemon) {
+    if (is_bgp_enabled(bgp->context) && !bgp->context->config->bgp.uses_host_daemon) {
         update_sessions(bgp, status);
     }
 }
 
-/* ---------------------------------------------------------------- Polling */
+/* -------------------------------------------------------------- Configuring BIRD and polling its sessions */
 
 static bool has_established_session(const struct bgp *bgp)
 {
@@ -319,8 +330,9 @@ static bool has_established_session(const struct bgp *bgp)
     return false;
 }
 
-/* Gives the sessions of vipd 0.5 the present options as soon as their reset withdraws no route. */
-static void end_earlier_options_if_harmless(struct bgp *bgp)
+/* Switches BGP sessions that still have the options of vipd 0.5 to the current options. BIRD resets a session
+ * whose options change, so the switch waits until this node has no established session or no routed VIP. */
+static void upgrade_session_options_if_harmless(struct bgp *bgp)
 {
     const struct context *context = bgp->context;
 
@@ -336,7 +348,9 @@ static void end_earlier_options_if_harmless(struct bgp *bgp)
     bgp->next_reconcile = 0;
 }
 
-/* The routes of anycast VIPs depend on the lease, whose end causes no other pass. */
+/* Reconciles the kernel's routes of VIPs periodically, and at once when this node has gained or lost its
+ * lease. The routes of anycast VIPs depend on the lease, and nothing else reconciles them when the lease
+ * ends. */
 static void reconcile_routes_if_due(struct bgp *bgp)
 {
     time_ns started = daemon_now();
@@ -353,7 +367,7 @@ static void reconcile_routes_if_due(struct bgp *bgp)
 
 static void leave_bfd_to_other_daemon(struct bgp *bgp)
 {
-    bfd_guard_poll(&bgp->bfd_guard, bgp->context, bgp->file.has_bfd, bgp->bird_runs_bfd);
+    bfd_guard_poll_port_use(&bgp->bfd_guard, bgp->context, bgp->file.has_bfd, bgp->bird_runs_bfd);
     if (!bgp->bfd_guard.is_port_taken) {
         return;
     }
@@ -377,7 +391,7 @@ static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
 
     /* A write that exceeded the requester's timeout is still running, so BIRD would read the previous file.
      */
-    bool reloads = bgp->must_reload && !requester_has_late_request(bgp->context->requester);
+    bool reloads = bgp->must_reload && !requester_has_overdue_request(bgp->context->requester);
     if (reloads) {
         bgp->must_reload = false;
         bgp->reloaded_ms = now_ms;
@@ -390,7 +404,7 @@ static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
 }
 
 /* Ends the sessions of a BIRD that vipd has configured earlier. Returns whether nothing is left to do. */
-static bool retire_bird(struct bgp *bgp)
+static bool remove_bird_sessions(struct bgp *bgp)
 {
     if (!bgp->file.exists) {
         return true;
@@ -408,7 +422,7 @@ static void disable_bgp(struct bgp *bgp)
         memset(bgp->retentions, 0, sizeof bgp->retentions);
         bgp->ops->sessions_changed(bgp->ud);
     }
-    if (retire_bird(bgp)) {
+    if (remove_bird_sessions(bgp)) {
         timer_stop(&bgp->poll_timer);
     }
 }
@@ -421,17 +435,17 @@ static void poll_sessions(void *ud)
     if (!context->caught_up) {
         return; /* The settings are outdated, and the interfaces are not known yet. */
     }
-    if (!is_enabled(context)) {
+    if (!is_bgp_enabled(context)) {
         disable_bgp(bgp);
         return;
     }
-    end_earlier_options_if_harmless(bgp);
+    upgrade_session_options_if_harmless(bgp);
     bgp_neighbors_update(&bgp->wanted, context, bgp->deps.host, own_report_get(bgp->deps.own_report),
                          bgp->file.keeps_earlier_options);
     reconcile_routes_if_due(bgp);
     redirects_poll(&bgp->redirects, context);
     if (context->config->bgp.uses_host_daemon) {
-        (void)retire_bird(bgp); /* The next poll continues in any case. */
+        (void)remove_bird_sessions(bgp); /* Polling continues whatever the result is. */
         update_sessions(bgp, NULL);
     } else {
         leave_bfd_to_other_daemon(bgp);
@@ -443,7 +457,7 @@ void bgp_table_changed(struct bgp *bgp)
 {
     const struct context *context = bgp->context;
 
-    if (!is_enabled(context)) {
+    if (!is_bgp_enabled(context)) {
         return;
     }
     /* A new VIP's communities should be in BIRD's file before its route is in the kernel. */
@@ -454,9 +468,9 @@ void bgp_table_changed(struct bgp *bgp)
     vip_routes_reconcile(bgp->deps.routes);
 }
 
-/* ---------------------------------------------------------------- This node's report */
+/* ------------------------------------------------------ Adding the BGP state to this node's health report */
 
-static void mark_interface(struct report *report, const char *dev, uint8_t families)
+static void mark_interface_for_routed_vips(struct report *report, const char *dev, uint8_t families)
 {
     const struct link *link = link_named(report->links, report->n_links, dev);
 
@@ -466,9 +480,9 @@ static void mark_interface(struct report *report, const char *dev, uint8_t famil
 }
 
 /*
- * Marks an interface for each address family that has none. The host's routing daemon may have routers that
- * vipd cannot see, such as those of unnumbered links. The interface is one with a router of the other family,
- * or else the one with the node's own address.
+ * For each address family that has no interface for routed VIPs in `report`, marks one interface as such. The
+ * host's routing daemon may have routers that vipd cannot see, such as those of unnumbered links. The marked
+ * interface is one with a router of the other family, or else the one with the node's own address.
  */
 static void mark_fallback_interface(const struct context *context, struct report *report)
 {
@@ -481,7 +495,7 @@ static void mark_fallback_interface(const struct context *context, struct report
             dev = link->name;
         }
     }
-    mark_interface(report, dev, missing);
+    mark_interface_for_routed_vips(report, dev, missing);
 }
 
 /* Reports what the table has for this node. Otherwise a restarted daemon would lose its routed VIPs while it
@@ -496,7 +510,7 @@ static void repeat_previous_report(const struct context *context, struct report 
     report->n_neighbors = self->n_neighbors;
     memcpy(report->neighbors, self->neighbors, sizeof report->neighbors);
     FOR_FIRST(link, self->links, self->n_links) {
-        mark_interface(report, link->name, link->bgp);
+        mark_interface_for_routed_vips(report, link->name, link->bgp);
     }
 }
 
@@ -504,7 +518,7 @@ void bgp_fill_report(const struct bgp *bgp, struct report *report)
 {
     const struct context *context = bgp->context;
 
-    if (!is_enabled(context)) {
+    if (!is_bgp_enabled(context)) {
         return;
     }
     if (!bgp->has_polled) {
@@ -514,13 +528,13 @@ void bgp_fill_report(const struct bgp *bgp, struct report *report)
     report->n_neighbors = (uint8_t)bgp->n_sessions;
     memcpy(report->neighbors, bgp->sessions, sizeof report->neighbors);
     FOR_FIRST(session, report->neighbors, report->n_neighbors) {
-        mark_interface(report, session->dev, session->details.up_families);
+        mark_interface_for_routed_vips(report, session->dev, session->details.up_families);
         if (context->table->format < NEIGHBOR_DETAILS_FORMAT) {
             session->details = (struct neighbor_details){.since_ms = 0};
         }
     }
     for (int i = 0; i < FAMILIES_N; i++) {
-        mark_interface(report, bgp_retention_get_dev(&bgp->retentions[i]), FAMILY_BITS[i]);
+        mark_interface_for_routed_vips(report, bgp_retention_get_dev(&bgp->retentions[i]), FAMILY_BITS[i]);
     }
     if (context->config->bgp.uses_host_daemon && context->config->bgp.n == 0) {
         mark_fallback_interface(context, report);

@@ -16,8 +16,15 @@
 #include "io/net/gateway.h"
 #include "table/vip_texts.h"
 
-/* A file without communities of VIPs fits into this size, with the longest path to include. */
+/* The size of a buffer that holds BIRD's configuration file without the BGP communities of VIPs, even if the
+ * path of the included file has the maximum length. */
 #define SETTINGS_TEXT_SIZE (8192 + NEIGHBORS_MAX * PATH_MAX)
+
+/*
+ * The protocol `bfd` stays in the file for this time after the last session has stopped using it. BIRD 3.1
+ * can crash if one reconfiguration removes both, while a session is going down.
+ */
+#define BFD_LINGER_MS 2000
 
 /* The argument of write_file(). */
 struct write_request
@@ -76,7 +83,7 @@ uint32_t bgp_file_get_kernel_table(const struct bgp_file *file, const struct con
     return GATEWAY_TABLE_BGP;
 }
 
-uint32_t bgp_file_get_as(const struct context *context)
+uint32_t bgp_file_get_as_number(const struct context *context)
 {
     return context->config->bgp.as != 0 ? context->config->bgp.as : context->table->settings.bgp_as;
 }
@@ -88,10 +95,10 @@ uint32_t bgp_file_get_hold_ms(const struct context *context)
     return hold_ms != 0 ? hold_ms : BGP_HOLD_MS;
 }
 
-static struct bird_config make_config(const struct bgp_file *file, const struct context *context,
-                                      const struct bgp_neighbor *neighbors, unsigned n)
+static struct bird_config make_bird_config(const struct bgp_file *file, const struct context *context,
+                                           const struct bgp_neighbor *neighbors, unsigned n)
 {
-    struct bird_config config = {.as = bgp_file_get_as(context),
+    struct bird_config config = {.as = bgp_file_get_as_number(context),
                                  .router_id = choose_router_id(context),
                                  .hold_s = bgp_file_get_hold_ms(context) / 1000,
                                  .table = bgp_file_get_kernel_table(file, context),
@@ -178,7 +185,14 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
                      const struct bgp_neighbor *neighbors, unsigned n)
 {
     const struct table *table = context->table;
-    struct bird_config config = make_config(file, context, neighbors, n);
+    struct bird_config config = make_bird_config(file, context, neighbors, n);
+    uint64_t now_ms = daemon_now_ms();
+
+    if (file->has_bfd) {
+        file->keeps_bfd_until_ms = now_ms + BFD_LINGER_MS;
+    }
+    config.keeps_bfd_protocol = now_ms < file->keeps_bfd_until_ms;
+
     uint64_t settings_hash = hash_settings(&config);
     uint64_t previous_hash = file->text_hash;
 
@@ -199,10 +213,7 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
         return false;
     }
     file->exists = true;
-    file->has_bfd = false;
-    FOR_FIRST(neighbor, config.neighbors, config.n_neighbors) {
-        file->has_bfd |= neighbor->bfd;
-    }
+    file->has_bfd = bird_config_uses_bfd(&config);
     file->settings_hash = settings_hash;
     file->revision = table->revision;
     file->logged_error = 0;
@@ -216,7 +227,7 @@ void bgp_file_open(struct bgp_file *file, const struct context *context)
     TEXT_PRINT(file->path, "%.1023s/bgp/bird.conf", context->config->data);
     file->exists = access(file->path, F_OK) == 0;
     if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {
-        file->keeps_earlier_options = bird_file_has_earlier_options(text);
+        file->keeps_earlier_options = bird_file_has_legacy_session_options(text);
         file->has_bfd = bird_file_has_bfd(text);
     }
 }

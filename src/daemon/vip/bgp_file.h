@@ -7,17 +7,19 @@
 #include "daemon/context.h"
 #include "daemon/vip/bgp_neighbors.h"
 
-/* The struct begins zeroed. */
+/* The state of the configuration file that vipd writes for BIRD. The caller initialises the struct with
+ * zeros. */
 struct bgp_file
 {
     char path[PATH_MAX];
     bool exists;
     bool has_bfd;
-    /* The file is one of vipd 0.5, or continues one (struct bird_config). The caller clears the field when a
-     * reset of the sessions costs nothing. */
+    uint64_t keeps_bfd_until_ms; /* when the protocol `bfd` may leave the file */
+    /* This is true while the file keeps the session options that vipd 0.5 wrote, because BIRD resets a
+     * session whose options change. The caller clears the field when such a reset would withdraw no route. */
     bool keeps_earlier_options;
     uint64_t
-        settings_hash;  /* the hash of the written file without the communities of VIPs; 0 before the first */
+        settings_hash;  /* hash of the written file without the VIPs' communities; 0 before the first write */
     uint64_t text_hash; /* the hash of the whole written file */
     uint64_t revision;  /* the table's revision from which the file was generated */
     int logged_error;
@@ -31,7 +33,7 @@ void bgp_file_open(struct bgp_file *file, const struct context *context);
 uint32_t bgp_file_get_kernel_table(const struct bgp_file *file, const struct context *context);
 
 /* Returns this node's AS number. */
-uint32_t bgp_file_get_as(const struct context *context);
+uint32_t bgp_file_get_as_number(const struct context *context);
 
 /* Returns the BGP hold time. */
 uint32_t bgp_file_get_hold_ms(const struct context *context);

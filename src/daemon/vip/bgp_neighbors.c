@@ -8,7 +8,7 @@
  * removes the route for a moment, and the session survives that. */
 #define GATEWAY_GRACE_MS 5000
 
-/* ---------------------------------------------------------------- Default gateways */
+/* ---------------------------------------------------------------- Using the default gateways as neighbors */
 
 static bool includes_all_gateways(const struct bgp_gateways *all, const struct bgp_gateways *some)
 {
@@ -74,7 +74,7 @@ static void list_gateways(struct bgp_neighbors *neighbors, const struct context 
                     keeps_earlier_options ? neighbors->n : NEIGHBORS_MAX / 2);
 }
 
-/* ---------------------------------------------------------------- Routers in the node's file */
+/* ------------------------------------------ Using the routers in the node configuration file as neighbors */
 
 /* Sets the interface by which the kernel reaches a multihop router. Without a route, the previous one stays:
  * the session outlives a short loss of the route, and reports a long one. */
@@ -179,8 +179,10 @@ static bool has_ipv4_router(const struct bgp_neighbors *neighbors)
     return false;
 }
 
-/* `is_unnumbered` means that link-local sessions carry IPv4, too. */
-static void complete_session(struct bgp_neighbor *neighbor, const struct context *context, bool is_unnumbered)
+/* Fills in the options of the neighbor's BGP session that are not set yet, such as its address families. If
+ * `is_unnumbered` is true, a session over link-local IPv6 addresses carries IPv4 routes too. */
+static void fill_in_session_options(struct bgp_neighbor *neighbor, const struct context *context,
+                                    bool is_unnumbered)
 {
     struct bird_neighbor *session = &neighbor->session;
     bool is_link_local = addr_is_link_local(&session->addr);
@@ -218,6 +220,6 @@ void bgp_neighbors_update(struct bgp_neighbors *neighbors, const struct context 
 
     bool is_unnumbered = !has_ipv4_router(neighbors) && !keeps_earlier_options;
     FOR_FIRST(neighbor, neighbors->list, neighbors->n) {
-        complete_session(neighbor, context, is_unnumbered);
+        fill_in_session_options(neighbor, context, is_unnumbered);
     }
 }

@@ -6,16 +6,18 @@
 
 #include "table/bgp.h"
 
-/* Within this time, other nodes have polled their sessions with a failed router and reported them. */
+/* After a router has failed, the other nodes notice and report the loss of their BGP sessions within this
+ * time. */
 #define PEER_REPORT_MS 2000
 
-/* Within this time, BIRD has a session with a router that is back: it waits for up to four seconds after an
- * error, and then one more before it connects. */
+/* After a router has come back, BIRD reconnects to it within this time. BIRD waits for up to four seconds
+ * after an error, and then one more before it connects. */
 #define RECONNECT_MS 7000
 
 #define KEEPALIVES_PER_HOLD_TIME 3
 
-static const struct neighbor *find_session(const struct neighbor *neighbors, unsigned n, uint8_t family)
+static const struct neighbor *find_session_carrying_family(const struct neighbor *neighbors, unsigned n,
+                                                           uint8_t family)
 {
     FOR_FIRST(neighbor, neighbors, n) {
         if ((neighbor_get_routed_families(neighbor) & family) != 0 && neighbor->dev[0] != '\0') {
@@ -25,18 +27,19 @@ static const struct neighbor *find_session(const struct neighbor *neighbors, uns
     return NULL;
 }
 
-static bool could_take_vips(const struct node *node, uint8_t family)
+static bool could_take_routed_vips(const struct node *node, uint8_t family)
 {
     if (!node->used || node->status != NODE_ADMITTED || node->draining || node->leaving) {
         return false;
     }
-    return find_session(node->neighbors, node->n_neighbors, family) != NULL;
+    return find_session_carrying_family(node->neighbors, node->n_neighbors, family) != NULL;
 }
 
-static void update_peers(struct bgp_retention *retention, const struct bgp_retention_input *input)
+static void update_peer_session_times(struct bgp_retention *retention,
+                                      const struct bgp_retention_input *input)
 {
     for (int slot = 0; slot < NODES_MAX; slot++) {
-        if (slot == input->self || !could_take_vips(&input->table->nodes[slot], input->family)) {
+        if (slot == input->self || !could_take_routed_vips(&input->table->nodes[slot], input->family)) {
             retention->peer_up_since_ms[slot] = 0;
         } else if (retention->peer_up_since_ms[slot] == 0) {
             retention->peer_up_since_ms[slot] = input->now_ms;
@@ -58,7 +61,8 @@ static const struct neighbor *find_shared_router(const struct bgp_retention_inpu
     return NULL;
 }
 
-/* Returns the time from which the session of the peer in `slot` is a reason to give up the VIPs. */
+/* Returns the time at which this node, which has lost its BGP session, should give up its routed VIPs because
+ * the node in `slot` still has a session. A result of 0 means at once. */
 static uint64_t compute_release_time_ms(const struct bgp_retention *retention,
                                         const struct bgp_retention_input *input, int slot)
 {
@@ -68,7 +72,8 @@ static uint64_t compute_release_time_ms(const struct bgp_retention *retention,
         return 0;
     }
     if (input->reconfigured_ms != 0 && retention->lost_ms < input->reconfigured_ms + PEER_REPORT_MS) {
-        return MAX(retention->lost_ms, up_since_ms) + RECONNECT_MS; /* BIRD has reset the session itself. */
+        /* BIRD reset the session for a new file. */
+        return MAX(retention->lost_ms, up_since_ms) + RECONNECT_MS;
     }
     const struct neighbor *shared = find_shared_router(input, &input->table->nodes[slot]);
     if (!shared) {
@@ -84,7 +89,7 @@ static uint64_t compute_release_time_ms(const struct bgp_retention *retention,
     return retention->lost_ms + PEER_REPORT_MS;
 }
 
-static bool has_vip(const struct bgp_retention_input *input)
+static bool owns_routed_vip_of_family(const struct bgp_retention_input *input)
 {
     FOR_VIPS(slot, vip, input->table) {
         if (vip->settings.bgp && vip->owner == input->self &&
@@ -95,7 +100,8 @@ static bool has_vip(const struct bgp_retention_input *input)
     return false;
 }
 
-static bool should_release(const struct bgp_retention *retention, const struct bgp_retention_input *input)
+static bool should_release_routed_vips(const struct bgp_retention *retention,
+                                       const struct bgp_retention_input *input)
 {
     for (int slot = 0; slot < NODES_MAX; slot++) {
         if (retention->peer_up_since_ms[slot] != 0 &&
@@ -103,14 +109,15 @@ static bool should_release(const struct bgp_retention *retention, const struct b
             return true;
         }
     }
-    return !has_vip(input);
+    return !owns_routed_vip_of_family(input);
 }
 
 void bgp_retention_update(struct bgp_retention *retention, const struct bgp_retention_input *input)
 {
-    const struct neighbor *session = find_session(input->neighbors, input->n_neighbors, input->family);
+    const struct neighbor *session =
+        find_session_carrying_family(input->neighbors, input->n_neighbors, input->family);
 
-    update_peers(retention, input);
+    update_peer_session_times(retention, input);
     if (session) {
         TEXT_COPY(retention->dev, session->dev);
         retention->lost_ms = 0;
@@ -122,7 +129,7 @@ void bgp_retention_update(struct bgp_retention *retention, const struct bgp_rete
     if (retention->lost_ms == 0) {
         retention->lost_ms = input->now_ms;
     }
-    if (should_release(retention, input)) {
+    if (should_release_routed_vips(retention, input)) {
         retention->dev[0] = '\0';
     }
 }

@@ -38,6 +38,7 @@ struct conflict_detector
         struct addr vip;
         struct announce_user user;
     } uses[USERS_MAX + NEAR];
+    uint8_t vip_hashes[USERS_MAX + NEAR]; /* the hash of each use's VIP, by which memchr() finds the uses of a VIP quickly */
     unsigned turn;
     struct judged /* a host that answers for a VIP before it is taken: whether it does so for every address */
     {
@@ -47,7 +48,9 @@ struct conflict_detector
         unsigned answered;
         uint64_t waiting[VIPS_MAX / 64]; /* VIPs for which it has answered meanwhile */
     } judged;
-    struct addr watched[VIPS_MAX]; /* the argument of one call of watch_set_addresses() */
+    bool has_filter; /* The last call of watch_set_addresses() succeeded. */
+    size_t n_watched;
+    struct addr watched[VIPS_MAX]; /* the addresses that were passed to that call */
 };
 
 static void tell_probe(struct conflict_detector *detector, uint16_t vip, uint64_t moved, bool failed)
@@ -73,6 +76,12 @@ static struct addr address_in_table(const struct conflict_detector *detector, co
 
 /* ---------------------------------------------------------------- who uses VIPs */
 
+/* Returns a hash from 1 to 255. An empty place has 0. */
+static uint8_t hash_vip_address(const struct addr *addr)
+{
+    return (uint8_t)(1 + fnv32_hash(addr, sizeof *addr) % UINT8_MAX);
+}
+
 static void on_sought(void *ud, const struct addr *target, const struct addr *user, const uint8_t mac[MAC_SIZE], const char *dev)
 {
     struct conflict_detector *detector = ud;
@@ -92,6 +101,7 @@ static void on_sought(void *ud, const struct addr *target, const struct addr *us
     }
     *place = (struct use){.vip = *addr, .user.addr = *user};
     memcpy(place->user.mac, mac, MAC_SIZE);
+    detector->vip_hashes[place - detector->uses] = hash_vip_address(addr);
 }
 
 int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
@@ -107,10 +117,18 @@ int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip
             }
         }
     }
-    for (; *at < LENGTH(detector->uses) && n < ANNOUNCE_USERS_MAX; ++*at) {
-        if (addr_equal(&detector->uses[*at].vip, addr)) {
-            ret[n++] = detector->uses[*at].user;
+    uint8_t hash = hash_vip_address(addr);
+    while (n < ANNOUNCE_USERS_MAX) {
+        const uint8_t *found = memchr(detector->vip_hashes + *at, hash, LENGTH(detector->uses) - *at);
+        if (found == NULL) {
+            *at = 0;
+            return n;
         }
+        uint32_t index = (uint32_t)(found - detector->vip_hashes);
+        if (addr_equal(&detector->uses[index].vip, addr)) {
+            ret[n++] = detector->uses[index].user;
+        }
+        *at = index + 1;
     }
     *at %= LENGTH(detector->uses);
     return n;
@@ -284,23 +302,35 @@ static void on_router(void *ud, const uint8_t mac[6])
 
 static bool is_own(void *ud, const uint8_t mac[6])
 {
-    struct conflict_detector *detector = ud;
-    return netlink_has_mac(detector->context->netlink, mac);
+    const struct context *context = ((struct conflict_detector *)ud)->context;
+
+    /* When thousands of VIPs move, each frame of their new owner would otherwise cost a system call. */
+    if (member_mac_is_of_any_node(context->table, mac)) {
+        return netlink_has_cached_mac(context->netlink, mac);
+    }
+    return netlink_has_mac(context->netlink, mac);
 }
 
 bool conflict_table_changed(struct conflict_detector *detector)
 {
     size_t n = 0;
     bool has_macs = false;
+    bool has_same_addresses = true;
 
     if (!detector->watch) {
         return false;
     }
     FOR_USED_VIPS(slot, vip, detector->context->table) {
+        has_same_addresses = has_same_addresses && addr_equal(&detector->watched[n], &vip->address.addr);
         detector->watched[n++] = vip->address.addr;
         has_macs |= vip->settings.vmac != 0;
     }
-    (void)log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", watch_set_addresses(detector->watch, detector->watched, n));
+    /* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
+    if (!detector->has_filter || !has_same_addresses || n != detector->n_watched) {
+        int err = watch_set_addresses(detector->watch, detector->watched, n);
+        detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
+        detector->n_watched = n;
+    }
     return watch_set_routers(detector->watch, has_macs);
 }
 

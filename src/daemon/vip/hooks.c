@@ -17,6 +17,7 @@
 #include <sys/queue.h>
 
 #include "api/vip/hook_event.h"
+#include "base/file.h"
 #include "daemon/timer.h"
 #include "daemon/vip/secret_scan.h"
 #include "io/process/program.h"
@@ -32,6 +33,8 @@
 #define LOOK_AGAIN_MS 30000
 #define LOOK_SOON_MS 2000 /* at one that cannot: somebody may be mending it */
 #define LOOK_TIMEOUT_MS 5000
+#define DRY_RUN_MARK "vipd: supports dry-run"
+#define DRY_RUN_MARK_WITHIN_BYTES 4096
 
 struct hook_job
 {
@@ -100,7 +103,7 @@ static void conclude(const struct hook_job *job, uint16_t error, const char *why
 {
     struct hooks *h = job->hooks;
     struct record *record = &h->records[job->event.vip][job->event.point];
-    const char *point = hook_point_text(job->event.point);
+    const char *point = hook_get_event_word(&job->event);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
     if (error == ATTACH_REPAIRED) {
@@ -184,6 +187,15 @@ static void on_gone(void *job)
     finish(job, NULL);
 }
 
+/* Returns whether an attach program declares that it knows the event `dry-run`. Any other one would move the VIP. */
+static bool supports_dry_run(const char *path)
+{
+    char head[DRY_RUN_MARK_WITHIN_BYTES];
+    ssize_t len = file_read(path, head, sizeof head);
+
+    return len > 0 && memmem(head, (size_t)len, DRY_RUN_MARK, strlen(DRY_RUN_MARK)) != NULL;
+}
+
 static void start(struct hook_job *job)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
@@ -194,7 +206,7 @@ static void start(struct hook_job *job)
     job->begun_ms = daemon_now_ms();
     h->n_run++;
     hook_text(&job->event, h->context->name, h->context->config->cluster, &text);
-    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env},
+    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env, .only_if = job->event.cause == HOOK_DRY_RUN ? supports_dry_run : NULL},
                                     .input = text.json,
                                     .input_len = text.json_len,
                                     .timeout_ms = is_awaited(job) ? (uint32_t)(MAX(job->by_ms, job->begun_ms + 1) - job->begun_ms) : job->within_ms};

@@ -12,7 +12,7 @@
 #include "io/process/priority.h"
 
 #define LINKDOWN_SYSCTL "ignore_routes_with_linkdown"
-#define SOURCE_UPDATE_DELAY_MS 10 /* Changes of routes and addresses come in bursts. */
+#define SOURCE_UPDATE_DELAY_MS 10 /* This delay merges a burst of route and address changes. */
 
 struct host_routes
 {
@@ -57,22 +57,14 @@ struct host
     char linkdown_devs[LINKS_MAX][DEV_SIZE]; /* the interfaces on which vipd has set LINKDOWN_SYSCTL */
 };
 
-/* ---------------------------------------------------------------- The copy of routes and rules */
+/* ---------------------------------------------------------------- Caching the host's routes and rules */
 
 static bool read_routes(struct host_routes *ret)
 {
-    ret->gateways[0].family = 4;
-    ret->gateways[1].family = 6;
-    if (route_read_subnets_and_gateways(&ret->on_link) != 0) {
+    if (route_read_main_table(&ret->on_link, &ret->gateways[0], &ret->gateways[1]) != 0) {
         return false;
     }
-    if (host_rules_read(&ret->rules) != 0) {
-        return false;
-    }
-    if (route_read_default_gateways(&ret->gateways[0]) != 0) {
-        return false;
-    }
-    return route_read_default_gateways(&ret->gateways[1]) == 0;
+    return host_rules_read(&ret->rules) == 0;
 }
 
 static void run_read_routes_job(void *data)
@@ -176,7 +168,7 @@ static bool shares_subnet_with_live_link(const struct link *link, const struct l
     return false;
 }
 
-void host_links_changed(struct host *host, const struct link *links, int n_links)
+void host_update_linkdown_sysctls(struct host *host, const struct link *links, int n_links)
 {
     FOR_FIRST(link, links, n_links) {
         char *entry = find_linkdown_entry(host, link->name);
@@ -206,7 +198,7 @@ static void run_source_routes_job(void *data)
     job->result = link_local_sync_source_routes(job->has_ipv6_vips);
     bool is_active = job->result == LINK_LOCAL_ACTIVE;
     if (is_active != job->is_subscribed) {
-        link_local_subscribe(job->monitor, is_active);
+        link_local_set_route_subscription(job->monitor, is_active);
     }
 }
 
@@ -255,12 +247,12 @@ static void on_route_monitor_readable(uv_poll_t *poll, int status, int events)
 {
     struct host *host = poll->data;
 
-    if (link_local_routes_changed(host->source_job.monitor)) {
+    if (link_local_poll_route_changes(host->source_job.monitor)) {
         host_schedule_source_update(host);
     }
 }
 
-/* ---------------------------------------------------------------- Predictions about packets of a VIP */
+/* ------------------------------------------------- Predicting how the kernel would handle a VIP's packets */
 
 bool host_has_route(const struct addr *from, const struct addr *to)
 {
@@ -348,7 +340,7 @@ bool host_accepts_packet(const struct context *context, const char *dev, const s
     struct route_packet packet = {
         .from = *from, .to = *vip, .incoming_ifindex = (int)netlink_index(context->netlink, dev)};
     int err = requester_run_request(context->requester, route_look_up_next_hop, &packet, sizeof packet);
-    if (requester_is_late_or_busy(err)) {
+    if (requester_is_overdue_or_busy(err)) {
         return if_unknown;
     }
     return err == 0;
@@ -380,7 +372,7 @@ void host_free(struct host *host)
 
 int host_open(struct host *host)
 {
-    (void)read_routes(&host->routes); /* After a failure, the next refresh completes the copy. */
+    (void)read_routes(&host->routes); /* After a failure, the next refresh reads the routes again. */
 
     int err = nlsock_open_monitor(&host->source_job.monitor);
     if (err < 0) {

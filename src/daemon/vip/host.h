@@ -26,18 +26,19 @@ void host_free(struct host *host);
 /* Reads the routes and rules for the first time, on the event loop. Returns 0 or a negative errno. */
 NODISCARD int host_open(struct host *host);
 
-/* Undoes the module's changes to the host. With `keeps_routes`, the IPv6 source routes stay for the next
- * process. */
+/* Undoes the module's changes to the host. With `keeps_routes`, the routes that keep the host from using a
+ * VIP as its IPv6 source address stay for the next process. */
 void host_close(struct host *host, bool keeps_routes);
 
 /* Has a worker thread read the routes and rules again. */
 void host_refresh_routes(struct host *host);
 
-/* Schedules an update of the IPv6 source routes, after the VIPs or the host's addresses have changed. */
+/* Schedules an update of the routes that keep the host from using a VIP as its IPv6 source address. Call it
+ * after the VIPs or the host's addresses have changed. */
 void host_schedule_source_update(struct host *host);
 
 /* Updates the sysctl ignore_routes_with_linkdown after the host's interfaces have changed. */
-void host_links_changed(struct host *host, const struct link *links, int n_links);
+void host_update_linkdown_sysctls(struct host *host, const struct link *links, int n_links);
 
 /* Returns the host's policy routing rules as they were last read. */
 const struct host_rules *host_get_rules(const struct host *host);

@@ -11,12 +11,18 @@
 #include "daemon/timer.h"
 #include "io/net/sockaddr.h"
 #include "table/timing.h"
+#include "table/upgrade.h"
 
 #define BACK_MS 10
+#define VIPS_PER_PAUSE_MS 200 /* During a drain, the pause between two runs of on_back() grows by 1 ms for this many VIPs. */
 #define PATIENCE 4 /* of a heartbeat's interval */
 
 #define CHECK_MS 1000
 #define GONE_MS 20 /* later when a filter was removed: who works on many interfaces, or is to put his own there, gets that far first */
+
+/* Addresses that were adopted during a rolling upgrade are converted this long after the switch to the new data format. That switch follows
+ * the last node's restart at once, and a conversion should not coincide with that restart or its leader election (docs/upgrading.md). */
+#define CONVERSION_DELAY_MS 30000
 
 struct kernel
 {
@@ -25,6 +31,7 @@ struct kernel
     const struct kernel_ops *ops;
     void *ud;
     struct timer back_timer, fence_timer;
+    uint64_t last_back_ms;   /* when on_back() last ran */
     uint64_t fenced_changed; /* table->changed as of the last update */
     bool path_gone;   /* a route or rule of a VIP may have been removed */
     bool taken_away;  /* an address that this node may hold was removed */
@@ -32,6 +39,7 @@ struct kernel
     bool keeps_earlier_fence; /* The table has caught up, but the earlier run's fence stays until this run has a lease. */
     uint64_t voters_index_at_catch_up;
     struct timer replace_timer;
+    struct timer conversion_timer;
     struct intruder intruder;
 };
 
@@ -137,6 +145,7 @@ static void on_back(void *ud)
     bool path_gone = kernel->path_gone, taken_away = kernel->taken_away;
 
     kernel->path_gone = kernel->taken_away = false;
+    kernel->last_back_ms = daemon_now_ms();
     if (path_gone) {
         vip_routes_repair(kernel->deps.routes);
         host_schedule_source_update(kernel->deps.host);
@@ -157,24 +166,36 @@ static void on_path_gone(void *ud)
     timer_start_unless_due_sooner(&kernel->back_timer, on_back, BACK_MS);
 }
 
+/* Returns after how long on_back() runs for an address that this node has released. Each run visits every VIP, so runs are further apart
+ * while thousands of VIPs are drained. */
+static uint64_t compute_delay_after_release_ms(const struct kernel *kernel)
+{
+    uint64_t earliest_ms = kernel->last_back_ms + (uint64_t)kernel->context->table->n_vips / VIPS_PER_PAUSE_MS;
+    uint64_t now_ms = daemon_now_ms();
+
+    return MAX(earliest_ms, now_ms + BACK_MS) - now_ms;
+}
+
 static void on_address(void *ud, const struct addr *addr, bool present, bool marked)
 {
     struct kernel *kernel = ud;
+    int slot = table_vip_by_addr(kernel->context->table, addr);
 
     if (!present) {
-        timer_start_unless_due_sooner(&kernel->back_timer, on_back, BACK_MS);
+        bool is_released = slot != SLOT_NONE && !context_may_hold(kernel->context, slot);
+        timer_start_unless_due_sooner(&kernel->back_timer, on_back, is_released ? compute_delay_after_release_ms(kernel) : BACK_MS);
     }
     if (addr_equal(addr, &kernel->context->config->listen.addr)) {
         check_own_address(kernel);
     }
     /* What this node may hold and somebody took away is put back when he is done: `ip addr flush` fails where an address comes back each time. */
-    if (!present && context_may_hold(kernel->context, table_vip_by_addr(kernel->context->table, addr))) {
+    if (!present && context_may_hold(kernel->context, slot)) {
         kernel->taken_away = true;
     } else {
         tell_address(kernel, addr);
     }
     /* The kernel puts a new address of the host after the VIPs, which must then move behind it. */
-    bool is_own_address = present && !marked && table_vip_by_addr(kernel->context->table, addr) == SLOT_NONE;
+    bool is_own_address = present && !marked && slot == SLOT_NONE;
     if (is_own_address && addr->family == 4 && own_report_find_link(kernel->deps.own_report, context_find_interface_with_address(kernel->context, addr))) {
         vip_routes_schedule_address_repair(kernel->deps.routes);
     }
@@ -254,8 +275,24 @@ void kernel_retry_after_slow_request(struct kernel *kernel, uint64_t ms)
 
 /* ---------------------------------------------------------------- what the table says */
 
+static void on_conversion_timer(void *ud)
+{
+    struct kernel *kernel = ud;
+
+    adopt_allow_conversion(kernel->deps.adopt);
+    vip_routes_schedule_address_repair(kernel->deps.routes);
+}
+
+static void schedule_conversion_after_upgrade(struct kernel *kernel)
+{
+    if (adopt_awaits_conversion(kernel->deps.adopt) && format_is_newest(kernel->context->table)) {
+        timer_start_unless_due_sooner(&kernel->conversion_timer, on_conversion_timer, CONVERSION_DELAY_MS);
+    }
+}
+
 void kernel_table_changed(struct kernel *kernel)
 {
+    schedule_conversion_after_upgrade(kernel);
     if (kernel->context->table->voters_index != kernel->voters_index_at_catch_up) {
         kernel_replace_earlier_fence(kernel); /* The earlier lease rests on the earlier voters (N1). */
     }
@@ -354,6 +391,7 @@ struct kernel *kernel_new(const struct context *context, const struct kernel_dep
     timer_init(&kernel->back_timer, context, kernel);
     timer_init(&kernel->fence_timer, context, kernel);
     timer_init(&kernel->replace_timer, context, kernel);
+    timer_init(&kernel->conversion_timer, context, kernel);
     return kernel;
 }
 

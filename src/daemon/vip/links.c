@@ -16,7 +16,7 @@
 /* How many addresses next to the host's own are tried, to find a source address for a test of rp_filter. */
 #define NEIGHBOUR_CANDIDATES 7
 #define NO_MEMORY_RETRY_MS 100
-#define NO_DELAY UINT64_MAX /* Nothing requires another update. */
+#define NO_DELAY UINT64_MAX /* No later update of the report is needed. */
 
 struct links
 {
@@ -174,8 +174,8 @@ static const struct prefix *find_shared_ipv4_address(const struct link *link, co
 }
 
 /* Returns whether the kernel accepts a neighbour's packets to the interface's address `own`. */
-static bool accepts_from_neighbour(const struct context *context, const struct link *link,
-                                   const struct prefix *own, bool if_unknown)
+static bool kernel_accepts_neighbour_packets(const struct context *context, const struct link *link,
+                                             const struct prefix *own, bool if_unknown)
 {
     for (int distance = 1; distance <= NEIGHBOUR_CANDIDATES; distance++) {
         struct prefix neighbour = *own;
@@ -190,13 +190,14 @@ static bool accepts_from_neighbour(const struct context *context, const struct l
 
 /* Returns whether `link` must come before `other`. Sets `*depends_on_routes` if rp_filter has decided that.
  */
-static bool must_precede(const struct links *links, const struct link *link, const struct link *other,
-                         bool *depends_on_routes)
+static bool must_link_precede_other(const struct links *links, const struct link *link,
+                                    const struct link *other, bool *depends_on_routes)
 {
     const struct context *context = links->context;
 
     if (!find_shared_subnet(link, other) && !find_shared_subnet(other, link)) {
-        /* Nearly all pairs end here, which matters because a router has tens of thousands of pairs. */
+        /* Nearly all pairs of interfaces share no subnet. Returning early matters, because a router has tens
+         * of thousands of pairs. */
         return false;
     }
     unsigned ifindex = netlink_index(context->netlink, link->name);
@@ -215,10 +216,10 @@ static bool must_precede(const struct links *links, const struct link *link, con
     const struct link *previous = find_previous_link(links, link->name);
     const struct link *other_previous = find_previous_link(links, other->name);
     bool was_first = previous && (!other_previous || previous < other_previous);
-    if (!accepts_from_neighbour(context, link, address, was_first)) {
+    if (!kernel_accepts_neighbour_packets(context, link, address, was_first)) {
         return false;
     }
-    return wins_by_age || !accepts_from_neighbour(context, other, other_address, !was_first);
+    return wins_by_age || !kernel_accepts_neighbour_packets(context, other, other_address, !was_first);
 }
 
 /* Sorts interfaces that share a subnet. Returns the milliseconds until that must be repeated, or NO_DELAY. */
@@ -228,7 +229,7 @@ static uint64_t sort_links_sharing_subnet(const struct links *links, struct repo
 
     FOR_FIRST(first, report->links, report->n_links) {
         for (struct link *later = first + 1; later < report->links + report->n_links; later++) {
-            if (first->up && later->up && must_precede(links, later, first, &depends_on_routes)) {
+            if (first->up && later->up && must_link_precede_other(links, later, first, &depends_on_routes)) {
                 const struct link moved = *later;
                 memmove(first + 1, first, (size_t)(later - first) * sizeof moved);
                 *first = moved;
@@ -277,14 +278,14 @@ void links_command_applied(struct links *links, const struct command *command)
     if (!links->context->caught_up) {
         return;
     }
-    /* The cluster's format decides how many interfaces the report may have. */
+    /* The format version of the cluster's state limits the number of interfaces in a health report. */
     bool may_change_format = command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT;
     if (may_change_format || (may_change_tracked_links(command) && have_tracked_links_changed(links))) {
         links_update(links);
     }
 }
 
-/* ---------------------------------------------------------------- The report */
+/* ------------------------------------------------------ Building and publishing this node's health report */
 
 /* Fills the zeroed report with this node's identity and with the interfaces as the kernel has them. */
 static void fill_report_identity_and_links(const struct links *links, struct report *report)
@@ -308,8 +309,9 @@ static void fill_report_identity_and_links(const struct links *links, struct rep
 }
 
 /*
- * Updates an interface in the new report: it counts as up only if the packet fence is in force on it, and it
- * keeps the prober's result on whether hosts reply. Announces its VIPs if it has come up.
+ * Updates an interface in the new health report. The interface counts as up only if the packet fence is in
+ * force on it, and keeps the reachability prober's finding on whether other hosts reply there. If the
+ * interface has come up, its VIPs are announced.
  */
 static void apply_fence_and_probe_state(struct links *links, struct link *link)
 {
@@ -321,7 +323,7 @@ static void apply_fence_and_probe_state(struct links *links, struct link *link)
     link->answered = !links->has_prober || (has_stayed_up && previous->answered);
     link->alone_ms = has_stayed_up && !links->context->config->witness ? previous->alone_ms : 0;
     if (link->up && !has_stayed_up) {
-        addresses_announce_link(links->deps.addresses, link->name);
+        addresses_announce_vips_on_link(links->deps.addresses, link->name);
     }
 }
 
@@ -384,11 +386,11 @@ static void publish_report(struct links *links, const struct report *report)
         links->cluster_link_down_ms = daemon_now_ms();
     }
     if (have_links_changed) {
-        host_links_changed(links->deps.host, report->links, report->n_links);
+        host_update_linkdown_sysctls(links->deps.host, report->links, report->n_links);
         fence_map_update_senders(links->deps.map);
         vip_routes_schedule_repair(links->deps.routes);
     }
-    own_report_post(links->deps.own_report);
+    own_report_post_to_core(links->deps.own_report);
     vip_routes_reconcile(links->deps.routes);
 }
 
@@ -400,7 +402,7 @@ static void on_update_timer(void *ud)
 void links_update(struct links *links)
 {
     if (!links->context->caught_up) {
-        /* The fence of an earlier process stays in force until this one knows the VIPs. */
+        /* An earlier process's packet fence stays in force until this process knows the VIPs. */
         adopt_links_changed(links->deps.adopt);
         return;
     }
@@ -426,12 +428,12 @@ void links_update(struct links *links)
     publish_report(links, report);
 }
 
-uint64_t links_cluster_link_down_since_ms(const struct links *links)
+uint64_t links_get_cluster_link_down_since_ms(const struct links *links)
 {
     return links->cluster_link_down_ms;
 }
 
-/* ---------------------------------------------------------------- Start and stop */
+/* ---------------------------------------------------------------- Creating and freeing the module */
 
 struct links *links_new(const struct context *context, const struct links_deps *deps)
 {

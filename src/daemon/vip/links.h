@@ -56,6 +56,6 @@ void links_update(struct links *links);
 void links_command_applied(struct links *links, const struct command *command);
 
 /* Returns since when the interface with the node's listening address has been down, or 0 if it is up. */
-uint64_t links_cluster_link_down_since_ms(const struct links *links);
+uint64_t links_get_cluster_link_down_since_ms(const struct links *links);
 
 #endif

@@ -26,15 +26,20 @@ bool member_mac_is_of_node(const struct table *table, int node, const struct add
     return node_has_mac(&table->nodes[node], mac);
 }
 
-bool member_mac_is_of_cluster(const struct table *table, int vip, const uint8_t mac[MAC_SIZE])
+bool member_mac_is_of_any_node(const struct table *table, const uint8_t mac[MAC_SIZE])
 {
-    if (table->vips[vip].owner != SLOT_NONE && vmac_belongs_to_vip(&table->vips[vip], mac)) {
-        return true;
-    }
     FOR_EACH_NODE(slot, node, table) {
         if (node_has_mac(node, mac)) {
             return true;
         }
     }
     return false;
+}
+
+bool member_mac_is_of_cluster(const struct table *table, int vip, const uint8_t mac[MAC_SIZE])
+{
+    if (table->vips[vip].owner != SLOT_NONE && vmac_belongs_to_vip(&table->vips[vip], mac)) {
+        return true;
+    }
+    return member_mac_is_of_any_node(table, mac);
 }

@@ -13,6 +13,9 @@
 bool member_mac_is_of_node(const struct table *table, int node, const struct addr *addr,
                            const uint8_t mac[MAC_SIZE]);
 
+/* Returns whether any node has reported an interface with this MAC address. */
+bool member_mac_is_of_any_node(const struct table *table, const uint8_t mac[MAC_SIZE]);
+
 /* Returns whether `mac` belongs to an interface of any node, or is the virtual MAC address of that VIP while
  * the VIP has an owner. */
 bool member_mac_is_of_cluster(const struct table *table, int vip, const uint8_t mac[MAC_SIZE]);

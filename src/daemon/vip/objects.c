@@ -158,7 +158,8 @@ const struct prefix *vip_objects_match_host_rule(const struct vip_objects_input 
  * Lists copies of the host's policy routing rules, with the VIP as their source. On a host with two uplinks,
  * a VIP's replies must take the same uplink as those of the host's own address in that subnet.
  */
-static void list_copied_rules(const struct vip_objects_input *input, vip_object_fn *callback, void *ud)
+static void list_host_rules_adapted_to_vip(const struct vip_objects_input *input, vip_object_fn *callback,
+                                           void *ud)
 {
     struct vip_object object;
 
@@ -173,8 +174,8 @@ static void list_copied_rules(const struct vip_objects_input *input, vip_object_
         callback(ud, &object);
 
         /*
-         * A second rule, which is evaluated before the copy, sends replies to the VIP's own subnet by the
-         * main table, whatever the copy's table contains.
+         * A second rule, which is evaluated before the copy of the host's rule, routes replies to the VIP's
+         * own subnet by the main table, whatever the table of the copied rule contains.
          */
         object.rule.to = *subnet;
         object.rule.table = ROUTE_TABLE_MAIN;
@@ -211,6 +212,6 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
     if (rules[0] != '\0') {
         list_configured_rules(rules, callback, ud);
     } else {
-        list_copied_rules(input, callback, ud);
+        list_host_rules_adapted_to_vip(input, callback, ud);
     }
 }

@@ -29,8 +29,8 @@ struct owed_releases
     const struct context *context;
     struct hooks *hooks;
     bool is_loaded;
-    bool has_inherited; /* `inherited` may have a bit set. */
-    bool has_lingering; /* A record is kept only until this node has released the VIP and run its hooks. */
+    bool has_inherited;     /* `inherited` may have a bit set. */
+    bool has_lingering;     /* Some record must be deleted once its VIP is released and its hooks have run. */
     uint64_t table_changed; /* table->changed at the last update of the records */
 
     /* These are bit sets of VIP slots. */
@@ -55,7 +55,7 @@ void owed_releases_free(struct owed_releases *owed)
     free(owed);
 }
 
-/* ---------------------------------------------------------------- The store */
+/* --------------------------------------------------- Saving and loading the records in the data directory */
 
 static struct value *encode_record(struct value_arena *arena, int slot, const struct release_record *record)
 {
@@ -127,7 +127,7 @@ static void load_record(struct owed_releases *owed, const struct value *map)
     owed->has_inherited = true;
 }
 
-/* `bytes` has STORE_VALUE_MAX bytes. */
+/* Loads one chunk of records from the store. `bytes` is a scratch buffer of STORE_VALUE_MAX bytes. */
 static int load_chunk(struct owed_releases *owed, struct store *store, int chunk, void *bytes)
 {
     AUTO_ARENA(arena, ARENA_BYTES);
@@ -158,7 +158,7 @@ static int load_records(struct owed_releases *owed, struct store *store)
         return -ENOMEM;
     }
     for (int chunk = 0; chunk < CHUNKS_N; chunk++) {
-        /* The other chunks are still of use. */
+        /* An error is only logged, because the other chunks are still of use. */
         (void)log_error(LOG_STORE, "loading the pending after-release hooks",
                         load_chunk(owed, store, chunk, bytes));
     }
@@ -167,7 +167,7 @@ static int load_records(struct owed_releases *owed, struct store *store)
 
 /* ---------------------------------------------------------------- Records of an earlier process */
 
-static void queue_owed_hook(struct owed_releases *owed, int slot)
+static void queue_inherited_after_release_hook(struct owed_releases *owed, int slot)
 {
     const struct release_record *record = &owed->records[slot];
     struct hook_event event = {.point = HOOK_AFTER_RELEASE,
@@ -183,8 +183,8 @@ static void queue_owed_hook(struct owed_releases *owed, int slot)
     hooks_queue_event(owed->hooks, &event, &record->hook);
 }
 
-/* Runs the hook of an inherited record unless this process has adopted the VIP. Returns false if that is
- * open. */
+/* Queues the after-release hook of a record that an earlier process wrote, unless this process has adopted
+ * the VIP. Returns false if that cannot be decided yet, because the VIP's address is still on the host. */
 static bool resolve_inherited_record(struct owed_releases *owed, int slot)
 {
     const struct context *context = owed->context;
@@ -196,7 +196,7 @@ static bool resolve_inherited_record(struct owed_releases *owed, int slot)
     if (netlink_has(context->netlink, addr)) {
         return false;
     }
-    queue_owed_hook(owed, slot);
+    queue_inherited_after_release_hook(owed, slot);
     return true;
 }
 

@@ -21,7 +21,8 @@ static uint64_t find_last_move_index(const struct table *table)
 }
 
 /* Returns whether the redirect leads to an address that the VIP's owner has not reported as its own. */
-static bool is_stale(const struct table *table, const struct vip *vip, const struct redirect *redirect)
+static bool is_redirect_stale(const struct table *table, const struct vip *vip,
+                              const struct redirect *redirect)
 {
     if (vip->owner == SLOT_NONE) {
         return true;
@@ -54,7 +55,7 @@ static void forget_stale_redirects(struct redirects *redirects, const struct con
             log_write(LOG_BGP_REDIRECT, "vip=%s", context->table->vips[slot].name);
             redirects->has_warned = true;
         }
-        if (is_stale(context->table, &context->table->vips[slot], redirect)) {
+        if (is_redirect_stale(context->table, &context->table->vips[slot], redirect)) {
             list.items[n_stale] = *redirect;
             n_stale++;
         }
@@ -63,8 +64,8 @@ static void forget_stale_redirects(struct redirects *redirects, const struct con
         return;
     }
     list.n = n_stale;
-    int err = requester_run_request(context->requester, redirect_forget, &list, sizeof list);
-    if (!requester_is_late_or_busy(err) && err != redirects->logged_error) {
+    int err = requester_run_request(context->requester, redirect_delete_from_kernel, &list, sizeof list);
+    if (!requester_is_overdue_or_busy(err) && err != redirects->logged_error) {
         redirects->logged_error = log_error(LOG_NETLINK, "removing the ICMP redirect of a VIP", err);
     }
 }

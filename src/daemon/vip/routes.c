@@ -19,19 +19,20 @@
 #define VIP_OBJECTS_MAX (OTHER_OBJECTS_MAX + OBJECTS_PER_ROUTED_VIP * VIPS_MAX)
 #define INDEX_BUCKETS 4096
 
-/* A pass that has waited this long for the kernel to change the routes of routed VIPs continues after a
- * pause. A node's fence or return changes the metrics of thousands of routes at once. */
+/* A pass over all VIPs pauses once it has waited this long for the kernel to change the routes of routed
+ * VIPs. When a node is fenced or returns, the metrics of thousands of routes change at once. */
 #define ROUTED_BUDGET_MS 8
 #define ROUTED_PAUSE_MS 1
 
-/* The route of an anycast VIP that an earlier process left stays this long while this one has no lease. */
+/*
+ * The route of an anycast VIP that an earlier process left is kept this long while this process has no lease.
+ */
 #define ADOPTED_ROUTE_GRACE_MS 5000
 
-#define REPAIR_BUDGET_MS                                                                                     \
-    4 /* A repair that has waited this long for the kernel continues in the next pass.                       \
-       */
+/* A repair that has waited this long for the kernel continues in the next pass. */
+#define REPAIR_BUDGET_MS 4
 #define REPAIR_DELAY_MS 20
-#define VERIFIED_PER_ROUND 32    /* routes and rules that vip_routes_repair_some() adds again */
+#define VERIFIED_PER_ROUND 32    /* routes and rules that vip_routes_repair_next_batch() adds again */
 #define BLACKHOLE_LINGER_MS 2000 /* The blackhole route outlives its VIP's address by this time. */
 #define WARNING_SIZE 320
 
@@ -75,7 +76,7 @@ struct vip_routes
     bool is_repairing;    /* The current pass is a repair. */
     bool must_verify_all; /* The next repair marks all entries as unverified. */
     time_ns repair_ns;    /* how long the current repair has waited for the kernel */
-    int last_verified;    /* the entry at which vip_routes_repair_some() has stopped */
+    int last_verified;    /* the entry at which vip_routes_repair_next_batch() has stopped */
     bool has_logged_full; /* A route or rule did not fit into `entries`. */
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
@@ -83,8 +84,9 @@ struct vip_routes
     uint32_t bgp_table;
     uint64_t opened_ms;
     bool has_had_lease;
-    time_ns routed_ns; /* how long the current pass has waited for the routes of routed VIPs */
-    bool is_paused;    /* The current pass has left such routes to the next one. */
+    time_ns routed_ns;  /* how long the current pass has waited for the routes of routed VIPs */
+    bool is_paused;     /* The current pass has left some routes of routed VIPs to the next pass. */
+    bool awaits_kernel; /* The kernel has not answered a request of the current pass in time. */
     /* The entries are indexed by their VIP. A bucket has one more than the index of its first entry, or 0. */
     uint32_t buckets[INDEX_BUCKETS];
     int n_other_entries; /* the entries that count against OTHER_OBJECTS_MAX */
@@ -113,29 +115,39 @@ struct object_request
 };
 
 /* Adds or deletes one route or rule. Runs on the requester's thread. */
-static int execute_object_request(void *arg)
+static int execute_route_or_rule_request(void *arg)
 {
     struct object_request *request = arg;
     const struct kernel_object *object = &request->object;
 
     if (vip_object_is_rule(object->kind)) {
-        return gateway_set_rule(&object->rule, object->gateway.family, request->is_addition,
-                                &request->reason);
+        return gateway_add_or_delete_rule(&object->rule, object->gateway.family, request->is_addition,
+                                          &request->reason);
     }
     return gateway_set_route(&object->gateway, request->is_addition, &request->reason);
 }
 
+static int run_route_or_rule_request(struct vip_routes *routes, struct object_request *request)
+{
+    int err = requester_run_request(routes->context->requester, execute_route_or_rule_request, request,
+                                    sizeof *request);
+
+    if (requester_is_overdue_or_busy(err)) {
+        routes->awaits_kernel = true;
+    }
+    return err;
+}
+
 /*
- * Adds one route or rule to the kernel. Returns what gateway_set_route() or gateway_set_rule() returns,
- * REQUESTER_LATE if the kernel has not answered in time, or REQUESTER_BUSY if an earlier request is still
- * running. In the last two cases, vip/kernel.c starts a repair as soon as the requester thread is free.
+ * Adds one route or rule to the kernel. Returns what gateway_set_route() or gateway_add_or_delete_rule()
+ * returns, REQUESTER_LATE if the kernel has not answered in time, or REQUESTER_BUSY if an earlier request is
+ * still running. In the last two cases, vip/kernel.c starts a repair as soon as the requester thread is free.
  */
 static int add_route_or_rule(struct vip_routes *routes, const struct kernel_object *object,
                              struct kernel_reason *ret_reason)
 {
     struct object_request request = {.object = *object, .is_addition = true};
-    int err =
-        requester_run_request(routes->context->requester, execute_object_request, &request, sizeof request);
+    int err = run_route_or_rule_request(routes, &request);
 
     *ret_reason = request.reason;
     return err;
@@ -145,18 +157,22 @@ static int delete_route_or_rule(struct vip_routes *routes, const struct kernel_o
 {
     struct object_request request = {.object = *object, .is_addition = false};
 
-    return requester_run_request(routes->context->requester, execute_object_request, &request,
-                                 sizeof request);
+    return run_route_or_rule_request(routes, &request);
 }
 
-/* ---------------------------------------------------------------- The list of entries */
+bool vip_routes_are_delayed(const struct vip_routes *routes)
+{
+    return routes->awaits_kernel;
+}
+
+/* --------------------------------------------------------- The list of routes and rules that vipd manages */
 
 static bool is_route_of_routed_vip(const struct kernel_object *object)
 {
     return object->kind == VIP_OBJECT_BGP_ROUTE || object->kind == VIP_OBJECT_BLACKHOLE_ROUTE;
 }
 
-static uint32_t *get_bucket(struct vip_routes *routes, const struct addr *vip)
+static uint32_t *get_index_bucket_of_vip(struct vip_routes *routes, const struct addr *vip)
 {
     return &routes->buckets[fnv32_hash(vip, sizeof *vip) % INDEX_BUCKETS];
 }
@@ -166,7 +182,7 @@ static uint32_t *get_bucket(struct vip_routes *routes, const struct addr *vip)
 static struct route_entry *find_next_entry_of_vip(struct vip_routes *routes, const struct addr *vip,
                                                   const struct route_entry *previous)
 {
-    uint32_t position = previous ? previous->next_in_bucket : *get_bucket(routes, vip);
+    uint32_t position = previous ? previous->next_in_bucket : *get_index_bucket_of_vip(routes, vip);
 
     while (position != 0) {
         struct route_entry *entry = &routes->entries[position - 1];
@@ -181,7 +197,7 @@ static struct route_entry *find_next_entry_of_vip(struct vip_routes *routes, con
 static void add_entry_to_index(struct vip_routes *routes, int index)
 {
     struct route_entry *entry = &routes->entries[index];
-    uint32_t *bucket = get_bucket(routes, &entry->object.vip);
+    uint32_t *bucket = get_index_bucket_of_vip(routes, &entry->object.vip);
 
     entry->next_in_bucket = *bucket;
     *bucket = (uint32_t)index + 1;
@@ -236,7 +252,7 @@ static struct route_entry *find_or_create_entry(struct vip_routes *routes, const
     return entry;
 }
 
-static void continue_paused_pass(void *ud)
+static void resume_route_reconciliation(void *ud)
 {
     vip_routes_reconcile(ud);
 }
@@ -249,7 +265,7 @@ static bool must_postpone_change(struct vip_routes *routes, const struct kernel_
     }
     if (!routes->is_paused) {
         routes->is_paused = true;
-        timer_start_unless_due_sooner(&routes->pause_timer, continue_paused_pass, ROUTED_PAUSE_MS);
+        timer_start_unless_due_sooner(&routes->pause_timer, resume_route_reconciliation, ROUTED_PAUSE_MS);
     }
     return true;
 }
@@ -268,7 +284,7 @@ static bool has_repair_time_left(struct vip_routes *routes)
     return false;
 }
 
-static const char *get_route_or_rule_word(const struct kernel_object *object)
+static const char *get_route_or_rule_type_name(const struct kernel_object *object)
 {
     return vip_object_is_rule(object->kind) ? "rule" : "route";
 }
@@ -294,7 +310,7 @@ static void report_route_or_rule_failure(const struct object_owner *owner, const
     char name[PREFIX_TEXT_MAX];
     char message[KERNEL_ERROR_TEXT_SIZE];
 
-    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", get_route_or_rule_word(object),
+    log_write(LOG_ADDR_FAILED, "what=%s of=%s set=\"%s\" error=\"%s\"", get_route_or_rule_type_name(object),
               format_owning_vip_or_subnet(object, name), setting, error);
     if (!owner->reports_errors) {
         return;
@@ -325,12 +341,14 @@ static void record_external_deletion(struct route_entry *entry, uint64_t now_ms)
         log_write(LOG_NETLINK,
                   "what=\"another program keeps removing a route or rule of a VIP; vipd restores it at "
                   "increasing intervals\" %s-of=%s",
-                  get_route_or_rule_word(&entry->object), format_owning_vip_or_subnet(&entry->object, name));
+                  get_route_or_rule_type_name(&entry->object),
+                  format_owning_vip_or_subnet(&entry->object, name));
     }
 }
 
 /* Adds the entry's route or rule to the kernel, unless its backoff is still running. */
-static void install_entry(const struct object_owner *owner, struct route_entry *entry, const char *setting)
+static void install_route_or_rule(const struct object_owner *owner, struct route_entry *entry,
+                                  const char *setting)
 {
     struct vip_routes *routes = owner->routes;
     uint64_t now_ms = daemon_now_ms();
@@ -351,11 +369,11 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
     } else if (is_route_of_routed_vip(&entry->object)) {
         routes->routed_ns += daemon_now() - started;
     }
-    if (requester_is_late_or_busy(err)) {
+    if (requester_is_overdue_or_busy(err)) {
         return;
     }
     if (err < 0 && err != entry->error) {
-        report_route_or_rule_failure(owner, &entry->object, setting, kernel_reason_text(&reason, err));
+        report_route_or_rule_failure(owner, &entry->object, setting, kernel_reason_to_string(&reason, err));
         entry->error_vip = owner->reports_errors ? owner->vip : (struct addr){0};
         /*
          * A retry follows soon, because the cause may be temporary: an IPv6 source address is tentative for
@@ -364,7 +382,7 @@ static void install_entry(const struct object_owner *owner, struct route_entry *
         timer_start_unless_due_sooner(&routes->repair_timer, run_repair, REPAIR_DELAY_MS);
     }
     if (err == 0 && entry->is_installed) {
-        /* The result 0 means that the route or rule was missing; otherwise it would be ROUTE_THERE. */
+        /* The result 0 means that the route or rule was missing; otherwise it would be GATEWAY_EXISTS. */
         record_external_deletion(entry, now_ms);
     }
     entry->error = err;
@@ -393,7 +411,7 @@ static void ensure_resolved_route_or_rule(const struct object_owner *owner,
     }
     entry->is_needed = true;
     if (!entry->is_installed || (entry->is_unverified && has_repair_time_left(routes))) {
-        install_entry(owner, entry, setting);
+        install_route_or_rule(owner, entry, setting);
     }
 }
 
@@ -466,8 +484,8 @@ static bool resolve_default_route(const struct object_owner *owner, struct kerne
  * Converts a route or rule to the form that the kernel gets, by resolving the names of interfaces and VRFs.
  * Returns false if it cannot exist on this host now.
  */
-static bool resolve_object(const struct object_owner *owner, const struct vip_object *object,
-                           struct kernel_object *ret)
+static bool resolve_route_or_rule(const struct object_owner *owner, const struct vip_object *object,
+                                  struct kernel_object *ret)
 {
     memset(ret, 0, sizeof *ret);
     ret->vip = owner->vip;
@@ -507,7 +525,7 @@ static void ensure_route_or_rule(void *ud, const struct vip_object *object)
     const struct object_owner *owner = ud;
     struct kernel_object resolved;
 
-    if (resolve_object(owner, object, &resolved)) {
+    if (resolve_route_or_rule(owner, object, &resolved)) {
         ensure_resolved_route_or_rule(owner, &resolved, object->setting);
     }
 }
@@ -614,8 +632,8 @@ void vip_routes_install(struct vip_routes *routes, int slot)
 
 /* ---------------------------------------------------------------- A pass over all VIPs */
 
-/* Returns whether a BGP route may be one that an earlier process left, and that this one will need as soon as
- * it has its first lease. Deleting it would withdraw the route during a restart. */
+/* Returns whether a BGP route may have been left by an earlier process, and be needed by this process as soon
+ * as it has its first lease. Deleting the route would withdraw it during a restart. */
 static bool awaits_first_lease(const struct vip_routes *routes, bool is_anycast, uint64_t now_ms)
 {
     if (routes->has_had_lease || now_ms >= routes->opened_ms + ADOPTED_ROUTE_GRACE_MS) {
@@ -657,7 +675,7 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
 }
 
 /* Returns whether the entry is a BGP route whose successor, with another metric, is not in the kernel yet. */
-static bool awaits_successor(struct vip_routes *routes, const struct route_entry *entry)
+static bool awaits_replacement_bgp_route(struct vip_routes *routes, const struct route_entry *entry)
 {
     const struct addr *vip = &entry->object.vip;
 
@@ -673,9 +691,9 @@ static bool awaits_successor(struct vip_routes *routes, const struct route_entry
     return false;
 }
 
-/* Has the next pass add the successor of a deleted BGP route again, if the kernel took it for a duplicate.
- * IPv6 does that with a route that differs only in its interface. */
-static void reinstall_successor(struct vip_routes *routes, const struct kernel_object *deleted)
+/* Makes the next pass add the replacement of a deleted BGP route again, if the kernel had rejected the
+ * replacement as a duplicate. IPv6 treats routes that differ only in their interface as duplicates. */
+static void reinstall_replacement_bgp_route(struct vip_routes *routes, const struct kernel_object *deleted)
 {
     struct route_entry *entry = find_next_entry_of_vip(routes, &deleted->vip, NULL);
 
@@ -683,7 +701,7 @@ static void reinstall_successor(struct vip_routes *routes, const struct kernel_o
         if (entry->object.kind == VIP_OBJECT_BGP_ROUTE && entry->is_needed &&
             entry->error == GATEWAY_EXISTS) {
             entry->is_installed = false;
-            timer_start_unless_due_sooner(&routes->pause_timer, continue_paused_pass, 0);
+            timer_start_unless_due_sooner(&routes->pause_timer, resume_route_reconciliation, 0);
         }
     }
 }
@@ -698,7 +716,7 @@ static void delete_unneeded_entries(struct vip_routes *routes)
             entry->delete_at_ms = 0;
             continue;
         }
-        if (must_keep_entry(routes, entry) || awaits_successor(routes, entry) ||
+        if (must_keep_entry(routes, entry) || awaits_replacement_bgp_route(routes, entry) ||
             must_postpone_change(routes, &entry->object)) {
             continue;
         }
@@ -709,7 +727,7 @@ static void delete_unneeded_entries(struct vip_routes *routes)
             has_deleted = true;
         }
         if (entry->is_deleted && entry->object.kind == VIP_OBJECT_BGP_ROUTE) {
-            reinstall_successor(routes, &entry->object);
+            reinstall_replacement_bgp_route(routes, &entry->object);
         }
         if (is_route_of_routed_vip(&entry->object)) {
             routes->routed_ns += daemon_now() - started;
@@ -742,11 +760,11 @@ static void delete_routes_with_source(struct vip_routes *routes, const struct ad
  * Corrects the address of a held VIP, and then installs its routes and rules again. Returns whether the
  * address needed a correction.
  */
-static bool correct_address(struct vip_routes *routes, int slot)
+static bool repair_vip_address_and_routes(struct vip_routes *routes, int slot)
 {
     const struct addr *addr = context_vip_addr(routes->context, slot);
     time_ns started = daemon_now();
-    enum netlink_form correction = addresses_correct(routes->deps.addresses, slot);
+    enum netlink_form correction = addresses_repair_vip_address(routes->deps.addresses, slot);
 
     if (correction == NETLINK_FORM_CORRECT) {
         return false;
@@ -769,7 +787,7 @@ static void reconcile_vip(struct vip_routes *routes, int slot, time_ns now)
         bool is_held = core_may_hold(context->core, slot, now);
         bool was_corrected = false;
         if (is_held && has_repair_time_left(routes)) {
-            was_corrected = correct_address(routes, slot);
+            was_corrected = repair_vip_address_and_routes(routes, slot);
         }
         if (!was_corrected) {
             ensure_vip_routes_and_rules(routes, slot, is_held);
@@ -814,8 +832,8 @@ void vip_routes_reconcile(struct vip_routes *routes)
     time_ns now = daemon_now();
 
     /*
-     * Nothing is done while addresses of an earlier process await adoption: which routes they need is known
-     * only once the table has caught up.
+     * Nothing is done while addresses of an earlier process await adoption. The routes that these addresses
+     * need are known only once this node's table has caught up with the cluster.
      */
     if (context_is_stopping(context) || adopt_count_earlier_addresses(routes->deps.adopt) > 0) {
         return;
@@ -825,6 +843,7 @@ void vip_routes_reconcile(struct vip_routes *routes)
     }
     routes->routed_ns = 0;
     routes->is_paused = false;
+    routes->awaits_kernel = false;
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
         entry->is_needed = false;
     }
@@ -836,7 +855,7 @@ void vip_routes_reconcile(struct vip_routes *routes)
     }
     delete_unneeded_entries(routes); /* Deletions follow the additions, so clients always have a route. */
     clear_resolved_errors(routes);
-    (void)!netlink_vmac_tidy(context->netlink); /* That function logs its errors. */
+    (void)!netlink_vmac_tidy(context->netlink); /* netlink_vmac_tidy() logs its own errors. */
 }
 
 /* Makes a pass that also corrects addresses, and adds the unverified routes and rules again. */
@@ -873,7 +892,7 @@ void vip_routes_repair(struct vip_routes *routes)
     run_repair(routes);
 }
 
-void vip_routes_repair_some(struct vip_routes *routes)
+void vip_routes_repair_next_batch(struct vip_routes *routes)
 {
     for (int i = 0; i < MIN(routes->n_entries, VERIFIED_PER_ROUND); i++) {
         routes->last_verified = (routes->last_verified + 1) % routes->n_entries;
@@ -969,7 +988,7 @@ static bool adopt_subnet_route(void *ud, const struct route *route)
     struct kernel_object resolved;
 
     vip_object_make_subnet_route(&route->subnet, &object);
-    (void)resolve_object(&owner, &object, &resolved); /* That always succeeds for a subnet route. */
+    (void)resolve_route_or_rule(&owner, &object, &resolved); /* Resolving a subnet route cannot fail. */
     return find_or_create_entry(routes, &resolved) != NULL;
 }
 
@@ -984,7 +1003,8 @@ static void adopt_bgp_route(void *ud, const struct gateway *gateway)
     object.kind = VIP_OBJECT_BGP_ROUTE;
     memcpy(&object.gateway, gateway, sizeof object.gateway);
     if (gateway->family == 6) {
-        /* Earlier versions gave the route a source, by which IPv6 does not tell routes apart. */
+        /* Earlier versions of vipd gave the route a source address. It is cleared here, because IPv6 treats
+         * routes that differ only in their source as the same route. */
         object.gateway.route.source = (struct addr){0};
     }
     (void)find_or_create_entry(routes, &object); /* The list has capacity for the routes of all VIPs. */
@@ -994,7 +1014,8 @@ int vip_routes_open(struct vip_routes *routes)
 {
     routes->opened_ms = daemon_now_ms();
 
-    /* This process does not know its VIPs yet, so it cannot tell which of these routes are still needed. */
+    /* The routes and rules that an earlier process added with GATEWAY_MARK are deleted. This process does not
+     * know its VIPs yet, so it cannot tell which of them are still needed. */
     (void)log_error(LOG_NETLINK, "routes", gateway_flush_marked(GATEWAY_MARK));
 
     int err = gateway_for_each_host_route(GATEWAY_MARK_BGP, adopt_bgp_route, routes);
@@ -1012,6 +1033,6 @@ void vip_routes_remove_all(struct vip_routes *routes)
 {
     FOR_FIRST(entry, routes->entries, routes->n_entries) {
         (void)!delete_route_or_rule(
-            routes, &entry->object); /* The next start or `vipd --clean` deletes what stays. */
+            routes, &entry->object); /* After an error, the next start or `vipd --clean` deletes it. */
     }
 }

@@ -63,6 +63,9 @@ void vip_routes_install(struct vip_routes *routes, int slot);
 /* Adds the missing routes and rules of all VIPs, and deletes those that no VIP needs any more. */
 void vip_routes_reconcile(struct vip_routes *routes);
 
+/* Returns whether a route or rule has not been added or deleted yet because the kernel is busy. */
+bool vip_routes_are_delayed(const struct vip_routes *routes);
+
 /* Repairs all addresses, routes and rules. Must not be called while the dispatcher executes actions. */
 void vip_routes_repair(struct vip_routes *routes);
 
@@ -73,7 +76,7 @@ void vip_routes_schedule_repair(struct vip_routes *routes);
  * Repairs all addresses, but only a few routes and rules, which are taken in turn. This is the periodic
  * check, which finds the routes that the kernel deletes without a notification.
  */
-void vip_routes_repair_some(struct vip_routes *routes);
+void vip_routes_repair_next_batch(struct vip_routes *routes);
 
 /* Schedules the repair of all addresses for the loop's next iteration. */
 void vip_routes_schedule_address_repair(struct vip_routes *routes);

@@ -16,10 +16,10 @@
 #include "io/process/child.h"
 
 #define SCAN_INTERVAL_MS 30000
-#define SHORT_SCAN_INTERVAL_MS 2000 /* applies after a finding, which somebody may be correcting */
+#define SHORT_SCAN_INTERVAL_MS 2000 /* after a secret was found, which somebody may be fixing */
 #define SCAN_TIMEOUT_MS 5000
 #define FOLDER_ENTRIES_MAX 4096
-#define SCANNED_BYTES_MAX 16384 /* of each file */
+#define SCANNED_BYTES_MAX 16384 /* bytes that are read from each file */
 #define ANY_EXECUTE_BIT (S_IXUSR | S_IXGRP | S_IXOTH)
 #define EXIT_FOUND 3
 
@@ -40,20 +40,23 @@ struct secret_scan
     const struct context *context;
     struct child *child;
     uint64_t started_ms;
-    uint64_t revision; /* of the cluster's configuration when the last scan started */
+    uint64_t revision; /* the revision of the cluster configuration at the last scan's start */
     char exposed_path[CHILD_OUTPUT_KEPT + 1];
 };
 
-/* Returns whether the file's mode gives a right to everybody, or to the group `readers`. `other_bit` and
- * `group_bit` are the two bits of that right. */
-static bool grants_readers(const struct stat *file, gid_t readers, mode_t other_bit, mode_t group_bit)
+/*
+ * Returns whether the file's mode gives a permission, such as reading, to everybody or to the group
+ * `readers`. `other_bit` and `group_bit` are the mode bits of that permission, such as S_IROTH and S_IRGRP.
+ */
+static bool mode_permits_others_or_group(const struct stat *file, gid_t readers, mode_t other_bit,
+                                         mode_t group_bit)
 {
     return (file->st_mode & other_bit) != 0 || (file->st_gid == readers && (file->st_mode & group_bit) != 0);
 }
 
 static bool is_exposed_file(const struct stat *file, gid_t readers)
 {
-    return S_ISREG(file->st_mode) && grants_readers(file, readers, S_IROTH, S_IRGRP);
+    return S_ISREG(file->st_mode) && mode_permits_others_or_group(file, readers, S_IROTH, S_IRGRP);
 }
 
 static bool contains_secret(const char *path, const regex_t *secret_line)
@@ -75,12 +78,12 @@ static bool contains_secret(const char *path, const regex_t *secret_line)
 
 /* Searches a folder of programs. The programs themselves are skipped, because their variables look like
  * settings. Returns whether it has found an exposed secret, and stores the file's path in `ret_path`. */
-static bool find_in_folder(const char *folder, gid_t readers, const regex_t *secret_line,
-                           char ret_path[PATH_MAX])
+static bool find_exposed_secret_in_folder(const char *folder, gid_t readers, const regex_t *secret_line,
+                                          char ret_path[PATH_MAX])
 {
     struct stat file;
 
-    if (stat(folder, &file) < 0 || !grants_readers(&file, readers, S_IXOTH, S_IXGRP)) {
+    if (stat(folder, &file) < 0 || !mode_permits_others_or_group(&file, readers, S_IXOTH, S_IXGRP)) {
         return false;
     }
     DIR *entries = opendir(folder);
@@ -139,8 +142,8 @@ static int run_scan(const char *unused_path)
     if (regcomp(&secret_line, SECRET_LINE, REG_EXTENDED | REG_ICASE | REG_NEWLINE | REG_NOSUB) != 0) {
         return EXIT_FAILURE;
     }
-    bool is_found = find_in_folder(request.hooks_dir, readers, &secret_line, path) ||
-                    find_in_folder(request.checks_dir, readers, &secret_line, path);
+    bool is_found = find_exposed_secret_in_folder(request.hooks_dir, readers, &secret_line, path) ||
+                    find_exposed_secret_in_folder(request.checks_dir, readers, &secret_line, path);
     regfree(&secret_line);
     if (!is_found) {
         return EXIT_SUCCESS;
@@ -160,7 +163,7 @@ static void on_scan_ended(void *ud, const struct child_result *result)
     }
 }
 
-static void on_scan_gone(void *ud)
+static void on_scan_process_gone(void *ud)
 {
     struct secret_scan *scan = ud;
 
@@ -169,7 +172,7 @@ static void on_scan_gone(void *ud)
 
 static void start_scan(struct secret_scan *scan)
 {
-    static const struct child_ops OPS = {.ended = on_scan_ended, .gone = on_scan_gone};
+    static const struct child_ops OPS = {.ended = on_scan_ended, .gone = on_scan_process_gone};
     const struct config *config = scan->context->config;
     struct scan_request request = {0};
 

@@ -1,7 +1,8 @@
 /*
- * Decides the order for each unit of the cluster, and sends the orders to vipd-units with the end of the
- * lease. The units of a VIP are started one after the other, and stopped in reverse. If one fails, all are
- * stopped, the core learns of the failure, and they are tried again for as long as the VIP stays here.
+ * Decides whether each systemd unit that follows a VIP must run or stop on this node, and sends these orders
+ * to the helper vipd-units, together with the end of the lease. The units of a VIP are started one after the
+ * other, and stopped in reverse. If one fails, all are stopped, the core (the ownership state machine) learns
+ * of the failure, and they are tried again for as long as the VIP stays here.
  */
 
 #include "daemon/vip/units.h"
@@ -18,14 +19,16 @@
 
 static const struct backoff RETRY = {.first_ms = 1000, .max_delay_ms = 30000, .window_ms = 60000};
 
-/* The state of one VIP that has units. Times are those of daemon_now_ms(), and 0 means "not". */
+/*
+ * The state of one VIP that has systemd units. Times are those of daemon_now_ms(), or 0 if they are not set.
+ */
 struct unit_list
 {
     int slot;
     uint64_t moved;
     unsigned first; /* the index of its first unit */
     unsigned n;
-    bool has_run; /* This process has ordered a unit of it to run. */
+    bool has_run; /* This process has ordered one of the VIP's units to run. */
     bool has_failed;
     bool is_recovering; /* The units are stopped after a failure. */
     uint16_t n_failures;
@@ -34,7 +37,7 @@ struct unit_list
     uint64_t stopping_since_ms;
     bool has_timed_out;
 
-    /* the content of the last EV_UNITS */
+    /* These fields record what the last EV_UNITS event has reported to the core. */
     bool is_reported;
     bool reported_stopped;
     bool reported_failed;
@@ -65,9 +68,9 @@ struct units
     struct unit_set previous_set; /* used while `set` is rebuilt */
 
     struct units_connection *connection; /* NULL if there is none */
-    int connect_error;                   /* the errno of the last attempt, or 0 */
+    int connect_error;                   /* the errno of the last attempt to connect, or 0 */
     uint64_t connect_at_ms;
-    uint64_t generation; /* of the present orders */
+    uint64_t generation; /* incremented whenever the orders change */
     uint64_t sent_generation;
     time_ns sent_lease_end;
     struct unit_message message;
@@ -103,7 +106,7 @@ static struct api_unit *find_unit(struct unit_set *set, const char *name)
     return NULL;
 }
 
-static struct unit_list *find_list(struct unit_set *set, int slot)
+static struct unit_list *find_unit_list_of_vip(struct unit_set *set, int slot)
 {
     for (unsigned i = 0; i < set->n_lists; i++) {
         if (set->lists[i].slot == slot) {
@@ -113,13 +116,13 @@ static struct unit_list *find_list(struct unit_set *set, int slot)
     return NULL;
 }
 
-/* ---------------------------------------------------------------- The table */
+/* ---------------------------------------------------- Building the set of units from the replicated table */
 
 /* Appends a VIP and its units to units->set. What units->previous_set knows about them is kept. */
-static void add_vip(struct units *units, int slot, const struct vip *vip)
+static void add_units_of_vip(struct units *units, int slot, const struct vip *vip)
 {
     struct unit_set *set = &units->set;
-    const struct unit_list *previous_list = find_list(&units->previous_set, slot);
+    const struct unit_list *previous_list = find_unit_list_of_vip(&units->previous_set, slot);
     struct unit_list list = previous_list != NULL ? *previous_list : (struct unit_list){.slot = slot};
     const char *cursor = units_get_list(units->context->table, vip);
     char name[UNIT_NAME_SIZE];
@@ -153,19 +156,20 @@ static void add_vip(struct units *units, int slot, const struct vip *vip)
     set->n_lists++;
 }
 
-static void add_vips(struct units *units, bool deleted)
+static void add_units_of_all_vips(struct units *units, bool deleted)
 {
     const struct table *table = units->context->table;
 
     FOR_USED_VIPS(slot, vip, table) {
         if (vip->deleted == deleted && units->set.n_lists < UNITS_MAX && units_follow_vip(table, vip)) {
-            add_vip(units, slot, vip);
+            add_units_of_vip(units, slot, vip);
         }
     }
 }
 
-/* Rebuilds the set of units if the table has changed. The core is not called here. */
-static void follow_table(struct units *units)
+/* Rebuilds the set of systemd units if the replicated table has changed. This function posts no event to the
+ * core. */
+static void rebuild_units_if_table_changed(struct units *units)
 {
     const struct table *table = units->context->table;
 
@@ -182,30 +186,30 @@ static void follow_table(struct units *units)
     }
     units->set.n_lists = 0;
     units->set.n_units = 0;
-    add_vips(units, false);
-    add_vips(units, true);
+    add_units_of_all_vips(units, false);
+    add_units_of_all_vips(units, true);
     units->generation++;
 }
 
-/* ---------------------------------------------------------------- The connection */
+/* ---------------------------------------------------------------- The connection to vipd-units */
 
-static void set_all_states(struct units *units, enum unit_state state)
+static void set_state_of_all_units(struct units *units, enum unit_state state)
 {
     for (unsigned i = 0; i < units->set.n_units; i++) {
         units->set.units[i].state = state;
     }
 }
 
-static void disconnect(struct units *units)
+static void disconnect_and_reset_unit_states(struct units *units)
 {
     units_close(units);
-    set_all_states(units, UNIT_STATE_UNKNOWN);
+    set_state_of_all_units(units, UNIT_STATE_UNKNOWN);
 }
 
-static void store_states(struct units *units, const struct unit_message *reply)
+static void store_unit_states(struct units *units, const struct unit_message *reply)
 {
     if (reply->generation != units->generation) {
-        return; /* A reply to the present orders follows. */
+        return; /* The reply is to outdated orders; a newer one follows. */
     }
     for (uint32_t i = 0; i < reply->n_items; i++) {
         struct api_unit *unit = find_unit(&units->set, reply->items[i].name);
@@ -227,10 +231,10 @@ static void on_reply(uv_poll_t *poll, int status, int events)
     }
     if (size <= 0 || !unit_message_is_valid(&units->message, (size_t)size)) {
         log_write(LOG_UNITS_LOST, "socket=%s", UNITS_SOCKET_PATH);
-        disconnect(units);
+        disconnect_and_reset_unit_states(units);
         return;
     }
-    store_states(units, &units->message);
+    store_unit_states(units, &units->message);
     units_poll(units);
 }
 
@@ -264,7 +268,7 @@ static int open_connection(struct units *units)
     }
     units->connection = connection;
     units->sent_generation = 0;
-    set_all_states(units, UNIT_STATE_UNKNOWN);
+    set_state_of_all_units(units, UNIT_STATE_UNKNOWN);
     return 0;
 }
 
@@ -275,11 +279,11 @@ static void connect_if_due(struct units *units)
         units->connect_error = -open_connection(units);
     }
     if (units->connect_error != 0) {
-        set_all_states(units, UNIT_STATE_UNREACHABLE);
+        set_state_of_all_units(units, UNIT_STATE_UNREACHABLE);
     }
 }
 
-static void send_orders_if_changed(struct units *units, time_ns lease_end)
+static void send_desired_unit_states_if_changed(struct units *units, time_ns lease_end)
 {
     struct unit_message *message = &units->message;
     bool runs_any = false;
@@ -306,10 +310,10 @@ static void send_orders_if_changed(struct units *units, time_ns lease_end)
     }
 }
 
-/* ---------------------------------------------------------------- Orders */
+/* ---------------------------------------------------------------- Deciding which units must run or stop */
 
 /* Returns whether the state means that the unit does not run, as far as vipd can know or change that. */
-static bool is_down(enum unit_state state)
+static bool is_unit_down(enum unit_state state)
 {
     switch (state) {
     case UNIT_STATE_STOPPED:
@@ -332,15 +336,15 @@ static const char *get_vip_name(const struct units *units, const struct unit_lis
     return units->context->table->vips[list->slot].name;
 }
 
-static void set_order(struct units *units, const struct unit_list *list, struct api_unit *unit,
-                      enum unit_order order)
+static void set_desired_unit_state(struct units *units, const struct unit_list *list, struct api_unit *unit,
+                                   enum unit_order order)
 {
     if (unit->order == order) {
         return;
     }
     if (order == UNIT_ORDER_RUN) {
         log_write(LOG_UNIT_START, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
-    } else if (unit->order == UNIT_ORDER_RUN && !is_down(unit->state)) {
+    } else if (unit->order == UNIT_ORDER_RUN && !is_unit_down(unit->state)) {
         log_write(LOG_UNIT_STOP, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
     }
     unit->order = order;
@@ -353,14 +357,14 @@ static const struct api_unit *find_failed_unit(const struct units *units, const 
 {
     for (unsigned i = list->first; i < list->first + list->n; i++) {
         const struct api_unit *unit = &units->set.units[i];
-        if (unit->order == UNIT_ORDER_RUN && is_down(unit->state) && unit->state != UNIT_STATE_STOPPED) {
+        if (unit->order == UNIT_ORDER_RUN && is_unit_down(unit->state) && unit->state != UNIT_STATE_STOPPED) {
             return unit;
         }
     }
     return NULL;
 }
 
-static void detect_failure(struct units *units, struct unit_list *list)
+static void detect_unit_failure(struct units *units, struct unit_list *list)
 {
     const struct api_unit *unit = find_failed_unit(units, list);
     uint64_t now_ms = daemon_now_ms();
@@ -373,18 +377,20 @@ static void detect_failure(struct units *units, struct unit_list *list)
     list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
     list->failed_ms = now_ms;
     list->is_recovering = true;
-    list->is_reported = false; /* The core may have had another conflict to report last time. */
-    /* When the host shuts down, systemd stops the unit while the VIP is still being moved away. */
+    /* The failure is reported again: the core ignores it while the VIP has another conflict. */
+    list->is_reported = false;
+    /* A failure during the daemon's shutdown does not count: when the host shuts down, systemd stops the unit
+     * while the VIP is still being moved away. */
     list->has_failed = units->context->phase == PHASE_RUNNING;
 }
 
-/* Orders each unit to run once those before it are active. Returns whether all are active. */
-static bool start_in_order(struct units *units, struct unit_list *list)
+/* Orders a VIP's units to run, each once the units before it are active. Returns whether all are active. */
+static bool start_units_in_order(struct units *units, struct unit_list *list)
 {
     list->has_run = true;
     for (unsigned i = list->first; i < list->first + list->n; i++) {
         struct api_unit *unit = &units->set.units[i];
-        set_order(units, list, unit, UNIT_ORDER_RUN);
+        set_desired_unit_state(units, list, unit, UNIT_ORDER_RUN);
         if (unit->state != UNIT_STATE_ACTIVE) {
             return false;
         }
@@ -396,32 +402,34 @@ static bool start_in_order(struct units *units, struct unit_list *list)
  * Orders each unit to stop once those after it have stopped. Without a lease, all are stopped at once.
  * Returns whether all have stopped.
  */
-static bool stop_in_reverse(struct units *units, struct unit_list *list, bool has_lease)
+static bool stop_units_in_reverse(struct units *units, struct unit_list *list, bool has_lease)
 {
     bool have_stopped = true;
 
     for (unsigned i = list->first + list->n; i > list->first; i--) {
         struct api_unit *unit = &units->set.units[i - 1];
         if (have_stopped || !has_lease || unit->order != UNIT_ORDER_RUN) {
-            set_order(units, list, unit, UNIT_ORDER_STOP);
+            set_desired_unit_state(units, list, unit, UNIT_ORDER_STOP);
         }
-        have_stopped = have_stopped && is_down(unit->state);
+        have_stopped = have_stopped && is_unit_down(unit->state);
     }
     return have_stopped;
 }
 
-/* Returns whether the earlier process may have left the VIP's units running for this one to adopt. */
-static bool awaits_adoption(const struct units *units, const struct unit_list *list)
+/*
+ * Returns whether an earlier daemon process may have left the VIP's units running, for this process to adopt.
+ */
+static bool may_have_units_to_adopt(const struct units *units, const struct unit_list *list)
 {
     return !list->has_run && daemon_now_ms() < units->started_ms + ADOPTION_MS &&
            context_owns_vip(units->context, &units->context->table->vips[list->slot]);
 }
 
-static void update_running_list(struct units *units, struct unit_list *list)
+static void update_units_that_should_run(struct units *units, struct unit_list *list)
 {
     list->stopping_since_ms = 0;
     list->has_timed_out = false;
-    if (!start_in_order(units, list)) {
+    if (!start_units_in_order(units, list)) {
         list->active_since_ms = 0;
         return;
     }
@@ -433,13 +441,13 @@ static void update_running_list(struct units *units, struct unit_list *list)
     }
 }
 
-/* Returns whether the units have stopped, or have been waited for long enough. */
-static bool update_stopping_list(struct units *units, struct unit_list *list, bool has_lease)
+/* Orders a VIP's units to stop. Returns whether they have stopped, or UNIT_STOP_MAX_MS has passed. */
+static bool update_units_that_should_stop(struct units *units, struct unit_list *list, bool has_lease)
 {
     uint64_t now_ms = daemon_now_ms();
 
     list->active_since_ms = 0;
-    if (stop_in_reverse(units, list, has_lease)) {
+    if (stop_units_in_reverse(units, list, has_lease)) {
         list->stopping_since_ms = 0;
         list->has_timed_out = false;
         if (now_ms >= list->failed_ms + backoff_delay_ms(RETRY, list->n_failures)) {
@@ -453,33 +461,33 @@ static bool update_stopping_list(struct units *units, struct unit_list *list, bo
     if (!list->has_timed_out && now_ms >= list->stopping_since_ms + UNIT_STOP_MAX_MS) {
         log_write(LOG_UNIT_STUCK, "vip=%s waited_s=%d", get_vip_name(units, list), UNIT_STOP_MAX_MS / 1000);
         list->has_timed_out = true;
-        (void)stop_in_reverse(units, list, false);
+        (void)stop_units_in_reverse(units, list, false);
     }
     return list->has_timed_out;
 }
 
 /* Updates the orders for one VIP's units. Returns whether they count as stopped. */
-static bool update_list(struct units *units, struct unit_list *list, time_ns now)
+static bool update_desired_unit_states_of_vip(struct units *units, struct unit_list *list, time_ns now)
 {
     const struct core *core = units->context->core;
     bool should_run = core_may_run_units(core, list->slot, now);
 
     if (should_run) {
-        detect_failure(units, list);
+        detect_unit_failure(units, list);
     }
     if (should_run && !list->is_recovering) {
-        update_running_list(units, list);
+        update_units_that_should_run(units, list);
         return false;
     }
-    if (awaits_adoption(units, list)) {
+    if (may_have_units_to_adopt(units, list)) {
         return false;
     }
-    return update_stopping_list(units, list, core_is_leased(core, now));
+    return update_units_that_should_stop(units, list, core_is_leased(core, now));
 }
 
-/* ---------------------------------------------------------------- The core */
+/* ---------------------------------------------------- Polling, and reporting the units' state to the core */
 
-static void report_list(struct units *units, struct unit_list *list, bool have_stopped)
+static void report_unit_state_to_core(struct units *units, struct unit_list *list, bool have_stopped)
 {
     if (list->is_reported && list->reported_stopped == have_stopped &&
         list->reported_failed == list->has_failed) {
@@ -496,10 +504,10 @@ static void report_list(struct units *units, struct unit_list *list, bool have_s
 
 void units_poll(struct units *units)
 {
-    follow_table(units);
+    rebuild_units_if_table_changed(units);
     if (units->set.n_lists == 0) {
         if (units->connection != NULL) {
-            disconnect(units);
+            disconnect_and_reset_unit_states(units);
         }
         return;
     }
@@ -509,9 +517,9 @@ void units_poll(struct units *units)
     connect_if_due(units);
     for (unsigned i = 0; i < units->set.n_lists; i++) {
         struct unit_list *list = &units->set.lists[i];
-        report_list(units, list, update_list(units, list, daemon_now()));
+        report_unit_state_to_core(units, list, update_desired_unit_states_of_vip(units, list, daemon_now()));
     }
-    send_orders_if_changed(units, core_get_lease_end(units->context->core, daemon_now()));
+    send_desired_unit_states_if_changed(units, core_get_lease_end(units->context->core, daemon_now()));
 }
 
 /* Returns whether this node is about to hold the VIP, or holds it, and its units are not known to fail. */
@@ -531,7 +539,8 @@ static bool expects_units_to_run(const struct units *units, int slot)
 
 bool units_are_starting(struct units *units)
 {
-    follow_table(units); /* The heartbeat that confirms a change must already know of new units. */
+    rebuild_units_if_table_changed(
+        units); /* The heartbeat that confirms a change must already know of new units. */
     for (unsigned i = 0; i < units->set.n_units; i++) {
         const struct api_unit *unit = &units->set.units[i];
         bool is_active = unit->order == UNIT_ORDER_RUN && unit->state == UNIT_STATE_ACTIVE;

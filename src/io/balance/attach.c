@@ -135,7 +135,7 @@ static int add_tc_filter(const struct balance *balance, const char *dev, unsigne
 
 /* Returns whether the load balancer's filter runs directly after the packet fence. A filter between the two
  * might consume the packets of services. */
-static bool filter_follows_fence(const struct fence_hook *hook, const struct fence_hook *fence)
+static bool is_tc_filter_directly_after_fence(const struct fence_hook *hook, const struct fence_hook *fence)
 {
     return hook->n_ours > 0 && fence->n_ours > 0 && hook->before == fence->before + 1;
 }
@@ -190,7 +190,7 @@ static int attach_as_tc_filter(const struct balance *balance, const char *dev, u
         return fence_set_error(-EINVAL, "%s: the packet fence is not attached", dev);
     }
 
-    if (filter_follows_fence(&hook, &fence) || (hook.n_ours > 0 && hook.first)) {
+    if (is_tc_filter_directly_after_fence(&hook, &fence) || (hook.n_ours > 0 && hook.first)) {
         if (hook.ours[0].prog_id != balance->prog_id[side]) {
             err = add_tc_filter(balance, dev, ifindex, side, &hook.ours[0]);
             if (err) {
@@ -204,7 +204,10 @@ static int attach_as_tc_filter(const struct balance *balance, const char *dev, u
     unsigned priority = fence.ours[0].priority + 1u;
     if (hook.n_ours > 0) {
         priority = fence.ours[0].priority;
-        hook.priorities_taken = 0; /* The fence's priority holds BPF filters, so this one can join them. */
+        /*
+         * The packet fence's priority already has BPF filters, so the new filter may use that priority too.
+         */
+        hook.priorities_taken = 0;
     }
     err = fence_filter_choose(dev, &hook, FILTER_HANDLE_BASE, priority, &filter);
     if (err) {
@@ -260,7 +263,7 @@ int balance_attach(struct balance *balance, const char *dev)
     if (ifindex == LO_IFINDEX) {
         return attach_lo_program(balance);
     }
-    if (interface_is_port(ifindex)) {
+    if (interface_is_bridge_or_bond_port(ifindex)) {
         return detach_ingress_and_egress(dev, ifindex);
     }
     /*
@@ -294,7 +297,7 @@ static bool has_balancer_at_tcx(unsigned ifindex, enum fence_side side)
 }
 
 /* A port of a bridge or bond must have no program of the load balancer. */
-static int check_bridge_or_bond_port_unused(const char *dev, unsigned ifindex, enum fence_side side)
+static int check_no_balancer_on_bridge_or_bond_port(const char *dev, unsigned ifindex, enum fence_side side)
 {
     struct fence_hook hook;
 
@@ -344,7 +347,7 @@ static int check_filter_follows_fence(const struct balance *balance, const char 
     if (err) {
         return err;
     }
-    if (hook.n_ours > 0 && !filter_follows_fence(&hook, &fence)) {
+    if (hook.n_ours > 0 && !is_tc_filter_directly_after_fence(&hook, &fence)) {
         return fence_set_error(FENCE_BEHIND, "%s: another program's tc filter runs before the load balancer",
                                dev);
     }
@@ -363,11 +366,11 @@ int balance_check_attached(const struct balance *balance, const char *dev)
     if (ifindex == LO_IFINDEX) {
         return check_lo_program_attached(balance);
     }
-    bool is_port = interface_is_port(ifindex);
+    bool is_port = interface_is_bridge_or_bond_port(ifindex);
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         int err;
         if (is_port) {
-            err = check_bridge_or_bond_port_unused(dev, ifindex, side);
+            err = check_no_balancer_on_bridge_or_bond_port(dev, ifindex, side);
         } else if (fence_first(balance->fence, (int)ifindex, side) != 0) {
             err = check_tcx_follows_fence(balance, dev, ifindex, side);
         } else {

@@ -164,7 +164,7 @@ static __always_inline int handle_packet_for_local_backend(struct __sk_buff *skb
  * that it has used for the VIP before. This deletes the old flow, so that the replies do not get the VIP as
  * their source.
  */
-static __always_inline void drop_flow_on_direct_access(struct work *work)
+static __always_inline void delete_flow_if_client_bypasses_vip(struct work *work)
 {
     bool udp = work->packet.protocol == IPPROTO_UDP;
     if (!udp && (work->tcp_flags & (TCP_SYN | TCP_ACK)) != TCP_SYN) {
@@ -203,7 +203,7 @@ static __always_inline int handle_reply_to_host(struct __sk_buff *skb, struct wo
         }
         return drop_packet(COUNT_UNREADABLE);
     }
-    if (has_local_socket(skb, work, false)) { /* A process of this host has since taken the port. */
+    if (has_local_socket(skb, work, false)) { /* A process of this host now uses the client's port. */
         return TC_ACT_UNSPEC;
     }
     bool has_lease = is_lease_running(work);
@@ -273,7 +273,7 @@ static __always_inline int handle_packet_for_host(struct __sk_buff *skb, struct 
         }
     }
     if (setting->local_ports & BALANCE_PORT_BIT(work->packet.target_port)) {
-        drop_flow_on_direct_access(work);
+        delete_flow_if_client_bypasses_vip(work);
     }
     return TC_ACT_UNSPEC;
 }
@@ -297,10 +297,10 @@ int vipd_balance_in(struct __sk_buff *skb)
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     volatile __u64 *vips_changes = bpf_map_lookup_elem(&lease, &changes);
-    if (!setting || !vips_changes || has_fence_yielded()) {
+    if (!setting || !vips_changes || has_fence_yielded_to_tc_filters()) {
         return TC_ACT_UNSPEC;
     }
-    work->vips_changes = *vips_changes; /* This must be read before the set of VIPs is looked up. */
+    work->vips_changes = *vips_changes; /* The change counter must be read before the set of VIPs. */
     work->vip.family = work->packet.family;
     work->vip.addr[0] = work->packet.target[0];
     work->vip.addr[1] = work->packet.target[1];
@@ -381,7 +381,7 @@ int vipd_balance_out(struct __sk_buff *skb)
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
-    if (!setting || has_fence_yielded() ||
+    if (!setting || has_fence_yielded_to_tc_filters() ||
         !(setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
         !read_ip_header(skb, work) || !read_ports(skb, work)) {
         return TC_ACT_UNSPEC;
@@ -398,7 +398,7 @@ int vipd_balance_out(struct __sk_buff *skb)
     }
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->packet);
     if (!origin || (origin->vip[0] == work->packet.target[0] && origin->vip[1] == work->packet.target[1])) {
-        return TC_ACT_UNSPEC; /* The packet is of no flow, or is a NAT reply to a VIP on another node. */
+        return TC_ACT_UNSPEC; /* The packet belongs to no flow, or is a NAT reply to a VIP on another node. */
     }
     /*
      * The entry leaves the packet's source address unchanged only if it belongs to a health check; see

@@ -102,7 +102,7 @@ static struct bpf_map *get_map_kept_across_restarts(const struct balance *balanc
     return bpf_object__find_map_by_name(balance->skeleton->obj, MAP_NAMES[table]);
 }
 
-void balance_tables(const struct balance *balance, struct balance_tables *ret)
+void balance_get_persistent_map_fds(const struct balance *balance, struct balance_tables *ret)
 {
     for (enum balance_table i = 0; i < BALANCE_TABLES_N; i++) {
         ret->fds[i] = bpf_map__fd(get_map_kept_across_restarts(balance, i));
@@ -318,7 +318,7 @@ int balance_close(struct balance *balance, bool remove)
     return err;
 }
 
-int balance_stats(const struct balance *balance, struct balance_stats *ret)
+int balance_read_stats(const struct balance *balance, struct balance_stats *ret)
 {
     uint64_t sums[COUNTS_N] = {0};
     int err = 0;

@@ -13,15 +13,15 @@
  * VIP's address is added and before it is removed.
  *
  * All functions act on the network namespace of the calling thread, and fence_error() describes the last
- * error. The module is not thread-safe, except that the functions for interfaces and balance_count() may run
- * on another thread than the rest. See docs/design/services.md.
+ * error. The module is not thread-safe, except that the functions for interfaces and
+ * balance_count_and_probe_flows() may run on another thread than the rest. See docs/design/services.md.
  */
 
 #include "io/fence/fence.h"
 #include "wire/flows.h"
 
 #define BALANCE_SERVICES_MAX 256
-#define BALANCE_BACKENDS_MAX 32 /* per service */
+#define BALANCE_BACKENDS_MAX 32 /* backends per service */
 
 struct balance;
 
@@ -65,7 +65,8 @@ struct balance_vip
     uint32_t ends_s;
     /*
      * The time (CLOCK_BOOTTIME) at which the VIP's owner began a full synchronisation of its flows to this
-     * node. A flow that was last seen before that time was not part of it, and so counts as ended.
+     * node. A flow that was last seen before that time was missing from the synchronisation, and so counts as
+     * ended.
      */
     uint32_t since_s;
 };
@@ -142,7 +143,7 @@ NODISCARD int balance_open(struct balance **ret, const struct fence *fence,
                            const struct balance_tables *earlier);
 
 /* Gets the descriptors of the maps to keep for the next run of the daemon. `balance` still owns them. */
-void balance_tables(const struct balance *balance, struct balance_tables *ret);
+void balance_get_persistent_map_fds(const struct balance *balance, struct balance_tables *ret);
 
 /* Returns whether connections of this host's own processes survive a move of their VIP. That needs Linux 5.14
  * and cgroup v2. */
@@ -227,8 +228,8 @@ NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *
  * and the caller must set the services again. */
 NODISCARD int balance_set_services(struct balance *balance, const struct balance_service *services, size_t n);
 
-/* Returns whether connections of a removed VIP, port or backend are being reset. If so, call balance_count()
- * soon, because it triggers the resets. */
+/* Returns whether connections of a removed VIP, port or backend are being reset. If so, call
+ * balance_count_and_probe_flows() soon, because it triggers the resets. */
 bool balance_has_pending_resets(const struct balance *balance);
 
 /* Changes the state of one VIP immediately. A VIP without services is ignored. Returns 0 or a negative errno.
@@ -271,10 +272,10 @@ struct balance_count
 };
 
 /*
- * If a backend replies to clients directly, this host does not see it reset a connection. So balance_count()
- * sends TCP keepalive probes to idle clients. It lists two kinds of flow in struct balance_dead_flows: those
- * whose clients ignored several probes, and those that must be reset. The caller passes them to
- * balance_end_flows().
+ * If a backend replies to clients directly, this host does not see it reset a connection. So
+ * balance_count_and_probe_flows() sends TCP keepalive probes to idle clients. It lists two kinds of flow in
+ * struct balance_dead_flows: those whose clients ignored several probes, and those that must be reset. The
+ * caller passes them to balance_end_flows().
  */
 #define BALANCE_DEAD_FLOWS_MAX 1024
 struct balance_dead_flows
@@ -293,8 +294,8 @@ struct balance_dead_flows
  * Returns 0, -ENOMEM or another negative errno. It reads the whole flow map, which takes 35 ms for 100,000
  * flows, so do not call it on the event loop.
  */
-NODISCARD int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
-                            struct balance_dead_flows *silent, size_t *ret_known);
+NODISCARD int balance_count_and_probe_flows(struct balance *balance, struct balance_count *backends, size_t n,
+                                            struct balance_dead_flows *silent, size_t *ret_known);
 
 /* The following functions synchronise flows with other nodes. */
 
@@ -311,9 +312,10 @@ NODISCARD int balance_export_open_flows(const struct balance *balance, balance_f
  * here. Flows of unknown backends are ignored. Returns 0 or a negative errno. */
 NODISCARD int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n);
 /*
- * Marks `*n` flows of VIPs held here as ended. The flows were either found dead by balance_count(), or
- * reported by the node of their backend, because this node does not see that backend's replies. On return,
- * `flows` and `*n` contain only the flows that were open before the call. Returns 0 or a negative errno.
+ * Marks `*n` flows of VIPs held here as ended. The flows were either found dead by
+ * balance_count_and_probe_flows(), or reported by the node of their backend, because this node does not see
+ * that backend's replies. On return, `flows` and `*n` contain only the flows that were open before the call.
+ * Returns 0 or a negative errno.
  */
 NODISCARD int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n);
 
@@ -332,6 +334,6 @@ struct balance_stats
     uint64_t unreadable;  /* packets dropped because they were truncated or could not be forwarded */
 };
 /* Reads the counters of the programs. Returns 0 or a negative errno. */
-NODISCARD int balance_stats(const struct balance *balance, struct balance_stats *ret);
+NODISCARD int balance_read_stats(const struct balance *balance, struct balance_stats *ret);
 
 #endif

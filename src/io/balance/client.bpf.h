@@ -42,8 +42,8 @@ static __always_inline bool is_port_reusable(struct work *work, const struct ori
            (urgent || work->now_s >= flow->seen_s + PORT_QUARANTINE_S);
 }
 
-/* Returns whether balance_count() has found that the client exceeds its fair share of a backend's ports or,
- * if `backend` is 0, of the flow map. */
+/* Returns whether balance_count_and_probe_flows() has found that the client exceeds its fair share of a
+ * backend's ports or, if `backend` is 0, of the flow map. */
 static __always_inline bool exceeds_fair_share(struct work *work, __u64 client, __u64 backend)
 {
     work->share.client = client;
@@ -64,7 +64,7 @@ static __always_inline bool steal_port_from_heavy_client(struct work *work)
     }
     struct flow_value *flow = bpf_map_lookup_elem(&flows, &work->inner);
     if (flow) {
-        flow->flags |= FLOW_MUST_RESET; /* The next balance_count() resets both ends. */
+        flow->flags |= FLOW_MUST_RESET; /* The next balance_count_and_probe_flows() resets both ends. */
     }
     return true;
 }
@@ -354,7 +354,7 @@ static __always_inline int deliver_to_local_backend(struct __sk_buff *skb, struc
     }
     /*
      * UDP flows get no fast-path entry, because the client may switch to the backend's own address at any
-     * time; see drop_flow_on_direct_access().
+     * time; see delete_flow_if_client_bypasses_vip().
      */
     if (work->packet.protocol == IPPROTO_TCP) {
         store_fast_path_entry(skb, work, 0, held ? work->flow.backend : 0, work->now_ns + PATH_LIFETIME_NS);
@@ -390,7 +390,7 @@ static __always_inline bool masquerade_transit_client(struct __sk_buff *skb, str
 
 /* Returns whether the VIP has only just moved here, so that the daemon may still be adopting the connections
  * of masqueraded clients. */
-static __always_inline bool is_vip_arriving(struct work *work)
+static __always_inline bool has_vip_just_moved_here(struct work *work)
 {
     work->vip.addr[0] = work->packet.target[0];
     work->vip.addr[1] = work->packet.target[1];
@@ -437,7 +437,7 @@ static __always_inline int request_flow_reset(struct __sk_buff *skb, struct work
                                               struct flow_value *flow)
 {
     if (flow->flags & FLOW_MUST_RESET && flow->seen_s == work->now_s) {
-        return TC_ACT_SHOT; /* The daemon has been notified in this second. */
+        return TC_ACT_SHOT; /* The daemon was already notified during this second. */
     }
     if (!(flow->flags & FLOW_MUST_RESET)) {
         increment_counter(COUNT_MOVED);
@@ -549,7 +549,7 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
             return NOT_HANDLED;
         }
         if (!flow && !begins && work->packet.protocol == IPPROTO_TCP &&
-            (work->is_transit ? is_vip_arriving(work)
+            (work->is_transit ? has_vip_just_moved_here(work)
                               : find_returned_packet_ifindex(work) == LOOPBACK_IFINDEX)) {
             return drop_packet(COUNT_UNKNOWN);
         }
@@ -568,8 +568,8 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         }
         backend = choose_backend_by_slot(work, service);
         /*
-         * A backend with neither flag was removed a moment ago, and the daemon has not yet rewritten the
-         * slot table that points to it.
+         * A backend that neither accepts new flows nor keeps its flows was removed a moment ago, and the
+         * daemon has not yet rewritten the slot table that points to it.
          */
         if (!backend || !(backend->flags & (BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS))) {
             return drop_packet(COUNT_NO_BACKEND);

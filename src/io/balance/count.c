@@ -153,7 +153,7 @@ struct flow_tally
 {
     struct counted_backend *backends; /* sorted by id */
     size_t n;
-    size_t n_open_flows; /* of all VIPs, wherever they are */
+    size_t n_open_flows; /* open flows of all VIPs, on any node */
     struct keepalive_pass keepalive;
 };
 
@@ -447,8 +447,8 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
     return err;
 }
 
-int balance_count(struct balance *balance, struct balance_count *backends, size_t n,
-                  struct balance_dead_flows *silent, size_t *ret_known)
+int balance_count_and_probe_flows(struct balance *balance, struct balance_count *backends, size_t n,
+                                  struct balance_dead_flows *silent, size_t *ret_known)
 {
     AUTO_FREE struct counted_backend *counted = HEAP_NEW(struct counted_backend, n + 1);
     struct flow_tally tally = {
@@ -489,7 +489,7 @@ static void export_open_flow(void *ud, const struct tuple *key, const struct flo
 {
     const struct flow_exporter *exporter = ud;
     struct flow_copy flow;
-    make_flow_copy(key, value, &flow);
+    make_flow_sync_record(key, value, &flow);
     transit_export_flow(exporter->balance, key, value, &port->place, &flow);
     exporter->each(exporter->ud, &flow);
 }

@@ -53,11 +53,12 @@ static int dispatch_ring_buffer_event(void *ud, void *data, size_t size)
         inject_packet_too_big(balance, data);
     } else if (size >= sizeof *news) {
         struct flow_value value = news->value;
-        make_flow_copy(&news->key, &value, &flow);
+        make_flow_sync_record(&news->key, &value, &flow);
         translate_transit_client(balance, &news->key, &value, &flow);
         balance->listener(balance->listener_ud, &flow);
         if (value.flags & FLOW_MUST_RESET && mark_flow_reset(balance, &news->key, &value)) {
-            return 0; /* The error is ignored, because the next balance_count() finds the flow again. */
+            return 0; /* The error is ignored, because the next balance_count_and_probe_flows() finds the flow
+                         again. */
         }
     }
     return clock_ns(CLOCK_MONOTONIC) < balance->poll_deadline_ns ? 0 : -EAGAIN;

@@ -225,7 +225,7 @@ static void add_dead_flow(struct keepalive_pass *pass, const struct tuple *key, 
 {
     if (pass->dead_flows->n < BALANCE_DEAD_FLOWS_MAX) {
         struct flow_copy *ended = &pass->dead_flows->flows[pass->dead_flows->n++];
-        make_flow_copy(key, flow, ended);
+        make_flow_sync_record(key, flow, ended);
         ended->ended = true;
     }
 }

@@ -386,13 +386,13 @@ struct work
     union
     {
         struct iphdr ip4;
-        __u8 ip6[40];    /* RFC 8200, 3 */
+        __u8 ip6[40];    /* the IPv6 header (RFC 8200, 3) */
         __u32 words[14]; /* either IP header, and the bytes after it if `has_more` is set */
     };
     __u8 unused_too[2];
     __u8 sent[ETH_HLEN]; /* the Ethernet header of an outgoing packet, as the kernel has built it */
     __u32 sent_ip[10];
-    __u8 fragment_header[8]; /* RFC 8200, 4.5 */
+    __u8 fragment_header[8]; /* the IPv6 fragment header (RFC 8200, 4.5) */
     struct iphdr inner_ip4;
     __u8 inner_ip6[40];
     __u32 inner_transport;
@@ -400,7 +400,7 @@ struct work
     __u16 ports[2];
     struct tcp_head head;
     __u32 options[3];
-    __u32 near[5]; /* struct bpf_redir_neigh */
+    __u32 near[5]; /* holds a struct bpf_redir_neigh */
     struct bpf_sock_tuple socket;
     __u64 forwarder;
     __u64 pass_to[2];
@@ -525,7 +525,7 @@ static __always_inline bool is_lease_running(struct work *work)
 
 /* Returns whether the packet fence at the tcx hook has handed control to the tc filters, which may include an
  * older version's load balancer. */
-static __always_inline bool has_fence_yielded(void)
+static __always_inline bool has_fence_yielded_to_tc_filters(void)
 {
     __u32 yielded = FENCE_LEASE_YIELDED;
     volatile __u64 *has_yielded_flag = bpf_map_lookup_elem(&lease, &yielded);

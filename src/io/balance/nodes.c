@@ -91,14 +91,15 @@ static int add_subnet_entries(struct balance *balance, const struct subnet *subn
             }
         }
         const struct addr *addr = &subnets[i].address.addr;
-        const struct near_key own = make_near_key(addr, addr_bits(addr));
+        const struct near_key own = make_local_subnet_key(addr, addr_bits(addr));
         int err = shadow_map_add(&balance->near, &own, &(uint32_t){LO_IFINDEX});
         if (err) {
             return err;
         }
     }
     for (size_t i = 0; i < n; i++) {
-        const struct near_key subnet = make_near_key(&subnets[i].address.addr, subnets[i].address.len);
+        const struct near_key subnet =
+            make_local_subnet_key(&subnets[i].address.addr, subnets[i].address.len);
         int err = shadow_map_add(&balance->near, &subnet, &subnets[i].ifindex);
         if (err) {
             return err;
@@ -119,7 +120,7 @@ int balance_set_subnets(struct balance *balance, const struct subnet *subnets, s
     return commit_shadow_map_pair(&balance->mtus, &balance->near);
 }
 
-bool nodes_accept_interface(const struct balance *balance, unsigned ifindex)
+bool nodes_is_interface_mac_registered(const struct balance *balance, unsigned ifindex)
 {
     const uint64_t mac = interface_read_mac(ifindex);
     const uint64_t key = FORWARDER(mac, 0);

@@ -58,7 +58,8 @@ struct balance
         struct shadow_map maps[SHADOW_MAPS_N];
     };
     /*
-     * For each slot table, a hash of the backends from which it was computed; 0 if the table is not written.
+     * For each slot table (which maps a client's hash to a backend), a hash of the backends from which it was
+     * computed; 0 if the table is not written.
      */
     uint64_t pool_hashes[BALANCE_TABLES_MAX];
 
@@ -150,7 +151,7 @@ void route_invalidate_cached(const struct addr *to, unsigned ifindex);
 
 /* Returns whether an interface is a port of a bridge, bond or similar master. The master has the addresses
  * and receives the packets. */
-bool interface_is_port(unsigned ifindex);
+bool interface_is_bridge_or_bond_port(unsigned ifindex);
 
 /* Returns the MTU of an interface, or 0 if it is unknown. */
 uint32_t interface_read_mtu(unsigned ifindex);
@@ -160,7 +161,7 @@ uint64_t interface_read_mac(unsigned ifindex);
 
 /* Returns whether the MAC address of a local interface is in the map `forwarders`, so that other nodes accept
  * the packets that this node forwards through it. */
-bool nodes_accept_interface(const struct balance *balance, unsigned ifindex);
+bool nodes_is_interface_mac_registered(const struct balance *balance, unsigned ifindex);
 
 /* Copies the network bits of a prefix into `ret`, which must be zeroed. */
 void prefix_to_words(const struct prefix *prefix, __u64 ret[2]);
@@ -169,7 +170,7 @@ void prefix_to_words(const struct prefix *prefix, __u64 ret[2]);
  * Returns the key for the first `len` bits of an address in the trie `near`, which maps this host's
  * addresses and subnets to interfaces.
  */
-struct near_key make_near_key(const struct addr *addr, unsigned len);
+struct near_key make_local_subnet_key(const struct addr *addr, unsigned len);
 
 /* Returns the destination address of a tuple as a key of the map `places`. */
 struct fence_key tuple_get_vip(const struct tuple *key);
@@ -189,7 +190,7 @@ struct origin make_rewrite_entry(const struct endpoint *from, const struct endpo
 struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port);
 
 /* Converts an entry of the map `flows` to the form in which it is sent to other nodes. */
-void make_flow_copy(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
+void make_flow_sync_record(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
 
 /*
  * If the flow's client is behind this host, such as a container, replaces ret->client with the address and
@@ -206,7 +207,7 @@ uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *fl
  * Records that a VIP is moving to this node, so that the next balance_adopt_masqueraded_flows() takes over
  * the connections to it.
  */
-void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip);
+void transit_schedule_flow_adoption(struct balance *balance, const struct fence_key *vip);
 
 /* Returns the interface that leads to a client in one of this host's subnets, or 0 for any other client. */
 uint32_t find_client_ifindex(const struct balance *balance, const struct addr *client);

@@ -85,7 +85,7 @@ uint64_t interface_read_mac(unsigned ifindex)
     return big_endian_get((const uint8_t *)link.ifr_hwaddr.sa_data, MAC_SIZE);
 }
 
-static bool parse_is_port_from_link_reply(void *ud, const struct nlmsghdr *message)
+static bool parse_port_status_from_link_reply(void *ud, const struct nlmsghdr *message)
 {
     bool *is_port = ud;
     struct parsed_link link;
@@ -94,13 +94,14 @@ static bool parse_is_port_from_link_reply(void *ud, const struct nlmsghdr *messa
     return false;
 }
 
-bool interface_is_port(unsigned ifindex)
+bool interface_is_bridge_or_bond_port(unsigned ifindex)
 {
     const struct ifinfomsg header = {.ifi_index = (int)ifindex};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETLINK, 0, &header, sizeof header);
     bool is_port = false;
 
-    return nlsock_send_query(NETLINK_ROUTE, request, parse_is_port_from_link_reply, &is_port) == 0 && is_port;
+    return nlsock_send_query(NETLINK_ROUTE, request, parse_port_status_from_link_reply, &is_port) == 0 &&
+           is_port;
 }
 
 static bool add_or_delete_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)

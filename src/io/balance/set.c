@@ -57,7 +57,8 @@ static unsigned get_backend_slot_table_index(const struct balance_service *servi
 static uint16_t compute_backend_flags(const struct balance *balance, const struct balance_service *service,
                                       const struct balance_backend *backend, const struct route *route)
 {
-    bool is_node_on_link = backend->node && route->on_link && nodes_accept_interface(balance, route->ifindex);
+    bool is_node_on_link =
+        backend->node && route->on_link && nodes_is_interface_mac_registered(balance, route->ifindex);
     uint16_t flags = 0;
 
     if (backend->takes) {
@@ -185,7 +186,7 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
     copy_addr_to_words(&vip->own, place.own);
     copy_addr_to_words(&vip->beside, place.beside);
     if (place.state == PLACE_HERE && !(previous && previous->state == PLACE_HERE)) {
-        transit_schedule_adoption(balance, &key);
+        transit_schedule_flow_adoption(balance, &key);
     }
     if (key.family == 6 && place.state == PLACE_HERE) {
         balance->held_ipv6_hash += slot_mix_bits(key.addr[0] + slot_mix_bits(key.addr[1]));
@@ -570,7 +571,7 @@ int balance_set_vip_state(struct balance *balance, const struct addr *vip, enum 
     struct place place = *written;
     place.state = state;
     if (state == BALANCE_HERE) {
-        transit_schedule_adoption(balance, &key);
+        transit_schedule_flow_adoption(balance, &key);
     }
     int err = bpf_map_update_elem(balance->places.fd, &key, &place, BPF_ANY);
     if (err < 0) {

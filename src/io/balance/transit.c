@@ -66,7 +66,8 @@ static struct endpoint allocate_transit_endpoint(const struct balance *balance, 
     struct endpoint own = make_endpoint(place->own, 0, key->family);
     struct backend_value backend;
 
-    /* The backend of a FLOW_TRANSIT already sees an address and port of this host. */
+    /* In a flow of the kind FLOW_TRANSIT, the backend already sees an address and port of this host as the
+     * client's. */
     if (flow->kind == FLOW_TRANSIT &&
         bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
         own = make_endpoint(backend.own, flow->port, key->family);
@@ -109,7 +110,7 @@ void transit_export_flow(const struct balance *balance, const struct tuple *key,
 
 uint32_t find_client_ifindex(const struct balance *balance, const struct addr *client)
 {
-    const struct near_key key = make_near_key(client, addr_bits(client));
+    const struct near_key key = make_local_subnet_key(client, addr_bits(client));
     uint32_t ifindex = 0;
 
     if (bpf_map_lookup_elem(MAP_FD(balance, near), &key, &ifindex) != 0) {
@@ -120,7 +121,7 @@ uint32_t find_client_ifindex(const struct balance *balance, const struct addr *c
 
 uint32_t transit_import_flow(const struct balance *balance, struct flow_copy *flow)
 {
-    const struct near_key key = make_near_key(&flow->client.addr, addr_bits(&flow->client.addr));
+    const struct near_key key = make_local_subnet_key(&flow->client.addr, addr_bits(&flow->client.addr));
     const uint32_t *ifindex = shadow_map_lookup(&balance->near, &key);
     struct origin origin;
     if (!ifindex || *ifindex != LO_IFINDEX) {
@@ -189,7 +190,7 @@ static void adopt_masqueraded_flow(void *ud, const struct masquerade *connection
     (void)bpf_map_delete_elem(flows_fd, &masqueraded_key); /* The entry may have been evicted. */
 }
 
-void transit_schedule_adoption(struct balance *balance, const struct fence_key *vip)
+void transit_schedule_flow_adoption(struct balance *balance, const struct fence_key *vip)
 {
     const uint64_t until = clock_ns(CLOCK_BOOTTIME) + ADOPTION_TIMEOUT_NS;
     if (bpf_map_update_elem(MAP_FD(balance, moving), vip, &until, BPF_ANY) == 0) {

@@ -16,7 +16,7 @@ void prefix_to_words(const struct prefix *prefix, __u64 ret[2])
     }
 }
 
-struct near_key make_near_key(const struct addr *addr, unsigned len)
+struct near_key make_local_subnet_key(const struct addr *addr, unsigned len)
 {
     struct near_key key = {.bits = TRIE_KEY_HEADER_BITS + len, .family = addr->family};
     prefix_to_words(&(struct prefix){.addr = *addr, .len = (uint8_t)len}, key.client);
@@ -65,7 +65,7 @@ struct tuple make_reply_tuple(const struct tuple *key, const struct backend_valu
     return reply;
 }
 
-void make_flow_copy(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret)
+void make_flow_sync_record(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret)
 {
     /* These are the FIN flags that close a flow. They must be the same as in flow_is_open(). */
     uint32_t closing_fins = value->kind == FLOW_LINK ? FLOW_FIN_CLIENT : FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;

@@ -18,13 +18,13 @@
 /* A BGP session in BIRD's configuration. */
 struct bird_neighbor
 {
-    unsigned index; /* The session's name is "neighborN", where N is one more. It is below NEIGHBORS_MAX. */
+    unsigned index; /* below NEIGHBORS_MAX; the session is named "neighborN", with N = index + 1 */
     struct addr addr;
     char dev[DEV_SIZE]; /* the interface of a link-local address */
-    struct addr source; /* family 0 leaves the choice to BIRD */
+    struct addr source; /* the local address; with family 0, BIRD chooses it */
     uint32_t as;        /* the router's AS number, or 0 for any but the node's own */
     uint8_t multihop_ttl;
-    uint8_t families; /* LINK_IPV4 and LINK_IPV6 */
+    uint8_t families; /* a bit set of LINK_IPV4 and LINK_IPV6 */
     bool bfd;
 };
 
@@ -44,6 +44,7 @@ struct bird_config
     uint32_t table;     /* the kernel's routing table that has the routes of VIPs, or 0 for the main table */
     /* The sessions keep the options that vipd 0.5 gave them. BIRD resets a session whose options change. */
     bool keeps_earlier_options;
+    bool keeps_bfd_protocol;     /* The file has the protocol `bfd` even if no session uses it. */
     const char *password;        /* the TCP MD5 password of all sessions, or an empty string */
     const char *include;         /* the path of a file with options for each session, or an empty string */
     const char *communities;     /* a valid list of the communities of all routes */
@@ -57,7 +58,7 @@ struct bird_config
 void bird_format_config(const struct bird_config *config, struct buffer *file);
 
 /* Returns whether a configuration file has sessions with the options that vipd 0.5 gave them. */
-bool bird_file_has_earlier_options(const char *text);
+bool bird_file_has_legacy_session_options(const char *text);
 
 /* Returns whether a configuration file has BFD. */
 bool bird_file_has_bfd(const char *text);
@@ -96,6 +97,9 @@ struct bird_status
     unsigned session_number; /* one more than the index of the session that is being described, or 0 */
     uint8_t channel_family;
 };
+
+/* Returns whether a session of the configuration uses BFD. */
+bool bird_config_uses_bfd(const struct bird_config *config);
 
 /* Parses one line of BIRD's replies to `configure`, `show bfd sessions` and `show protocols all`. Returns
  * whether it is the last line of a reply. */

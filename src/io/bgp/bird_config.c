@@ -13,12 +13,14 @@
 #include "table/community.h"
 
 /*
- * Each step of enum bgp_path prepends the node's AS number this many times. The count exceeds the number of
- * autonomous systems between two racks, so routers everywhere prefer the route with the shorter step.
+ * A node announces a VIP with a short, medium or long AS path (enum bgp_path). Each step to a longer path
+ * prepends the node's AS number this many times. The count exceeds the number of autonomous systems between
+ * two racks, so routers everywhere prefer the shorter path.
  */
 #define PREPENDS_PER_STEP 5
 
-/* An internal session has no AS path to lengthen, so each step changes LOCAL_PREF instead. */
+/* An internal (iBGP) session has no AS path to lengthen, so each step of enum bgp_path changes LOCAL_PREF
+ * instead. */
 #define LOCAL_PREF_LONG_PATH 100
 #define LOCAL_PREF_PER_STEP 10
 
@@ -38,20 +40,28 @@ static void print_kernel_protocol(struct buffer *file, const struct bird_config 
                  family, GATEWAY_MARK_BGP);
 }
 
-static void print_bfd_protocol(struct buffer *file, const struct bird_config *config)
+bool bird_config_uses_bfd(const struct bird_config *config)
 {
     FOR_FIRST(neighbor, config->neighbors, config->n_neighbors) {
         if (neighbor->bfd) {
-            buffer_append(file, "protocol bfd {\n"
-                                "  interface \"*\" { interval 300 ms; multiplier 3; };\n"
-                                "  multihop { interval 300 ms; multiplier 3; };\n"
-                                "}\n");
-            return;
+            return true;
         }
     }
+    return false;
 }
 
-/* ---------------------------------------------------------------- Filters */
+static void print_bfd_protocol(struct buffer *file, const struct bird_config *config)
+{
+    if (!bird_config_uses_bfd(config) && !config->keeps_bfd_protocol) {
+        return;
+    }
+    buffer_append(file, "protocol bfd {\n"
+                        "  interface \"*\" { interval 300 ms; multiplier 3; };\n"
+                        "  multihop { interval 300 ms; multiplier 3; };\n"
+                        "}\n");
+}
+
+/* ---------------------------------------------------------------- Printing the export filters */
 
 static void print_community_statements(struct buffer *file, const char *list)
 {
@@ -88,7 +98,8 @@ static size_t print_vip_communities(struct buffer *file, const struct bird_confi
     return next;
 }
 
-static void print_path_statement(struct buffer *file, uint32_t as, enum bgp_path path, bool is_internal)
+static void print_local_pref_or_as_prepend(struct buffer *file, uint32_t as, enum bgp_path path,
+                                           bool is_internal)
 {
     if (is_internal) {
         buffer_print(file, "  if krt_metric >= %u then bgp_local_pref = %u;\n", path * BGP_METRIC_BAND,
@@ -114,7 +125,7 @@ static void print_export_filter(struct buffer *file, const struct bird_config *c
 {
     buffer_print(file, "filter %s {\n  bgp_med = krt_metric;\n", get_filter_name(is_internal));
     for (enum bgp_path path = BGP_PATH_SHORT; path <= BGP_PATH_LONG; path++) {
-        print_path_statement(file, config->as, path, is_internal);
+        print_local_pref_or_as_prepend(file, config->as, path, is_internal);
     }
     if (config->communities[0] != '\0') {
         buffer_append(file, " ");
@@ -139,7 +150,7 @@ static void print_export_filter_if_used(struct buffer *file, const struct bird_c
     }
 }
 
-/* ---------------------------------------------------------------- Sessions */
+/* ---------------------------------------------------------------- Printing the BGP sessions */
 
 static void print_session_endpoints(struct buffer *file, const struct bird_config *config,
                                     const struct bird_neighbor *neighbor)
@@ -176,7 +187,7 @@ static void print_channel(struct buffer *file, const struct bird_config *config,
     buffer_print(file, "  ipv%u { import none; export filter %s;", family,
                  get_filter_name(neighbor->as == config->as));
     if (family == 4 && neighbor->addr.family == 6) {
-        buffer_append(file, " extended next hop on;"); /* RFC 8950 */
+        buffer_append(file, " extended next hop on;"); /* IPv4 routes with an IPv6 next hop (RFC 8950) */
     }
     buffer_append(file, " };\n");
 }
@@ -191,7 +202,8 @@ static void print_session(struct buffer *file, const struct bird_config *config,
                         "  connect retry time 2;\n"
                         "  error wait time 1, 4;");
 
-    /* With `aware`, BIRD helps a router that restarts, and no router keeps the routes of a dead node. */
+    /* With `graceful restart aware`, BIRD helps a router through that router's graceful restart, but no
+     * router keeps the routes of a dead node. */
     buffer_append(file,
                   config->keeps_earlier_options ? EARLIER_OPTION_LINE : "\n  graceful restart aware;\n");
     if (neighbor->bfd) {
@@ -233,7 +245,7 @@ void bird_format_config(const struct bird_config *config, struct buffer *file)
     }
 }
 
-bool bird_file_has_earlier_options(const char *text)
+bool bird_file_has_legacy_session_options(const char *text)
 {
     return strstr(text, EARLIER_OPTION_LINE) != NULL;
 }

@@ -184,7 +184,7 @@ static void parse_bfd_line(const char *text, struct bird_status *status)
     }
 }
 
-static void parse_line_text(const char *text, struct bird_status *status)
+static void parse_line_by_reply_code(const char *text, struct bird_status *status)
 {
     switch (status->code) {
     case CODE_RECONFIGURED:
@@ -213,7 +213,7 @@ static void parse_line_text(const char *text, struct bird_status *status)
 bool bird_parse_reply_line(const char *line, struct bird_status *status)
 {
     if (line[0] == ' ') {
-        parse_line_text(skip_whitespace(line), status);
+        parse_line_by_reply_code(skip_whitespace(line), status);
         return false;
     }
     if (strspn(line, "0123456789") != REPLY_CODE_DIGITS) {
@@ -224,6 +224,6 @@ bool bird_parse_reply_line(const char *line, struct bird_status *status)
         return false;
     }
     status->code = (unsigned)strtoul(line, NULL, 10);
-    parse_line_text(skip_whitespace(line + REPLY_CODE_DIGITS + 1), status);
+    parse_line_by_reply_code(skip_whitespace(line + REPLY_CODE_DIGITS + 1), status);
     return separator == ' ';
 }

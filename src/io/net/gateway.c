@@ -19,8 +19,8 @@
 #define FLUSH_ROUNDS_MAX 16
 
 /*
- * Maps the kernel's errno to the result of gateway_set_route() and gateway_set_rule(): adding an entry that
- * exists gives GATEWAY_EXISTS, and deleting one that does not exist gives 0.
+ * Maps the kernel's errno to the result of gateway_set_route() and gateway_add_or_delete_rule(): adding an
+ * entry that exists gives GATEWAY_EXISTS, and deleting one that does not exist gives 0.
  */
 static int map_errno_to_gateway_result(int err, bool adds)
 {
@@ -173,6 +173,20 @@ nla_put_failure:
     return -EMSGSIZE;
 }
 
+/*
+ * Returns whether the route is an IPv4 default route that may have the same metric as the host's own.
+ * Linux alternates between such routes while the first one's gateway is not REACHABLE, but only if they also
+ * have the same scope (fib_select_default()). The scope "site" therefore makes the VIP's route always win.
+ */
+static bool competes_with_host_default_route(const struct gateway *gateway)
+{
+    const struct vip_route *route = &gateway->route;
+    bool is_in_main_table = route->table == 0 || route->table == RT_TABLE_MAIN;
+
+    return gateway->family == 4 && is_in_main_table && route->to.len == 0 && route->n_hops == 1 &&
+           route->priority == 0;
+}
+
 static uint8_t choose_route_scope(const struct gateway *gateway)
 {
     const struct vip_route *route = &gateway->route;
@@ -181,7 +195,10 @@ static uint8_t choose_route_scope(const struct gateway *gateway)
         return route->scope;
     }
     bool is_on_link = gateway->family == 4 && route->n_hops > 0 && route->hops[0].via.family == 0;
-    return is_on_link ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
+    if (is_on_link) {
+        return RT_SCOPE_LINK;
+    }
+    return competes_with_host_default_route(gateway) ? RT_SCOPE_SITE : RT_SCOPE_UNIVERSE;
 }
 
 static int add_or_delete_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
@@ -344,7 +361,8 @@ nla_put_failure:
     return -EMSGSIZE;
 }
 
-int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds, struct kernel_reason *ret_reason)
+int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
+                               struct kernel_reason *ret_reason)
 {
     const struct fib_rule_hdr header = {
         .family = socket_family(family),

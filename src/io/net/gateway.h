@@ -45,8 +45,8 @@ NODISCARD int gateway_set_route(const struct gateway *gateway, bool adds, struct
  *
  * Returns 0, GATEWAY_EXISTS or -errno. If `ret_reason` is not NULL, it receives the kernel's
  * error message. */
-NODISCARD int gateway_set_rule(const struct vip_rule *rule, uint8_t family, bool adds,
-                               struct kernel_reason *ret_reason);
+NODISCARD int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
+                                         struct kernel_reason *ret_reason);
 
 typedef void gateway_host_route_fn(void *ud, const struct gateway *gateway);
 

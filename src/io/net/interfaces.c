@@ -32,7 +32,7 @@ unsigned netlink_index(const struct netlink *nl, const char *dev)
     return link ? (unsigned)link->ifindex : 0;
 }
 
-static bool knows_mac(const struct netlink *nl, const uint8_t mac[6])
+bool netlink_has_cached_mac(const struct netlink *nl, const uint8_t mac[6])
 {
     FOR_MIRROR_LINKS(link, &nl->mirror) {
         if (memcmp(link->mac, mac, sizeof link->mac) == 0) {
@@ -44,13 +44,13 @@ static bool knows_mac(const struct netlink *nl, const uint8_t mac[6])
 
 bool netlink_has_mac(struct netlink *nl, const uint8_t mac[6])
 {
-    if (knows_mac(nl, mac)) {
+    if (netlink_has_cached_mac(nl, mac)) {
         return true;
     }
     if (netlink_sync(nl) != 0) {
         return false;
     }
-    return knows_mac(nl, mac);
+    return netlink_has_cached_mac(nl, mac);
 }
 
 bool netlink_comes(const struct netlink *nl, const struct addr *addr)

@@ -14,7 +14,7 @@ struct kernel_reason
 };
 
 /* Returns the kernel's message if there is one, and otherwise strerror() of `err`, which is -errno. */
-static inline const char *kernel_reason_text(const struct kernel_reason *reason, int err)
+static inline const char *kernel_reason_to_string(const struct kernel_reason *reason, int err)
 {
     return reason->text[0] != '\0' ? reason->text : strerror(-err);
 }

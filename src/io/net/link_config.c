@@ -28,8 +28,8 @@ static int put_ipv4_settings(struct nl_msg *request, const struct link_ipv4_sett
     return 0;
 }
 
-int link_config_set_ipv4(int ifindex, const struct link_ipv4_setting *settings, size_t n,
-                         struct kernel_reason *ret_reason)
+int link_config_set_ipv4_sysctls(int ifindex, const struct link_ipv4_setting *settings, size_t n,
+                                 struct kernel_reason *ret_reason)
 {
     const struct ifinfomsg header = {.ifi_index = ifindex};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_SETLINK, 0, &header, sizeof header);
@@ -67,7 +67,7 @@ int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_rea
     return err == -EAFNOSUPPORT || err == -EOPNOTSUPP ? 0 : err;
 }
 
-int link_config_set_up(int ifindex, struct kernel_reason *ret_reason)
+int link_config_bring_interface_up(int ifindex, struct kernel_reason *ret_reason)
 {
     const struct ifinfomsg header = {.ifi_index = ifindex, .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_SETLINK, 0, &header, sizeof header);
@@ -75,7 +75,7 @@ int link_config_set_up(int ifindex, struct kernel_reason *ret_reason)
     return nlsock_send_change(request, ret_reason);
 }
 
-int link_config_delete(int ifindex, struct kernel_reason *ret_reason)
+int link_config_delete_interface(int ifindex, struct kernel_reason *ret_reason)
 {
     const struct ifinfomsg header = {.ifi_index = ifindex};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_DELLINK, 0, &header, sizeof header);

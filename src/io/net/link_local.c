@@ -163,8 +163,8 @@ static bool would_merge_into_multipath(const struct route_copies *copies, const 
 }
 
 /* Fills the zeroed `copy` from a dumped route. The copy of a multipath route has only the first next hop. */
-static void fill_route_copy(const struct parsed_route *route, const struct own_sources *sources,
-                            struct route_copy *copy)
+static void build_prefsrc_route(const struct parsed_route *route, const struct own_sources *sources,
+                                struct route_copy *copy)
 {
     const struct parsed_hop *hop = &route->hops[0];
 
@@ -191,7 +191,7 @@ static void fill_route_copy(const struct parsed_route *route, const struct own_s
  * Appends a dumped route to the struct route_copies in `ud`. Routes with a source prefix are skipped,
  * because they never apply to a packet that has no source address yet.
  */
-static bool collect_route_copy(void *ud, const struct nlmsghdr *message)
+static bool collect_prefsrc_route(void *ud, const struct nlmsghdr *message)
 {
     struct route_copies *copies = ud;
     struct parsed_route route;
@@ -210,7 +210,7 @@ static bool collect_route_copy(void *ud, const struct nlmsghdr *message)
         return false;
     }
     struct route_copy *copy = &copies->routes[copies->n];
-    fill_route_copy(&route, copies->sources, copy);
+    build_prefsrc_route(&route, copies->sources, copy);
     while (copies->table == RT_TABLE_MAIN && would_merge_into_multipath(copies, copy)) {
         copy->priority++;
     }
@@ -232,7 +232,7 @@ static int read_ipv6_routes(uint32_t table, const struct own_sources *sources, s
     copies->table = table;
     copies->sources = sources;
 
-    int err = nlsock_dump_family(request, 0, collect_route_copy, copies);
+    int err = nlsock_dump_family(request, 0, collect_prefsrc_route, copies);
     if (err < 0 && err != -ENOENT) { /* ENOENT means that the table does not exist yet. */
         return err;
     }
@@ -241,7 +241,7 @@ static int read_ipv6_routes(uint32_t table, const struct own_sources *sources, s
 
 /* ------------------------------------------------------------------ changing routes and rules */
 
-static int put_route_copy_attributes(struct nl_msg *request, const struct route_copy *copy)
+static int put_prefsrc_route_attributes(struct nl_msg *request, const struct route_copy *copy)
 {
     NLA_PUT_U32(request, RTA_TABLE, LINK_LOCAL_TABLE);
     NLA_PUT(request, RTA_DST, sizeof copy->destination.addr.bytes, copy->destination.addr.bytes);
@@ -265,7 +265,7 @@ nla_put_failure:
     return -EMSGSIZE;
 }
 
-static int send_route_copy_request(const struct route_copy *copy, int type, int flags)
+static int send_prefsrc_route_request(const struct route_copy *copy, int type, int flags)
 {
     const struct rtmsg header = {
         .rtm_family = AF_INET6,
@@ -279,7 +279,7 @@ static int send_route_copy_request(const struct route_copy *copy, int type, int 
     if (request == NULL) {
         return -ENOMEM;
     }
-    int err = put_route_copy_attributes(request, copy);
+    int err = put_prefsrc_route_attributes(request, copy);
     if (err < 0) {
         return err;
     }
@@ -288,19 +288,19 @@ static int send_route_copy_request(const struct route_copy *copy, int type, int 
 
 /* Adds a route to LINK_LOCAL_TABLE. If the kernel rejects the route, a `throw` route is added instead, so
  * that the lookup continues in the main table. */
-static int add_route_copy(const struct route_copy *copy)
+static int add_prefsrc_route(const struct route_copy *copy)
 {
     const struct route_copy throw_route = {
         .destination = copy->destination, .priority = copy->priority, .type = RTN_THROW};
-    int err = send_route_copy_request(copy, RTM_NEWROUTE, NLM_F_CREATE);
+    int err = send_prefsrc_route_request(copy, RTM_NEWROUTE, NLM_F_CREATE);
 
     if (err < 0 && err != -EEXIST) {
-        err = send_route_copy_request(&throw_route, RTM_NEWROUTE, NLM_F_CREATE);
+        err = send_prefsrc_route_request(&throw_route, RTM_NEWROUTE, NLM_F_CREATE);
     }
     return err == -EEXIST ? 0 : err;
 }
 
-static bool contains_route_copy(const struct route_copies *copies, const struct route_copy *copy)
+static bool contains_prefsrc_route(const struct route_copies *copies, const struct route_copy *copy)
 {
     for (int i = 0; i < copies->n; i++) {
         if (memcmp(&copies->routes[i], copy, sizeof *copy) == 0) {
@@ -311,24 +311,24 @@ static bool contains_route_copy(const struct route_copies *copies, const struct 
 }
 
 /* Makes LINK_LOCAL_TABLE contain the desired routes. Continues after an error, and returns the first one. */
-static int sync_route_copies(const struct route_copies *installed, const struct route_copies *desired)
+static int sync_prefsrc_routes(const struct route_copies *installed, const struct route_copies *desired)
 {
     int first_err = 0;
 
     for (int i = 0; i < installed->n; i++) {
-        if (contains_route_copy(desired, &installed->routes[i])) {
+        if (contains_prefsrc_route(desired, &installed->routes[i])) {
             continue;
         }
-        int err = send_route_copy_request(&installed->routes[i], RTM_DELROUTE, 0);
+        int err = send_prefsrc_route_request(&installed->routes[i], RTM_DELROUTE, 0);
         if (first_err == 0 && err != -ESRCH) {
             first_err = err;
         }
     }
     for (int i = 0; i < desired->n; i++) {
-        if (contains_route_copy(installed, &desired->routes[i])) {
+        if (contains_prefsrc_route(installed, &desired->routes[i])) {
             continue;
         }
-        int err = add_route_copy(&desired->routes[i]);
+        int err = add_prefsrc_route(&desired->routes[i]);
         if (first_err == 0) {
             first_err = err;
         }
@@ -357,19 +357,19 @@ static const struct vip_rule NO_SOURCE_TO_COPIES_RULE = {
 
 static int add_source_selection_rules(void)
 {
-    int err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, true, NULL);
+    int err = gateway_add_or_delete_rule(&SOURCE_TO_MAIN_RULE, 6, true, NULL);
 
     if (err < 0) {
         return err;
     }
-    err = gateway_set_rule(&NO_SOURCE_TO_COPIES_RULE, 6, true, NULL);
+    err = gateway_add_or_delete_rule(&NO_SOURCE_TO_COPIES_RULE, 6, true, NULL);
     return MIN(err, 0);
 }
 
 static int remove_source_selection_rules(void)
 {
-    int first_err = gateway_set_rule(&NO_SOURCE_TO_COPIES_RULE, 6, false, NULL);
-    int second_err = gateway_set_rule(&SOURCE_TO_MAIN_RULE, 6, false, NULL);
+    int first_err = gateway_add_or_delete_rule(&NO_SOURCE_TO_COPIES_RULE, 6, false, NULL);
+    int second_err = gateway_add_or_delete_rule(&SOURCE_TO_MAIN_RULE, 6, false, NULL);
     int err = first_err < 0 ? first_err : second_err;
 
     /* A kernel without IPv6 has no IPv6 rules to remove. */
@@ -381,7 +381,7 @@ static int remove_rules_and_routes(const struct route_copies *installed, struct 
     desired->n = 0;
 
     int rules_err = remove_source_selection_rules();
-    int routes_err = sync_route_copies(installed, desired);
+    int routes_err = sync_prefsrc_routes(installed, desired);
     return rules_err < 0 ? rules_err : routes_err;
 }
 
@@ -429,7 +429,7 @@ int link_local_sync_source_routes(bool wanted)
     }
 
     /* The routes come first, so that the rules never point to an incomplete table. */
-    int err = sync_route_copies(installed, desired);
+    int err = sync_prefsrc_routes(installed, desired);
     if (err < 0) {
         return err;
     }
@@ -442,7 +442,7 @@ int link_local_sync_source_routes(bool wanted)
 
 /* ------------------------------------------------------------------ notifications */
 
-void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
+void link_local_set_route_subscription(struct nl_sock *monitor, bool subscribes)
 {
     /*
      * Joining or leaving the multicast group fails only if memory runs out. The route copies are then still
@@ -455,7 +455,7 @@ void link_local_subscribe(struct nl_sock *monitor, bool subscribes)
     }
 }
 
-static bool detect_route_change_outside_copies(void *ud, const struct nlmsghdr *message)
+static bool detect_change_outside_prefsrc_routes(void *ud, const struct nlmsghdr *message)
 {
     bool *changed = ud;
     struct parsed_route route;
@@ -467,12 +467,12 @@ static bool detect_route_change_outside_copies(void *ud, const struct nlmsghdr *
     return true;
 }
 
-bool link_local_routes_changed(struct nl_sock *monitor)
+bool link_local_poll_route_changes(struct nl_sock *monitor)
 {
     bool changed = false;
 
     for (;;) {
-        int err = nlsock_receive(monitor, detect_route_change_outside_copies, &changed);
+        int err = nlsock_receive(monitor, detect_change_outside_prefsrc_routes, &changed);
         if (err == -ENOBUFS) {
             changed = true;
         } else if (err < 0) {

@@ -27,10 +27,10 @@ struct nl_sock;
 NODISCARD int link_local_sync_source_routes(bool wanted);
 
 /* Subscribes a socket of nlsock_open_monitor() to changes of IPv6 routes, or ends the subscription. */
-void link_local_subscribe(struct nl_sock *monitor, bool subscribes);
+void link_local_set_route_subscription(struct nl_sock *monitor, bool subscribes);
 
 /* Reads all pending notifications from `monitor`. Returns whether an IPv6 route other than the copies in
  * LINK_LOCAL_TABLE may have changed. */
-bool link_local_routes_changed(struct nl_sock *monitor);
+bool link_local_poll_route_changes(struct nl_sock *monitor);
 
 #endif

@@ -53,6 +53,7 @@ struct netlink_item
     bool with_subnet_length; /* The address gets address.len as its prefix length, and not 32 or 128. */
     bool preferred;          /* The address is not deprecated, so IPv6 may choose it as source. */
     bool keeps_form;         /* netlink_check_form() accepts any form, as long as the address is on the right interface. */
+    bool keeps_prefix_length; /* If the address exists, its present prefix length counts as the correct one. */
     int result;
     struct kernel_reason reason; /* the kernel's explanation of a negative result */
 };
@@ -117,6 +118,9 @@ unsigned netlink_index(const struct netlink *netlink, const char *dev);
 
 /* Whether an interface has that hardware address; as new as the kernel's notifications are. */
 bool netlink_has_mac(struct netlink *netlink, const uint8_t mac[6]);
+
+/* Is like netlink_has_mac(), but does not read the kernel's pending notifications. */
+bool netlink_has_cached_mac(const struct netlink *netlink, const uint8_t mac[6]);
 
 /* Returns the index of the interface by which the packets of a link-local VIP pass, or 0 if there is none. That is the interface
  * that has the address now or, if none has, the one with the zone's name. For a virtual MAC address it is the lower interface. */

@@ -91,7 +91,7 @@ static int set_promote_secondaries(int ifindex, bool enabled)
 {
     const struct link_ipv4_setting setting = {IPV4_DEVCONF_PROMOTE_SECONDARIES, enabled};
 
-    return link_config_set_ipv4(ifindex, &setting, 1, NULL);
+    return link_config_set_ipv4_sysctls(ifindex, &setting, 1, NULL);
 }
 
 /* The interfaces on which promote_secondaries is enabled for one batch. */
@@ -201,7 +201,7 @@ static int submit_address_batch(struct netlink *nl)
     if (submission->n > 0) {
         err = requester_run_request(nl->config.requester, send_address_batch, submission, size);
     }
-    if (!requester_is_late_or_busy(err)) {
+    if (!requester_is_overdue_or_busy(err)) {
         apply_batch_results_to_cache(nl, submission, err);
         netlink_arm(nl);
         if (err < 0) {
@@ -301,7 +301,7 @@ static int append_addition_to_batch(struct netlink *nl, const struct netlink_ite
     return 0;
 }
 
-static void add_address_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+static void add_chunk_of_addresses(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
     const struct rtsock_request *request = nl->submission.requests;
     int err = begin_address_batch(nl);
@@ -330,7 +330,7 @@ static void add_address_slice(struct netlink *nl, struct netlink_item *items, in
 
 int netlink_add(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, valid_s, budget_ms, add_address_slice);
+    return process_addresses_within_time_budget(nl, items, n, valid_s, budget_ms, add_chunk_of_addresses);
 }
 
 /*
@@ -525,7 +525,7 @@ static int run_address_deletion_round(struct netlink *nl, struct netlink_item *i
     return err < 0 ? err : n_sent;
 }
 
-static void delete_address_slice(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
+static void delete_chunk_of_addresses(struct netlink *nl, struct netlink_item *items, int n, uint32_t valid_s)
 {
     /* Normally the second round finds nothing to delete, which confirms that the addresses are gone. */
     for (int round = 0; round <= DELETE_RETRIES_MAX; round++) {
@@ -554,14 +554,14 @@ static void delete_address_slice(struct netlink *nl, struct netlink_item *items,
 
 int netlink_del(struct netlink *nl, struct netlink_item *items, int n, uint32_t budget_ms)
 {
-    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_address_slice);
+    return process_addresses_within_time_budget(nl, items, n, 0, budget_ms, delete_chunk_of_addresses);
 }
 
 int netlink_address_del(struct netlink *nl, const struct addr *addr)
 {
     struct netlink_item item = {.address.addr = *addr};
 
-    delete_address_slice(nl, &item, 1, 0);
+    delete_chunk_of_addresses(nl, &item, 1, 0);
     return item.result;
 }
 

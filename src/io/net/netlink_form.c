@@ -4,7 +4,7 @@
 
 #include "io/net/netlink_private.h"
 
-/* ------------------------------------------------------------------ a summary of each interface */
+/* ---------------------------------------------------- A cached summary of each interface's IPv4 addresses */
 
 static void add_address_to_link_summary(struct link_summary *summary, const struct mirror_address *address)
 {
@@ -41,7 +41,7 @@ static const struct link_summary *get_link_summary(struct netlink *nl, const str
     return &nl->summaries[link - mirror->links];
 }
 
-/* ------------------------------------------------------------------ the prefix length */
+/* ------------------------------------------------------------------ Choosing the prefix length */
 
 /*
  * Returns whether `entry` is a VIP on the interface `ifindex` that lies in `subnet` and is configured with
@@ -98,6 +98,9 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
     const struct prefix *vip = &item->address;
     const struct mirror_address *current = mirror_find(&nl->mirror, &vip->addr);
 
+    if (item->keeps_prefix_length && current != NULL) {
+        return current->len;
+    }
     if (!item->with_subnet_length) {
         return addr_bits(&vip->addr);
     }
@@ -111,7 +114,7 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
     return addr_bits(&vip->addr);
 }
 
-/* ------------------------------------------------------------------ the complete form of an address */
+/* ---------------------------------------------- Choosing and validating all attributes of a VIP's address */
 
 struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item,
                                             const struct mirror_link *link)

@@ -25,7 +25,7 @@
 /* A macvlan's name contains the VIP's index in the VIP table, and has room for five digits of it. */
 #define SLOT_MODULUS_IN_NAME 100000
 
-/* ------------------------------------------------------------------ requests */
+/* ------------------------------------------- Netlink requests that create, configure and delete a macvlan */
 
 /* A request to create or delete a macvlan, and then to set arp_announce on the lower interface.
  * Sysctl values are characters, such as '2'. */
@@ -88,7 +88,7 @@ static int configure_macvlan(int ifindex, struct vmac_change *change)
         {IPV4_DEVCONF_ARP_ANNOUNCE, (uint32_t)(change->saved_arp_announce - '0')},
         {IPV4_DEVCONF_RP_FILTER, RP_FILTER_LOOSE},
     };
-    int err = link_config_set_ipv4(ifindex, settings, LENGTH(settings), &change->reason);
+    int err = link_config_set_ipv4_sysctls(ifindex, settings, LENGTH(settings), &change->reason);
 
     if (err < 0) {
         return err;
@@ -97,7 +97,7 @@ static int configure_macvlan(int ifindex, struct vmac_change *change)
     if (err < 0) {
         return err;
     }
-    return link_config_set_up(ifindex, &change->reason);
+    return link_config_bring_interface_up(ifindex, &change->reason);
 }
 
 static int create_and_configure_macvlan(struct vmac_change *change)
@@ -113,7 +113,8 @@ static int create_and_configure_macvlan(struct vmac_change *change)
     }
     err = configure_macvlan(ifindex, change);
     if (err < 0) {
-        (void)!link_config_delete(ifindex, NULL); /* If the deletion fails, netlink_vmac_tidy() retries it. */
+        (void)!link_config_delete_interface(
+            ifindex, NULL); /* If the deletion fails, netlink_vmac_tidy() retries it. */
     }
     return err;
 }
@@ -125,7 +126,7 @@ static int apply_vmac_change(void *arg)
     int err;
 
     if (change->ifindex != 0) {
-        err = link_config_delete(change->ifindex, &change->reason);
+        err = link_config_delete_interface(change->ifindex, &change->reason);
     } else {
         err = create_and_configure_macvlan(change);
     }
@@ -296,7 +297,7 @@ int netlink_vmac_tidy(struct netlink *nl)
         char name[DEV_SIZE];
         TEXT_COPY(name, link->name);
         int err = delete_macvlan(nl, link);
-        if (err < 0 && !requester_is_late_or_busy(err)) {
+        if (err < 0 && !requester_is_overdue_or_busy(err)) {
             log_write(LOG_NETLINK, "what=\"removing a virtual MAC address\" dev=%s error=\"%s\"", name,
                       strerror(-err));
         }

@@ -95,7 +95,7 @@ static int delete_ipv6_exception(const struct redirect *redirect)
     return err == -ESRCH ? 0 : err;
 }
 
-int redirect_forget(void *list)
+int redirect_delete_from_kernel(void *list)
 {
     const struct redirect_list *redirects = list;
     bool has_ipv4 = false;

@@ -28,6 +28,6 @@ NODISCARD int redirect_read_all(void *list);
 
 /* Removes the redirects in `list`, a struct redirect_list. IPv4 cannot remove a single one, so the kernel
  * forgets all its IPv4 redirects and path MTUs, as after `ip route flush cache`. Returns 0 or -errno. */
-NODISCARD int redirect_forget(void *list);
+NODISCARD int redirect_delete_from_kernel(void *list);
 
 #endif

@@ -63,7 +63,7 @@ void requester_close(struct requester *requester)
     }
 }
 
-bool requester_has_late_request(const struct requester *requester)
+bool requester_has_overdue_request(const struct requester *requester)
 {
     return requester != NULL && requester->is_late;
 }

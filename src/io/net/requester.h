@@ -31,7 +31,7 @@ NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop,
 void requester_close(struct requester *requester);
 
 /* Returns whether a request has exceeded the timeout and is still running. `requester` may be NULL. */
-bool requester_has_late_request(const struct requester *requester);
+bool requester_has_overdue_request(const struct requester *requester);
 
 /* Sets how long the loop waits for one request. The default of -1 means no limit. `requester` may be NULL. */
 void requester_set_timeout(struct requester *requester, int timeout_ms);
@@ -53,7 +53,7 @@ void requester_set_late_callback(struct requester *requester,
                                  void (*on_late_result)(void *ud, void *arg, int result), void *ud);
 
 /* Returns whether a result of requester_run_request() is REQUESTER_LATE or REQUESTER_BUSY. */
-static inline bool requester_is_late_or_busy(int result)
+static inline bool requester_is_overdue_or_busy(int result)
 {
     return result == REQUESTER_LATE || result == REQUESTER_BUSY;
 }

@@ -169,6 +169,43 @@ int route_read_default_gateways(void *gateways)
     return route_for_each_hop(found->family, ROUTE_TABLE_MAIN, 0, collect_default_gateway, found);
 }
 
+/* ------------------------------------------------------------------ subnets and gateways in one pass */
+
+struct main_table_reader
+{
+    struct route_list *list;
+    struct gateways *defaults;
+    bool wants_defaults;
+};
+
+static bool collect_main_table_route(void *ud, const struct route *route)
+{
+    struct main_table_reader *reader = ud;
+
+    if (reader->wants_defaults) {
+        reader->wants_defaults = collect_default_gateway(reader->defaults, route);
+    }
+    return collect_subnet_or_gateway(reader->list, route);
+}
+
+static int read_main_table_of_family(uint8_t family, struct route_list *list, struct gateways *ret_defaults)
+{
+    struct main_table_reader reader = {.list = list, .defaults = ret_defaults, .wants_defaults = true};
+
+    *ret_defaults = (struct gateways){.family = family};
+    return route_for_each_hop(family, ROUTE_TABLE_MAIN, 0, collect_main_table_route, &reader);
+}
+
+int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4, struct gateways *ret_ipv6)
+{
+    memset(ret_list, 0, sizeof *ret_list);
+    int err = read_main_table_of_family(4, ret_list, ret_ipv4);
+    if (err < 0) {
+        return err;
+    }
+    return read_main_table_of_family(6, ret_list, ret_ipv6);
+}
+
 /* ------------------------------------------------------------------ the route lookup for one packet */
 
 static bool store_next_hop(void *ud, const struct nlmsghdr *message)

@@ -83,6 +83,11 @@ struct gateways
  * gateways. Returns 0 or -errno. The function has the signature of a callback of requester_run_request(). */
 NODISCARD int route_read_default_gateways(void *gateways);
 
+/* Reads what route_read_subnets_and_gateways() reads, and the default gateways of both families on all
+ * interfaces, with a single dump for each family. Returns 0 or -errno. */
+NODISCARD int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4,
+                                    struct gateways *ret_ipv6);
+
 /* The input and output of route_look_up_next_hop(): an outgoing packet with a local source, or an incoming
  * IPv4 packet. */
 struct route_packet

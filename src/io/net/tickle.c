@@ -31,11 +31,12 @@ int tickle_open_socket(uint8_t family)
         return fd;
     }
     socket_room(fd, SO_SNDBUF, SEND_BUFFER_BYTES);
-    socket_room(fd, SO_RCVBUF, 0); /* Nothing is ever read. */
+    socket_room(fd, SO_RCVBUF, 0); /* The socket is never read, so it needs no receive buffer. */
     return fd;
 }
 
-static void fill_source_message(const struct addr *source, unsigned ifindex, union source_message *ret)
+static void fill_pktinfo_control_message(const struct addr *source, unsigned ifindex,
+                                         union source_message *ret)
 {
     memset(ret, 0, sizeof *ret);
     if (source->family == 4) {
@@ -73,7 +74,7 @@ int tickle_send(int fd, const struct connection *connection, unsigned ifindex, u
 
     segment.check = htons(checksum_with_addresses(source.bytes, target.addr.bytes, IPPROTO_TCP,
                                                   (const uint8_t *)&segment, sizeof segment));
-    fill_source_message(&source, ifindex, &control);
+    fill_pktinfo_control_message(&source, ifindex, &control);
     struct iovec vector = {.iov_base = &segment, .iov_len = sizeof segment};
     const struct msghdr message = {
         .msg_name = &to,

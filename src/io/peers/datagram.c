@@ -51,9 +51,10 @@ static void note_overflow(struct datagram *datagram, struct msghdr *header)
     }
 }
 
-static void prepare_receive(struct datagram *datagram)
+/* Prepares the first `n` headers for recvmmsg(), which overwrites the lengths in those that it fills. */
+static void prepare_receive(struct datagram *datagram, unsigned n)
 {
-    for (unsigned i = 0; i < BATCH; i++) {
+    for (unsigned i = 0; i < n; i++) {
         datagram->vectors[i] = (struct iovec){.iov_base = datagram->slots[i], .iov_len = PACKET_MAX + 1};
         datagram->headers[i] = (struct mmsghdr){
             .msg_hdr = {.msg_name = &datagram->names[i],
@@ -85,7 +86,6 @@ static void deliver(struct datagram *datagram, unsigned i)
 /* How many were taken; 0: there is nothing more. */
 static unsigned receive_batch(struct datagram *datagram)
 {
-    prepare_receive(datagram);
     int n = recvmmsg(datagram->handles.fd, datagram->headers, BATCH, MSG_DONTWAIT, NULL);
     if (n < 0) {
         if (errno != EAGAIN && errno != EINTR) {
@@ -96,6 +96,7 @@ static unsigned receive_batch(struct datagram *datagram)
     for (unsigned i = 0; i < (unsigned)n && !datagram->handles.closed; i++) {
         deliver(datagram, i);
     }
+    prepare_receive(datagram, (unsigned)n);
     return (unsigned)n;
 }
 
@@ -212,6 +213,7 @@ int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint 
     }
     datagram->received = received;
     datagram->ud = ud;
+    prepare_receive(datagram, BATCH);
     int err = open_socket(datagram, at);
     if (err < 0) {
         handles_close(datagram);

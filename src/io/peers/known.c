@@ -63,6 +63,18 @@ uint64_t peers_silent_ms(const struct peers *peers, uint64_t id)
     return peers_now(peers) - peer->heard_ms;
 }
 
+uint64_t peers_get_tcp_only_ms(const struct peers *peers, uint64_t id)
+{
+    const struct peer *peer = peers_find(peers, id);
+
+    if (peer == NULL || peer->active == NULL) {
+        return 0;
+    }
+    uint64_t start_ms = MAX(peer->heard_ms, peer->active->since_ms);
+    uint64_t end_ms = peer->active->stream.received_ms;
+    return end_ms > start_ms ? end_ms - start_ms : 0;
+}
+
 int peers_info(const struct peers *peers, uint64_t id, struct peer_info *ret)
 {
     const struct peer *peer = peers_find(peers, id);

@@ -149,6 +149,10 @@ void peers_hint(struct peers *peers, uint64_t id);
 /* Since the last hint. */
 uint64_t peers_silent_ms(const struct peers *peers, uint64_t id);
 
+/* Returns for how long data has kept arriving on the peer's connection since the last hint, or 0 if there is no connection. Unlike
+ * peers_silent_ms(), the result does not grow when the peer fails. */
+uint64_t peers_get_tcp_only_ms(const struct peers *peers, uint64_t id);
+
 /* Queue a message. -ENOTCONN: no connection in use; -EMSGSIZE: longer than the channel may be; -ENOBUFS: the queue is
  * full; -ENOMEM; -EINVAL: HELLO and PING are not for callers. On CHANNEL_RAFT a full queue drops the message and
  * returns 0: Raft repeats. 0 does not mean that it arrives: disconnected() tells that some may not have. */

@@ -115,6 +115,7 @@ static void decode(struct stream *stream, const uint8_t *bytes, size_t len)
     size_t taken;
 
     stream->in_ms = uv_now(stream->tcp.loop);
+    stream->received_ms = stream->in_ms;
     while (len > 0 && !stream->ending && !stream->broken && !stream->closing) {
         int r = frame_decoder_feed(&stream->decoder, bytes, len, &taken, &frame);
         if (r < 0) {

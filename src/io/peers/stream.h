@@ -35,6 +35,7 @@ struct stream
     const struct stream_ops *ops;
     void *ud;
     uint8_t *scratch; /* STREAM_SCRATCH_SIZE bytes, shared by all streams of a loop */
+    uint64_t received_ms;   /* loop time when plaintext last came in, or 0; unlike in_ms, nothing else advances it */
     uint64_t in_ms, out_ms; /* loop time when plaintext last came in, when a frame was last given to stream_send() */
     bool opened, ending, broken, closing;
 };

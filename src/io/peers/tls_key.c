@@ -49,8 +49,8 @@ static bool run_hkdf(const uint8_t key[TLS_KEY_SIZE], const char *purpose, const
 }
 
 /* HKDF is not expected to fail here, because openssl_find_missing_algorithm() has tested it at startup. */
-static void derive_or_abort(const uint8_t key[TLS_KEY_SIZE], const char *purpose, const char *cluster,
-                            uint8_t *ret, size_t len)
+static void run_hkdf_or_abort(const uint8_t key[TLS_KEY_SIZE], const char *purpose, const char *cluster,
+                              uint8_t *ret, size_t len)
 {
     if (!run_hkdf(key, purpose, cluster, ret, len)) {
         abort();
@@ -68,17 +68,17 @@ uint64_t tls_key_id(const uint8_t key[TLS_KEY_SIZE])
 {
     uint8_t bytes[TLS_KEY_HALF];
 
-    derive_or_abort(key, "vipd 1 key id", "", bytes, sizeof bytes);
+    run_hkdf_or_abort(key, "vipd 1 key id", "", bytes, sizeof bytes);
     return read_nonzero_u64(bytes);
 }
 
 void tls_key_derive(const uint8_t key[TLS_KEY_SIZE], const char *cluster, struct tls_key *ret)
 {
     *ret = (struct tls_key){.identity_len = TLS_IDENTITY_SIZE};
-    derive_or_abort(key, "vipd 1 key id", "", ret->identity, TLS_KEY_HALF);
-    derive_or_abort(key, "vipd 1 cluster id", cluster, ret->identity + TLS_KEY_HALF, TLS_KEY_HALF);
-    derive_or_abort(key, "vipd 1 psk", cluster, ret->secret, sizeof ret->secret);
-    derive_or_abort(key, "vipd 1 inviting", cluster, ret->inviting, sizeof ret->inviting);
+    run_hkdf_or_abort(key, "vipd 1 key id", "", ret->identity, TLS_KEY_HALF);
+    run_hkdf_or_abort(key, "vipd 1 cluster id", cluster, ret->identity + TLS_KEY_HALF, TLS_KEY_HALF);
+    run_hkdf_or_abort(key, "vipd 1 psk", cluster, ret->secret, sizeof ret->secret);
+    run_hkdf_or_abort(key, "vipd 1 inviting", cluster, ret->inviting, sizeof ret->inviting);
     ret->id = read_nonzero_u64(ret->identity);
 }
 
@@ -93,8 +93,8 @@ bool tls_key_is_hkdf_available(void)
 static void derive_invitation_secret(const uint8_t inviting[TLS_KEY_SIZE], const char *cluster,
                                      uint64_t until_s, uint8_t ret[INVITATION_SECRET_SIZE])
 {
-    derive_or_abort(inviting, FORMAT_TEMP("vipd 1 invitation %ju", until_s), cluster, ret,
-                    INVITATION_SECRET_SIZE);
+    run_hkdf_or_abort(inviting, FORMAT_TEMP("vipd 1 invitation %ju", until_s), cluster, ret,
+                      INVITATION_SECRET_SIZE);
 }
 
 void tls_invite(const uint8_t key[TLS_KEY_SIZE], struct invitation *invitation)
@@ -113,7 +113,7 @@ void tls_key_derive_from_invitation(const struct invitation *invitation, struct 
         .id = invitation->key, .identity_len = TLS_INVITED_SIZE, .identity = {INVITATION_IDENTITY_TAG}};
     big_endian_put(ret->identity + 1, invitation->until_s, 8);
     big_endian_put(ret->identity + 1 + 8, invitation->key, 8);
-    derive_or_abort(invitation->secret, "vipd 1 psk", invitation->cluster, ret->secret, sizeof ret->secret);
+    run_hkdf_or_abort(invitation->secret, "vipd 1 psk", invitation->cluster, ret->secret, sizeof ret->secret);
 }
 
 bool tls_key_match_invitation(const struct tls_key *key, const char *cluster, const uint8_t *identity,

@@ -16,7 +16,8 @@
 #include "base/buffer.h"
 #include "base/log.h"
 
-#define DEFAULT_ENV_VARIABLES 2 /* Every program gets PATH and LANG. */
+/* The number of environment variables that every program gets: PATH and LANG. */
+#define DEFAULT_ENV_VARIABLES 2
 #define FREE_SLOT_ID 0
 
 /* The daemon's record of a program that the launcher runs. */
@@ -228,6 +229,7 @@ static size_t encode_start_request(struct launcher_request *request, const struc
     request->trusted = program->trusted;
     request->is_helper = program->is_helper;
     request->instead = program->instead;
+    request->only_if = program->only_if;
     return offsetof(struct launcher_request, strings) + strings.used + 1;
 }
 

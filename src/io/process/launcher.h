@@ -45,6 +45,10 @@ struct launcher_program
 
     /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
     int (*instead)(const char *path);
+
+    /* If this function is not NULL and returns false in the new process, that exits with 0 instead of exec.
+     */
+    bool (*only_if)(const char *path);
 };
 
 /* Receives a report about a program. `report` is valid only during the call. */

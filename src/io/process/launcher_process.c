@@ -34,7 +34,7 @@ static void send_report_to_daemon(const struct launcher_report *report)
     (void)!send(DAEMON_SOCKET_FD, report, sizeof *report, MSG_NOSIGNAL);
 }
 
-/* ------------------------------------------------------------------ in a new child, before exec */
+/* ------------------------------------------------ Preparing a new child process and executing its program */
 
 /* Resets a negative OOM score, which protects the daemon and must not protect its programs. The process is
  * made dumpable meanwhile, because the files in /proc/self of a non-dumpable process belong to root. */
@@ -47,7 +47,7 @@ static void reset_oom_score(void)
     int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
     if (fd >= 0) {
         if (read(fd, score, sizeof score - 1) > 0 && score[0] == '-') {
-            (void)!write(fd, "0", 1); /* After a failure the program still runs, with the daemon's score. */
+            (void)!write(fd, "0", 1); /* If the write fails, the program runs with the daemon's OOM score. */
         }
         close(fd);
     }
@@ -145,13 +145,16 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
     if (request->trusted && program_verify_trusted(path, message, sizeof message) < 0) {
         report_start_failure_and_exit(request->id, message);
     }
+    if (request->only_if != NULL && !request->only_if(path)) {
+        _exit(0);
+    }
     parse_request_environment(request, size, env);
     (void)execve(path, args, env);
     TEXT_PRINT(message, "%.150s: %s", path, describe_exec_error(path, errno));
     report_start_failure_and_exit(request->id, message);
 }
 
-/* ------------------------------------------------------------------ in the launcher process */
+/* ------------------------------------------ Forking, killing and reaping children in the launcher process */
 
 static struct running_program *find_running_program(uint32_t id)
 {

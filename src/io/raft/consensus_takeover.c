@@ -9,8 +9,9 @@
 
 #include "io/raft/consensus_private.h"
 
-/* If both voters take over, the one with the lower id is to win. Its term rises by so much more that no entry
- * of the other log has the same index and term as one of its own. */
+/* A takeover raises the Raft term by this much on the voter with the lower id, and by 1 on the other voter.
+ * If both take over, their new entries therefore never have the same index and term, and the voter with the
+ * lower id wins. */
 #define WINNER_TERM_GAP 1000
 
 uint64_t consensus_get_other_voter(const struct consensus *c)
@@ -50,7 +51,8 @@ bool consensus_get_entry(const struct consensus *c, uint64_t index, struct conse
 }
 
 /* Encodes the current configuration with `demoted` as a standby. The caller frees *ret_data. */
-static int encode_without_voter(const struct consensus *c, uint64_t demoted, void **ret_data, size_t *ret_len)
+static int encode_configuration_with_voter_demoted(const struct consensus *c, uint64_t demoted,
+                                                   void **ret_data, size_t *ret_len)
 {
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     unsigned n = MIN(consensus_servers(c, servers, CONSENSUS_SERVERS_MAX), CONSENSUS_SERVERS_MAX);
@@ -63,7 +65,8 @@ static int encode_without_voter(const struct consensus *c, uint64_t demoted, voi
     return consensus_founding(servers, n, ret_data, ret_len);
 }
 
-static int append_in_new_term(struct consensus *c, uint64_t other, void *configuration, size_t len)
+static int append_configuration_in_new_term(struct consensus *c, uint64_t other, void *configuration,
+                                            size_t len)
 {
     uint64_t last = consensus_log_last(&c->log);
     uint64_t term = raft_current_term(&c->raft) + (c->raft.id < other ? WINNER_TERM_GAP : 1);
@@ -83,7 +86,7 @@ static int append_in_new_term(struct consensus *c, uint64_t other, void *configu
     if (err != 0) {
         return err;
     }
-    /* The new term has no leader, and libraft must not reply to one. */
+    /* The message was not sent by a real leader, so libraft must forget that leader and not reply to it. */
     raft_free(c->raft.follower_state.current_leader.address);
     c->raft.follower_state.current_leader.address = NULL;
     c->raft.follower_state.current_leader.id = 0;
@@ -105,11 +108,11 @@ int consensus_take_over(struct consensus *c, uint64_t now_ms)
     if (c->raft.snapshot.installing) {
         return CONSENSUS_BUSY;
     }
-    int err = encode_without_voter(c, other, &configuration, &len);
+    int err = encode_configuration_with_voter_demoted(c, other, &configuration, &len);
     if (err != 0) {
         return err;
     }
-    err = append_in_new_term(c, other, configuration, len);
+    err = append_configuration_in_new_term(c, other, configuration, len);
     free(configuration);
     if (err != 0) {
         return err;

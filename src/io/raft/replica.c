@@ -133,14 +133,14 @@ static bool has_two_voters(const struct consensus_entry *configuration)
     return n_voters == 2;
 }
 
-static void update_pair_terms(struct pair_terms *terms, const struct consensus_entry *entry)
+static void update_takeover_terms_from_entry(struct pair_terms *terms, const struct consensus_entry *entry)
 {
     struct pair_command command;
 
     switch (entry->type) {
     case CONSENSUS_COMMAND:
         if (command_decode_pair(entry->data, entry->len, &command)) {
-            pair_update_terms(terms, entry->index, &command);
+            pair_update_takeover_terms(terms, entry->index, &command);
         }
         break;
     case CONSENSUS_CHANGE:
@@ -153,7 +153,8 @@ static void update_pair_terms(struct pair_terms *terms, const struct consensus_e
     }
 }
 
-struct pair_terms replica_find_pair_terms(const struct consensus *consensus, const struct table *table)
+struct pair_terms replica_find_latest_takeover_terms(const struct consensus *consensus,
+                                                     const struct table *table)
 {
     struct pair_terms terms = table->pair;
     struct consensus_entry entry;
@@ -165,7 +166,7 @@ struct pair_terms replica_find_pair_terms(const struct consensus *consensus, con
         if (!consensus_get_entry(consensus, index, &entry)) {
             return (struct pair_terms){0}; /* A snapshot is about to replace the table. */
         }
-        update_pair_terms(&terms, &entry);
+        update_takeover_terms_from_entry(&terms, &entry);
     }
     return terms;
 }
@@ -173,7 +174,7 @@ struct pair_terms replica_find_pair_terms(const struct consensus *consensus, con
 int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
                       uint64_t now_ms)
 {
-    if (number == 0 || (replica_find_pair_terms(consensus, table).number != number && RULE(P3))) {
+    if (number == 0 || (replica_find_latest_takeover_terms(consensus, table).number != number && RULE(P3))) {
         return CONSENSUS_BEHIND;
     }
     return consensus_take_over(consensus, now_ms);

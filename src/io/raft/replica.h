@@ -66,12 +66,14 @@ unsigned replica_build_configuration(const struct consensus *consensus, uint64_t
                                      enum configure_role role,
                                      struct consensus_server servers[CONSENSUS_SERVERS_MAX]);
 
-/* Returns the terms of the pair that are in force at the end of this node's log, whether the table has them
- * yet or not. Their number is 0 if there are none. */
-struct pair_terms replica_find_pair_terms(const struct consensus *consensus, const struct table *table);
+/* Returns the pair's takeover terms (table/pair.h) as of the end of this node's Raft log, including entries
+ * that have not been applied yet. The `number` of the result is 0 if no takeover terms are set. */
+struct pair_terms replica_find_latest_takeover_terms(const struct consensus *consensus,
+                                                     const struct table *table);
 
-/* Takes over if the terms at the end of the log still have that number (rule P3). Returns CONSENSUS_BEHIND if
- * they have not, and otherwise the result of consensus_take_over(). */
+/* Makes this node the only voter of its pair, if the takeover terms at the end of its Raft log still have the
+ * given `number` (rule P3). Returns CONSENSUS_BEHIND if their number differs, and otherwise the result of
+ * consensus_take_over(). */
 NODISCARD int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
                                 uint64_t now_ms);
 
