@@ -536,6 +536,20 @@ class Cluster:
         self.any().vipctl("vip", "add", address, *args, "--wait")
         return self.wait_held(address)[0]
 
+    def wait_subnet_reported(self, vip):
+        """Waits until the leader knows that other hosts reply to every node on eth0. Until then, the planner prefers
+        the nodes that have reported this first. The nodes need `log: debug`, and `vip` names a VIP on eth0."""
+        wait_until(lambda: all("dev=eth0 hosts_reply=yes" in node.log_text() for node in self), 30, "every node has sent its report")
+        for node in self:
+            # These two changes follow the node's report in the log. `explain` does not show the owner's report.
+            node.vipctl("vip", "set", vip, "--reset-connections", "no", "--wait")
+            node.vipctl("vip", "set", vip, "--reset-connections", "yes", "--wait")
+
+        def is_reported():
+            return not any("has replied" in row["because"] for row in self.any().vipctl("explain", "vip", vip)["nodes"])
+
+        wait_until(is_reported, 30, "the leader has every node's report")
+
     def move(self, vip, to):
         """By hand, until it is there. A node that stood still is fenced for a moment, and a move to it refused."""
         words = ("vip", "move", vip.split("/")[0], "--to", to.name, "--wait")

@@ -214,8 +214,11 @@ class Teller:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_logreport(self, report):
         report.nodeid = re.sub(r"@\w+$", "", report.nodeid)  # without its group, which nobody can select it by
+        terminal = self.config.pluginmanager.getplugin("terminalreporter")
+        if report.failed:  # pytest names the failures only at the end, which a run that is killed never reaches.
+            crash = getattr(report.longrepr, "reprcrash", None)
+            terminal.write(f"\n    {report.nodeid} failed: {crash or report.longrepr}\n", flush=True)
         if report.when == "teardown":
-            terminal = self.config.pluginmanager.getplugin("terminalreporter")
             for text in (text for name, text in report.user_properties if name == "said"):
                 terminal.write(f"\n    {report.nodeid.split('::')[-1]}: {text}", flush=True)
 
