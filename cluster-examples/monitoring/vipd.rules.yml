@@ -1,7 +1,7 @@
-# Alerts for vipd. What each means and what to do: docs/alerts.md.
+# Prometheus alerts for vipd. docs/alerts.md explains what each one means, and what to do about it.
 #
-# Severity: "page" wakes somebody, "ticket" is for the next working day, "info" is to be known.
-# What the cluster knows is asked of nodes that have a majority: a node that is cut off has its own view, and holds nothing.
+# The severity "page" wakes the person on call, "ticket" can wait until the next working day, and "info" needs no action.
+# The rules take the cluster's state only from nodes that have a quorum, because a node that is cut off has an outdated view.
 groups:
   - name: vipd
     rules:
@@ -11,7 +11,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} VIPs of cluster {{ $labels.cluster }} are not held by any node"
-          action: "vipctl status names them; vipctl explain vip NAME says why"
+          action: "vipctl status lists the VIPs; vipctl explain vip NAME shows the reason"
 
       - alert: VipUnreached
         expr: max by (cluster, vip) (vipd_vip_reached) == 0
@@ -35,7 +35,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no quorum: all VIPs may be down"
-          action: "vipctl doctor on any node; start the nodes that are down, mend the network between them"
+          action: "vipctl doctor on any node; start the nodes that are down, or repair the network between them"
 
       - alert: VipdNoLeader
         expr: max by (cluster) (vipd_leader) == 0
@@ -51,7 +51,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Two nodes report that they hold VIP {{ $labels.vip }}"
-          action: "look whether figures are old (VipdFiguresMissing); if not, vipctl doctor on both nodes, and stop vipd on one"
+          action: "check whether the metrics are stale (VipdFiguresMissing); if not, this is a split brain: run vipctl doctor on both nodes, and stop vipd on one"
 
       - alert: VipdNodeDown
         expr: min by (cluster, node) (vipd_node_up and ignoring (node) vipd_quorum == 1) == 0
@@ -67,7 +67,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The loss of one more node would leave VIPs of cluster {{ $labels.cluster }} without a holder"
-          action: "vipctl status says which node and which VIPs"
+          action: "vipctl status shows which node and which VIPs"
 
       - alert: VipdFiguresMissing
         expr: vipd_up == 0 or up{job="vipd"} == 0
@@ -97,14 +97,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Node {{ $labels.node }} was fenced repeatedly within an hour"
-          action: "vipctl history --node {{ $labels.node }}; its network, its load, its disk; vipctl drain {{ $labels.node }} until it is mended"
+          action: "vipctl history --node {{ $labels.node }}; check the node's network, load and disk; vipctl drain {{ $labels.node }} until the fault is fixed"
 
       - alert: VipdLeaderFlaps
         expr: sum by (cluster) (increase(vipd_elections_total[1h])) > 5
         labels: {severity: ticket}
         annotations:
           summary: "Cluster {{ $labels.cluster }} changes its leader repeatedly"
-          action: "vipctl doctor on each voter: a disk that is slow, a link that loses packets; docs/timing.md"
+          action: "vipctl doctor on each voter; look for a slow disk or packet loss; see docs/timing.md"
 
       - alert: VipdLoopLate
         expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(vipd_loop_delay_seconds_bucket[10m]))) > 0.05
@@ -112,7 +112,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "vipd on {{ $labels.instance }} is waiting too long for a CPU: {{ $value }} s"
-          action: "what else runs there with real-time priority; is the host's processor overcommitted? docs/timing.md"
+          action: "check that host for other real-time processes and for overcommitted CPUs; see docs/timing.md"
 
       - alert: VipdCheckFails
         expr: vipd_check_up == 0
@@ -159,7 +159,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Hooks are failing on {{ $labels.instance }}"
-          action: "vipctl hook list there, and journalctl -u vipd"
+          action: "vipctl hook list and journalctl -u vipd on that node"
 
       - alert: VipdBackendDown
         expr: vipd_backend_up == 0
@@ -189,5 +189,5 @@ groups:
         expr: increase(vipd_connections_unproven_total[15m]) > 10
         labels: {severity: ticket}
         annotations:
-          summary: "A host connects to vipd on {{ $labels.instance }} without the cluster's key"
-          action: "journalctl -u vipd there names the address: a node with an old key (vipctl key list), or a stranger"
+          summary: "A host connects to vipd on {{ $labels.instance }} without the cluster key"
+          action: "journalctl -u vipd on that node shows the address; it belongs to a node with an old key (vipctl key list), or to an unknown host"
