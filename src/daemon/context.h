@@ -35,7 +35,7 @@ enum worker_role
 {
     WORKER_KERNEL,    /* makes slow requests to the kernel */
     WORKER_RENEWALS,  /* renews the lifetimes of addresses */
-    WORKER_FENCE,     /* attaches the packet fence to interfaces */
+    WORKER_FENCE,     /* attaches eBPF programs to interfaces, and detaches them */
     WORKER_DOCUMENTS, /* parses YAML documents */
     WORKER_RESETS,    /* resets the TCP connections of VIPs that move away */
     WORKER_TABLES,    /* scans the flow tables of services; the only one without real-time priority */

@@ -6,13 +6,14 @@ import subprocess
 
 import pytest
 
-from cluster import Cluster, wait_until
-from witness import spawn
+from cluster import CALM, TOP, Cluster, wait_until
+from witness import compiled, spawn
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
 HELD_S = 2.2  # The lock is held for one and a half lease durations.
 SLOW_KERNEL_MESSAGE = "the kernel was slow"
 LEASE_LOST_MESSAGE = "this node has lost its lease"
+LOOP_REQUEST_MESSAGE = "on the event loop"  # rtnl_requests.c prints it.
 
 # This program makes the kernel hold the rtnl lock for the given number of seconds. The kernel holds the lock
 # while it copies out the address list (SIOCGIFCONF), and the program stalls that copy with a userfaultfd
@@ -91,3 +92,30 @@ def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
             with hold_rtnl_lock(owner.netns):
                 owner.vipctl("vip", "set", "web", "--route", route, "--wait")
                 assert (gateway_in_proc in routes.read_text()) == is_expected
+
+
+def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
+    """A starting daemon may make such requests, which also shows that the library notices them."""
+    library = compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("rtnl_requests.c"), ["-shared", "-fPIC"])
+
+    def count_load_balancers():
+        return sum("vipd_balance" in node.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout for node in cluster)
+
+    with Cluster(3, profile=CALM) as cluster:
+        for node in cluster:
+            node.start(before=("env", f"LD_PRELOAD={library}"))
+        cluster.wait_formed()
+        logs_at_start = {node: node.log_text() for node in cluster}
+        assert all(LOOP_REQUEST_MESSAGE in log for log in logs_at_start.values())
+
+        owner = cluster.add_vip(cluster.vip4(0), "--name", "web", "--route", "198.51.100.0/24 via 10.77.0.251")
+        cluster.add_vip(cluster.vip6(0), "--name", "six", "--vmac", "7")
+        owner.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
+        wait_until(lambda: count_load_balancers() == len(cluster.nodes), 15, "every node has attached the load balancer")
+        owner.vipctl("drain", owner.name, "--wait")
+        owner.vipctl("service", "del", "site", "--wait")
+        wait_until(lambda: count_load_balancers() == 0, 15, "every node has detached the load balancer")
+        owner.vipctl("vip", "del", "web", "six", "--wait")
+
+        for node, log_at_start in logs_at_start.items():
+            assert LOOP_REQUEST_MESSAGE not in node.log_text().removeprefix(log_at_start)

@@ -297,9 +297,9 @@ static void on_round(void *ud)
     }
 }
 
-bool attachment_is_busy(const struct attachment *attachment)
+bool attachment_is_idle(const struct attachment *attachment)
 {
-    return job_is_pending(&attachment->round.job);
+    return attachment->has_begun && !job_is_pending(&attachment->round.job);
 }
 
 void attachment_start_round(struct attachment *attachment, bool checks_others)
@@ -309,7 +309,7 @@ void attachment_start_round(struct attachment *attachment, bool checks_others)
     if (!fence_map_fence(attachment->map) || !attachment->has_begun || context_is_stopping(context)) {
         return;
     }
-    if (attachment_is_busy(attachment)) {
+    if (job_is_pending(&attachment->round.job)) {
         attachment->again = true;
         return;
     }

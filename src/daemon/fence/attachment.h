@@ -55,8 +55,8 @@ void attachment_start_full_round(struct attachment *attachment);
 /* Sets the load balancer's eBPF programs, which later passes attach. NULL means that there are none. */
 void attachment_set_balance(struct attachment *attachment, struct balance *balance);
 
-/* Returns whether a pass over the interfaces is running. */
-bool attachment_is_busy(const struct attachment *attachment);
+/* Returns whether the first pass over the interfaces has been made, and no other one is running. */
+bool attachment_is_idle(const struct attachment *attachment);
 
 /*
  * Returns whether the last pass found the packet fence in force on the interface.

@@ -29,12 +29,25 @@ struct load_job
     char error[DATAPATH_ERROR_SIZE];
 };
 
+/*
+ * The worker job that detaches the eBPF programs from all interfaces, whichever process attached them, and
+ * unloads this process's programs. Detaching takes the kernel's rtnl lock. The job runs on the worker that
+ * attaches programs, so programs that are loaded later are attached after it has finished.
+ */
+struct unload_job
+{
+    struct job job;
+    bool is_due;             /* The job has been queued, and has not run yet. */
+    struct balance *balance; /* NULL if this process has loaded no programs */
+};
+
 struct services
 {
     const struct context *context;
     struct services_deps deps;
     struct timer timer;
     struct load_job load;
+    struct unload_job unload;
     bool is_loading;     /* The load job has been queued, and its result is not in use yet. */
     bool has_cleaned_up; /* Programs that an earlier process may have left are replaced or removed. */
     bool had_services;   /* the value of HAD_SERVICES_STORE_KEY in the store */
@@ -167,11 +180,23 @@ static void start_loading_programs(struct services *services)
     worker_queue(services->context->workers[WORKER_TABLES], &services->load.job);
 }
 
+static void run_ebpf_unload_job(void *data)
+{
+    struct unload_job *job = data;
+
+    if (balance_detach_all() != 0) {
+        log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
+    }
+    (void)balance_close(job->balance, false); /* Only detaching could fail. */
+    job->balance = NULL;
+    job->is_due = false;
+}
+
 /*
- * Unloads the eBPF programs of services. With `detaches` they are also detached from the interfaces,
- * whichever process attached them. The caller makes sure that attachment_is_busy() is false.
+ * Makes all modules stop using the eBPF programs of services. Returns the programs, which the caller must
+ * close, or NULL if none are loaded.
  */
-static void unload_programs(struct services *services, bool detaches)
+static struct balance *stop_using_programs(struct services *services)
 {
     struct balance *balance = datapath_get_load_balancer(services->deps.datapath);
 
@@ -181,14 +206,21 @@ static void unload_programs(struct services *services, bool detaches)
     worker_cancel(services->context->workers[WORKER_TABLES], &services->load.job);
     datapath_set_load_balancer(services->deps.datapath, NULL);
     attachment_set_balance(services->deps.attachment, NULL);
-    if (detaches && balance_detach_all() != 0) {
-        log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
+    if (!balance) {
+        balance = services->load.balance;
     }
-    (void)balance_close(balance ? balance : services->load.balance, false); /* Only detaching could fail. */
     services->load.balance = NULL;
     services->is_loading = false;
     services->unload_at_ms = 0;
     balance_close_inherited_maps(&inherited_tables);
+    return balance;
+}
+
+static void start_unloading_programs(struct services *services)
+{
+    services->unload.balance = stop_using_programs(services);
+    services->unload.is_due = true;
+    worker_queue(services->context->workers[WORKER_FENCE], &services->unload.job);
 }
 
 /*
@@ -205,8 +237,8 @@ static void persist_whether_services_exist(struct services *services, bool has_a
 }
 
 /*
- * Unloads the eBPF programs when the table has no service. Returns false if that must wait, because
- * connections are still being reset or programs are being attached.
+ * Starts to unload the eBPF programs when the table has no service. Returns false if that must wait, because
+ * connections are still being reset, or programs are being attached or detached.
  */
 static bool try_unloading_programs(struct services *services)
 {
@@ -215,10 +247,11 @@ static bool try_unloading_programs(struct services *services)
     }
     if ((are_programs_loaded(services) || !services->has_cleaned_up) &&
         fence_map_fence(services->deps.fence_map)) {
-        if (attachment_is_busy(services->deps.attachment) || daemon_now_ms() < services->unload_at_ms) {
+        if (!attachment_is_idle(services->deps.attachment) || job_is_pending(&services->unload.job) ||
+            daemon_now_ms() < services->unload_at_ms) {
             return false;
         }
-        unload_programs(services, true);
+        start_unloading_programs(services);
     }
     set_services_fault(services, "");
     datapath_set_loading_refused(services->deps.datapath, false);
@@ -344,7 +377,7 @@ void services_poll(struct services *services)
         return;
     }
     bool has_table_changed = services->table_changed != context->table->changed;
-    /* Unloading is retried in each poll, because a timer might always fire while attachment_is_busy(). */
+    /* Unloading is retried in each poll, because a timer might fire only during attachment rounds. */
     if (has_table_changed || !services->has_cleaned_up || services->unload_at_ms != 0) {
         load_or_unload_programs(services);
     }
@@ -372,6 +405,7 @@ struct services *services_new(const struct context *context, const struct servic
     services->load.job = (struct job){
         .work = run_ebpf_load_job, .data = &services->load, .done = on_programs_loaded, .ud = services};
     services->load.inherited = &inherited_tables;
+    services->unload.job = (struct job){.work = run_ebpf_unload_job, .data = &services->unload};
     timer_init(&services->timer, context, services);
     return services;
 }
@@ -394,5 +428,13 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
-    unload_programs(services, are_programs_loaded(services) && !keeps_programs);
+    bool detaches = are_programs_loaded(services) && !keeps_programs;
+
+    worker_cancel(services->context->workers[WORKER_FENCE], &services->unload.job);
+    if (services->unload.is_due) {
+        run_ebpf_unload_job(&services->unload);
+    }
+    if (balance_close(stop_using_programs(services), detaches) != 0) {
+        log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
+    }
 }

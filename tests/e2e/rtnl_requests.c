@@ -1,0 +1,49 @@
+/* This library reports each request that takes the kernel's rtnl lock and is made by the main thread, which
+ * runs vipd's event loop. It writes one line to standard error for each. test_lock.py loads it with
+ * LD_PRELOAD. */
+
+#include <linux/rtnetlink.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static bool is_rtnetlink_socket(int fd)
+{
+    int domain = 0;
+    int protocol = 0;
+    socklen_t size = sizeof(int);
+
+    return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &size) == 0 && domain == AF_NETLINK &&
+           getsockopt(fd, SOL_SOCKET, SO_PROTOCOL, &protocol, &size) == 0 && protocol == NETLINK_ROUTE;
+}
+
+static void report_if_rtnl_lock_is_taken(int fd, const void *bytes, size_t size)
+{
+    const struct nlmsghdr *header = bytes;
+
+    if (gettid() != getpid() || size < sizeof *header || !is_rtnetlink_socket(fd)) {
+        return;
+    }
+    if (header->nlmsg_type == RTM_GETROUTE && (header->nlmsg_flags & NLM_F_DUMP) == 0) {
+        return; /* The kernel looks up a single route without the lock. */
+    }
+    dprintf(STDERR_FILENO, "rtnetlink request of type %u on the event loop\n", header->nlmsg_type);
+}
+
+/* libnl sends with this function. */
+ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
+{
+    if (message->msg_iovlen > 0) {
+        report_if_rtnl_lock_is_taken(fd, message->msg_iov[0].iov_base, message->msg_iov[0].iov_len);
+    }
+    return syscall(SYS_sendmsg, fd, message, flags);
+}
+
+/* libbpf sends with this function. */
+ssize_t send(int fd, const void *bytes, size_t size, int flags)
+{
+    report_if_rtnl_lock_is_taken(fd, bytes, size);
+    return sendto(fd, bytes, size, flags, NULL, 0);
+}
