@@ -36,6 +36,7 @@ PORT = 7400
 NAMES = [*"abcdefghijklmnopqrstuvwxyz", *(f"n{i}" for i in range(26, 64))]
 TAIL_LINES = 40
 NEIGHBOURS_MAX = 512  # learned by all namespaces together; the kernel's default is to keep 1024 of each family
+LINKS_DELETED_AT_ONCE_MAX = 16
 PATIENCE_S = 120  # of whatever waits for the cluster
 REST_S = 0.1
 COMMAND_S = 120  # of a command that waits for nothing
@@ -316,6 +317,7 @@ class Cluster:
         self.netns = []
         self.mounts = []
         self.frozen = []
+        self.formed_ms = None  # the Unix time at which wait_formed() first returned
         Cluster.live.append(self)
         try:
             self._build()
@@ -401,6 +403,14 @@ class Cluster:
         self.key.touch(mode=0o600)
         self.key.write_text(secrets.token_hex(32) + "\n")
 
+    @staticmethod
+    def _delete_links_if_many(netns):
+        """The kernel removes all interfaces of a deleted namespace in the background, and holds the rtnl lock until it is done. All
+        namespaces share that lock, so 256 interfaces would stop the daemons of other tests for many seconds."""
+        names = [name for name in kernel.links(netns) if name != "lo"]
+        if len(names) > LINKS_DELETED_AT_ONCE_MAX:
+            run("ip", "-n", netns, "-force", "-batch", "-", input="".join(f"link del dev {name}\n" for name in names), check=False)
+
     def close(self):
         for watching in self.witnesses:
             with contextlib.suppress(Exception):
@@ -413,6 +423,8 @@ class Cluster:
                 node.process.kill()  # also what is stopped
                 node.process.wait()
         there = [netns for netns in self.netns if (NAMESPACES / netns).exists()]
+        for netns in there:
+            self._delete_links_if_many(netns)
         if there:
             run("ip", "-force", "-batch", "-", input="\n".join(f"netns del {netns}" for netns in there) + "\n", check=False)
         self.netns = []
@@ -468,7 +480,15 @@ class Cluster:
             return len(leaders) == 1 and leaders <= set(wanted) and all(self.can_hold(name) for name in wanted)
 
         wait_until(formed, timeout, f"a cluster of {', '.join(wanted)}", every=0.03)
+        if self.formed_ms is None:
+            self.formed_ms = time.time() * 1000
         return self
+
+    def list_fences(self, *names):
+        """Returns the history's fences of the named nodes, or of all nodes, since the cluster was formed. Earlier ones do not count,
+        because a starting daemon waits for a busy kernel and may be fenced meanwhile."""
+        fences = [row for row in self.any().vipctl("history", "--limit", "1000") if row["kind"] == "fence"]
+        return [row for row in fences if row["at_ms"] >= self.formed_ms and (not names or row["subject"] in names)]
 
     def wait_fenced(self, node, at):
         """Until the table at `at` has the node's fence. Its status is `down` earlier, while the leader writes that entry: a node that

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import re
 import secrets
 import shutil
 import signal
@@ -75,8 +74,9 @@ def test_the_key_is_changed_under_ping(cluster, say):
     assert min(leases) > 0
     assert cluster.wait_held(*vips) == owners
     assert rows == {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
+    assert cluster.list_fences() == []
     for node in cluster:
-        assert not re.search("lease-lost|fence:", node.log_text()), node.log_text()
+        assert "lease-lost" not in node.log_text(), node.log_text()
         for kept in [node.log, *(path for path in node.data.rglob("*") if path.is_file())]:
             for key in (old, new):  # it is in its file and nowhere else
                 assert key.strip().encode() not in kept.read_bytes() and bytes.fromhex(key) not in kept.read_bytes(), kept

@@ -223,8 +223,7 @@ def test_where_ipv6_is_switched_off():
 
         wait_until(lambda: because() == {"no interface for the address"}, SOON, "each node tells why")
         node.vipctl("vip", "add", "fd79::50/64", "--dev", "eth0", code=UNSAFE)
-        events = node.vipctl("history", "--limit", "1000")
-        assert not [each for each in events if each["kind"] == "fence"]
+        assert cluster.list_fences() == []
         assert cluster.vip(cluster.vip4(0))["moved"] == before and cluster.owner(cluster.vip4(0)) is owner
         set_ipv6(cluster["b"], True)
         wait_until(lambda: cluster.owner("six") is cluster["b"], SOON, "held by b, which alone has IPv6")

@@ -165,5 +165,5 @@ def test_a_drain_of_thousands_goes_in_portions(say):
             drained.result()
             witness.assert_never_on_two()
         say(f"away at a time, of {many}: {max(away)}, in {len(away)} looks")
-        assert "fence" not in {row["kind"] for row in c.vipctl("history", "--node", "a")}
+        assert cluster.list_fences("a") == []
         assert max(away) < few

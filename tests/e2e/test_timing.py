@@ -45,7 +45,7 @@ def test_timing_change_moves_no_vip_and_fences_no_node(cluster, tmp_path):
         witness.assert_single()
     events = node.vipctl("history")
     assert [row["subject"] for row in events if row["kind"] == "timing"][0] == "interval 200ms, suspect 2500ms, promise 3000ms"
-    assert cluster.owner("web") == owner and not [row for row in events if row["kind"] == "fence"]
+    assert cluster.owner("web") == owner and cluster.list_fences() == []
 
 
 def test_timing_change_waits_for_a_paused_owner(cluster):

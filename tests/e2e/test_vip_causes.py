@@ -90,7 +90,7 @@ def test_failed_node_gives_causes_to_vips_and_events(cluster):
     unheld = json.loads(cluster.any().vipctl_raw("status", "-o", "json").stdout)["unheld"]
     assert [(row["name"], row["cause"]) for row in unheld] == [("bound", "owner-fenced")]
     assert node_row(cluster, "c")["cause"] == "heartbeat-timeout"
-    assert event_causes(cluster, "fence", "c") == ["heartbeat-timeout"]
+    assert [row["cause"] for row in cluster.list_fences("c")] == ["heartbeat-timeout"]
 
 
 def test_every_why_and_because_has_a_cause():
