@@ -239,6 +239,23 @@ static void test_refresh_and_stop(void **state)
     assert_int_equal(after.active, 0);
 }
 
+/* The last VIP's entry takes the place of the stopped one, and a new VIP then takes the last place. */
+static void test_stop_leaves_the_others_announced(void **state)
+{
+    struct addr stopped = address("10.0.0.50"), kept = address("10.0.0.51"), added = address("10.0.0.52");
+
+    assert_int_equal(start(1, "10.0.0.50", 3, 10, 0), 0);
+    assert_int_equal(start(VIPS_MAX - 1, "10.0.0.51", 3, 10, 0), 0);
+    announce_stop(fx->an, 1);
+    assert_int_equal(start(7, "10.0.0.52", 3, 10, 0), 0);
+    wait_frames(2 + 6 + 6);
+    assert_int_equal(captured(&stopped), 2);
+    assert_int_equal(captured(&kept), 6);
+    assert_int_equal(captured(&added), 6);
+    assert_true(announce_is_elsewhere(fx->an, VIPS_MAX - 1, "other"));
+    assert_false(announce_is_elsewhere(fx->an, 1, "other"));
+}
+
 static void test_start_again_replaces(void **state)
 {
     assert_int_equal(start(1, "10.0.0.50", 100, 10, 0), 0);
@@ -495,6 +512,7 @@ int main(int argc, char **argv)
         T(test_burst_of_ipv6),
         T(test_once),
         T(test_refresh_and_stop),
+        T(test_stop_leaves_the_others_announced),
         T(test_start_again_replaces),
         T(test_gate),
         T(test_neighbours_learn),

@@ -58,7 +58,8 @@ enum part
 
 struct vip_entry
 {
-    bool active, queued;
+    uint16_t key;
+    bool queued;
     bool users; /* they are asked next, from there on: */
     uint32_t users_at;
     uint16_t position; /* in the heap, if it is queued */
@@ -89,23 +90,60 @@ struct announce
         int forwards; /* its switch of IPv6; 0: not read yet */
     } device;
     int heap_n;
-    int end;                 /* one past the highest key that was ever in use: what is behind takes no memory */
     uint16_t heap[VIPS_MAX]; /* keys, by due_ms */
-    struct vip_entry vips[VIPS_MAX];
+
+    /* The first `stats.active` entries are in use. They have no gaps, so the VIPs of other nodes take no memory here. */
+    struct vip_entry entries[VIPS_MAX];
+    uint16_t entry_numbers[VIPS_MAX]; /* by key: one more than the index of its entry, or 0 if it is not announced */
 };
+
+/* ---- the entries ---- */
+
+static bool is_announced(const struct announce *an, uint16_t key)
+{
+    return key < VIPS_MAX && an->entry_numbers[key] != 0;
+}
+
+/* Returns the index in `entries` of a key that is announced. */
+static int entry_index(const struct announce *an, uint16_t key)
+{
+    return an->entry_numbers[key] - 1;
+}
+
+static struct vip_entry *entry_of(struct announce *an, uint16_t key)
+{
+    return &an->entries[entry_index(an, key)];
+}
+
+static struct vip_entry *add_entry(struct announce *an, const struct vip_entry *entry)
+{
+    an->entries[an->stats.active++] = *entry;
+    an->entry_numbers[entry->key] = (uint16_t)an->stats.active;
+    return entry_of(an, entry->key);
+}
+
+/* The last entry fills the gap. */
+static void remove_entry(struct announce *an, uint16_t key)
+{
+    const struct vip_entry last = an->entries[--an->stats.active];
+
+    *entry_of(an, key) = last;
+    an->entry_numbers[last.key] = an->entry_numbers[key];
+    an->entry_numbers[key] = 0;
+}
 
 /* ---- the heap ---- */
 
-static bool earlier(const struct announce *an, int a, int b)
+static bool earlier(struct announce *an, int a, int b)
 {
-    return an->vips[an->heap[a]].due_ms < an->vips[an->heap[b]].due_ms;
+    return entry_of(an, an->heap[a])->due_ms < entry_of(an, an->heap[b])->due_ms;
 }
 
 static void place(struct announce *an, int position, uint16_t key)
 {
     an->heap[position] = key;
-    an->vips[key].position = (uint16_t)position;
-    an->vips[key].queued = true;
+    entry_of(an, key)->position = (uint16_t)position;
+    entry_of(an, key)->queued = true;
 }
 
 static void swap(struct announce *an, int a, int b)
@@ -139,11 +177,11 @@ static void settle(struct announce *an, int position)
 
 static void unqueue(struct announce *an, uint16_t key)
 {
-    int position = an->vips[key].position;
-    if (!an->vips[key].queued) {
+    int position = entry_of(an, key)->position;
+    if (!entry_of(an, key)->queued) {
         return;
     }
-    an->vips[key].queued = false;
+    entry_of(an, key)->queued = false;
     uint16_t last = an->heap[--an->heap_n];
     if (last != key) {
         place(an, position, last);
@@ -154,7 +192,7 @@ static void unqueue(struct announce *an, uint16_t key)
 static void queue(struct announce *an, uint16_t key, uint64_t due_ms)
 {
     unqueue(an, key);
-    an->vips[key].due_ms = due_ms;
+    entry_of(an, key)->due_ms = due_ms;
     place(an, an->heap_n++, key);
     settle(an, an->heap_n - 1);
 }
@@ -208,7 +246,7 @@ static void send_gratuitous_arp(struct announce *an, const struct vip_entry *vip
 static int send_frames(struct announce *an, uint16_t key, int parts)
 {
     static const uint8_t UNKNOWN[ARP_ND_MAC_SIZE];
-    struct vip_entry *vip = &an->vips[key];
+    struct vip_entry *vip = entry_of(an, key);
     struct announce_user users[ANNOUNCE_USERS_MAX];
     uint8_t frame[ARP_ND_FRAME_MAX];
     const uint8_t *mac = an->device.is.mac;
@@ -246,7 +284,7 @@ static int send_frames(struct announce *an, uint16_t key, int parts)
 /* Likewise, and counts it: against the limit, too. */
 static int send_parts(struct announce *an, uint16_t key, int parts)
 {
-    const struct vip_entry *vip = &an->vips[key];
+    const struct vip_entry *vip = entry_of(an, key);
 
     if (!streq(an->device.name, vip->dev)) {
         TEXT_COPY(an->device.name, vip->dev);
@@ -293,9 +331,9 @@ static uint16_t burst_count(const struct vip_entry *vip)
     return vip->addr.family == 6 && vip->burst.count > NA_COUNT ? NA_COUNT : vip->burst.count;
 }
 
-static uint64_t interval_of(const struct announce *an, uint16_t key)
+static uint64_t interval_of(struct announce *an, uint16_t key)
 {
-    const struct vip_entry *vip = &an->vips[key];
+    const struct vip_entry *vip = entry_of(an, key);
     uint64_t interval = vip->burst.interval_ms, spread = (uint64_t)(an->stats.active - 1) * SPREAD_MS;
     if (vip->addr.family == 6) {
         interval = MAX(interval, NA_INTERVAL_MS);
@@ -306,7 +344,7 @@ static uint64_t interval_of(const struct announce *an, uint16_t key)
 /* These parts have been sent: what follows, and when. */
 static void go_on(struct announce *an, uint16_t key, int parts)
 {
-    struct vip_entry *vip = &an->vips[key];
+    struct vip_entry *vip = entry_of(an, key);
     uint64_t now = uv_now(an->handles.loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
     if (parts & ANNOUNCES) {
         bool first = vip->left == burst_count(vip), last = vip->left == 1;
@@ -354,7 +392,7 @@ static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
 /* Sends what is due for the VIP, which is not queued, and queues what follows. */
 static int send_due(struct announce *an, uint16_t key)
 {
-    struct vip_entry *vip = &an->vips[key];
+    struct vip_entry *vip = entry_of(an, key);
     uint64_t now = uv_now(an->handles.loop), interval = vip->burst.interval_ms;
     int parts = find_due_parts(vip, now);
 
@@ -383,20 +421,19 @@ static void on_timer(uv_timer_t *timer);
 /* From on_timer least_ms is 1: libuv 1.44 calls a timer of 0 ms again before the loop does anything else. */
 static void arm(struct announce *an, uint64_t least_ms)
 {
-    uint64_t now = uv_now(an->handles.loop), due = an->vips[an->heap[0]].due_ms;
-
     an->device.name[0] = '\0'; /* the turn is over */
+    if (an->heap_n == 0) {
+        uv_timer_stop(&an->timer);
+        return;
+    }
+    uint64_t now = uv_now(an->handles.loop), due = entry_of(an, an->heap[0])->due_ms;
     if (due != AT_ONCE) {
         due = MAX(due, an->repeats_from_ms);
     }
     if (is_limited(an)) {
         due = MAX(due, an->free_us / 1000);
     }
-    if (an->heap_n == 0) {
-        uv_timer_stop(&an->timer);
-    } else {
-        (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
-    }
+    (void)uv_timer_start(&an->timer, on_timer, due > now ? due - now : least_ms, 0); /* refused once it is closed */
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -407,7 +444,7 @@ static void on_timer(uv_timer_t *timer)
 
     for (int i = 0; i < VIPS_PER_TURN && an->heap_n > 0 && !is_limited(an); i++) {
         uint16_t key = an->heap[0];
-        uint64_t due = an->vips[key].due_ms;
+        uint64_t due = entry_of(an, key)->due_ms;
         if (due != AT_ONCE && (due > now || now < an->repeats_from_ms || repeats == per_ms * TURN_MS)) {
             break;
         }
@@ -458,13 +495,10 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
         return -EINVAL;
     }
     announce_stop(an, key);
-    an->end = MAX(an->end, key + 1);
-    struct vip_entry *vip = &an->vips[key];
-    *vip = (struct vip_entry){.active = true, .addr = *addr, .burst = *burst};
+    struct vip_entry *vip = add_entry(an, &(struct vip_entry){.key = key, .addr = *addr, .burst = *burst});
     vip->left = burst_count(vip);
     vip->doubt_ms = an->ops.doubt != NULL ? uv_now(an->handles.loop) + FIRST_DOUBT_MS : UINT64_MAX;
     TEXT_COPY(vip->dev, dev);
-    an->stats.active++;
     an->per_s = burst->per_s;
     an->firsts_until_ms = uv_now(an->handles.loop) + FIRSTS_MS;
     bool waits = is_limited(an);
@@ -479,7 +513,7 @@ int announce_start(struct announce *an, uint16_t key, const char *dev, const str
 
 void announce_once(struct announce *an, uint16_t key)
 {
-    if (key < VIPS_MAX && an->vips[key].active) {
+    if (is_announced(an, key)) {
         (void)send_parts(an, key, DEFENDS);
         arm(an, 0);
     }
@@ -487,28 +521,26 @@ void announce_once(struct announce *an, uint16_t key)
 
 void announce_stop(struct announce *an, uint16_t key)
 {
-    if (key < VIPS_MAX && an->vips[key].active) {
+    if (is_announced(an, key)) {
         unqueue(an, key);
-        an->vips[key].active = false;
-        an->stats.active--;
+        remove_entry(an, key);
         arm(an, 0);
     }
 }
 
 bool announce_is_elsewhere(const struct announce *an, uint16_t key, const char *dev)
 {
-    return an->vips[key].active && !streq(an->vips[key].dev, dev);
+    return is_announced(an, key) && !streq(an->entries[entry_index(an, key)].dev, dev);
 }
 
 void announce_again(struct announce *an, const char *dev)
 {
-    for (int key = 0; key < an->end; key++) {
-        struct vip_entry *vip = &an->vips[key];
-        if (vip->active && streq(vip->dev, dev)) {
+    FOR_FIRST(vip, an->entries, an->stats.active) {
+        if (streq(vip->dev, dev)) {
             vip->left = burst_count(vip);
             vip->users = false;
             vip->users_at = 0;
-            queue(an, (uint16_t)key, AT_ONCE);
+            queue(an, vip->key, AT_ONCE);
         }
     }
     arm(an, 0);
