@@ -12,6 +12,7 @@
 
 #include "base/backoff.h"
 #include "table/units.h"
+#include "table/vip_texts.h"
 
 #define RECONNECT_MS 1000
 #define RECOVERED_AFTER_MS 3000 /* Units that have failed must be active this long to count as running. */
@@ -177,7 +178,7 @@ static void rebuild_units_if_table_changed(struct units *units)
         return;
     }
     units->table_changed = table->changed;
-    if (units->set.n_lists == 0 && table->texts.end == 0) {
+    if (units->set.n_lists == 0 && !table_has_vip_strings(table)) {
         return;
     }
     bool had_units = units->set.n_lists > 0;
