@@ -6,12 +6,15 @@
 #include "daemon/pair/split_brain.h"
 #include "daemon/timer.h"
 #include "io/process/manager.h"
+#include "io/process/pages.h"
 #include "io/process/priority.h"
 
 /* The actions that result from one event cannot cause more events than this. */
 #define QUEUED_EVENTS_MAX 2048
 #define CORE_TIMER_MAX_MS 1000
 #define SELF_CHECK_INTERVAL_MS 1000
+/* Working memory is given back after this many self-checks without a new log entry. */
+#define QUIET_SELF_CHECKS 2
 /* An idle daemon polls the modules that follow the table at most this often. */
 #define IDLE_POLL_INTERVAL_MS 90
 
@@ -34,6 +37,8 @@ struct dispatcher
     time_ns core_timer_due;
     uint64_t idle_poll_due_ms; /* by the loop's clock; 0 after any event that is not routine */
     time_ns cpu_time_at_wait;  /* this thread's CPU time when the loop last waited */
+    uint64_t applied_at_self_check;
+    unsigned n_quiet_self_checks; /* how many in a row have found that no entry was applied */
     unsigned n_queued; /* in both queues together, so that an idle daemon does not touch their memory */
     bool is_dispatching;
     bool has_datapath;       /* The programs of services were loaded at the last poll. */
@@ -378,12 +383,34 @@ static void arm_core_timer(struct dispatcher *dispatcher)
     dispatcher->core_timer_due = now + delay_ms * MS;
 }
 
+/* A change of thousands of VIPs fills the planner's working memory and the list of actions. An idle node
+ * needs neither. */
+static void give_back_working_memory_when_quiet(struct dispatcher *dispatcher)
+{
+    uint64_t applied = dispatcher->context->table->applied;
+
+    if (applied != dispatcher->applied_at_self_check) {
+        dispatcher->applied_at_self_check = applied;
+        dispatcher->n_quiet_self_checks = 0;
+        return;
+    }
+    dispatcher->n_quiet_self_checks++;
+    if (dispatcher->n_quiet_self_checks != QUIET_SELF_CHECKS) {
+        return;
+    }
+    size_t size;
+    void *scratch = core_get_scratch(dispatcher->core, &size);
+    pages_give_back(scratch, size);
+    pages_give_back(dispatcher->actions.list, sizeof dispatcher->actions.list);
+}
+
 static void run_self_checks(void *ud)
 {
     struct dispatcher *dispatcher = ud;
     const struct modules *modules = dispatcher->modules;
 
     core_set_disk(dispatcher->core, storage_poll_disk(modules->storage));
+    give_back_working_memory_when_quiet(dispatcher);
     view_send_report(modules->view);
     /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {

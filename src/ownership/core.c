@@ -9,6 +9,12 @@ size_t core_size(void)
     return sizeof(struct core);
 }
 
+void *core_get_scratch(struct core *core, size_t *ret_size)
+{
+    *ret_size = sizeof core->lead.scratch;
+    return &core->lead.scratch;
+}
+
 /* How far there is anything to look at in what is kept by slot. It never shrinks: what is left of one that went is to be found. */
 static void note_ends(struct core *core)
 {

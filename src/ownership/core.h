@@ -37,6 +37,9 @@ struct core;
 /* Bytes that the caller allocates for a core, from calloc(): most of them are never used. */
 size_t core_size(void);
 
+/* Returns the planner's working memory, and its size in *ret_size. Between two steps the caller may discard its contents. */
+void *core_get_scratch(struct core *core, size_t *ret_size);
+
 /* `core` is all zeros, `self` this node's id, `run` random and nonzero. `table` outlives the core or is replaced. The kernel
  * holds no VIP that EV_KERNEL has not reported. */
 void core_init(struct core *core, uint64_t self, uint64_t run, const struct table *table, time_ns now);

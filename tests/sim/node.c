@@ -117,6 +117,11 @@ static void step(struct sim_node *node, struct event *event)
     event->unconnected = world.survival ? survival_get_unconnected_nodes(node) : 0;
     event->has_two_voters = world.pair && node->consensus != NULL && consensus_get_other_voter(node->consensus) != 0;
     foreign_step(node, event);
+    if (event->type == EV_APPLIED) { /* The daemon may discard this memory between any two steps. */
+        size_t size;
+        void *scratch = core_get_scratch(node->core, &size);
+        memset(scratch, 0xA5, size);
+    }
     core_step(node->core, event, node->actions);
     node->next_action = 0;
     world.stats->steps++;

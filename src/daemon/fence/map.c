@@ -13,6 +13,7 @@
 
 #include "daemon/timer.h"
 #include "io/balance/balance.h"
+#include "io/process/pages.h"
 #include "io/process/privilege.h"
 
 #define KNOWN_MS 100 /* after VIPs came: thousands of them have taken enough of the loop's time by then */
@@ -29,6 +30,7 @@ struct fence_map
     struct timer known_timer;
     uint32_t n_vips6;
     uint32_t n_kept;
+    uint64_t addresses_version; /* grows whenever `fenced` changes */
     int fenced_end; /* one past the highest slot that is used in the next four arrays */
 
     /* These arrays mirror the fence's map, by VIP slot. */
@@ -110,6 +112,12 @@ static uint32_t keep_strays(struct fence_map *map, uint32_t room)
     return n;
 }
 
+/* Returns the memory that the first `n` elements of `told` took, after the fence has read them. */
+static void give_back_told(struct fence_map *map, size_t n)
+{
+    pages_give_back(map->told, n * sizeof map->told[0]);
+}
+
 /* Under its lease the host speaks as those VIPs that the table gives to this node, and as what it has yet to let go of; not as others,
  * whoever may have put their addresses there. Nor as those whose interface is down: Linux would answer for them by another one. */
 static enum fence_here may_speak(const struct fence_map *map, int self, int slot, bool any_down)
@@ -145,6 +153,7 @@ void fence_map_update_senders(struct fence_map *map)
         }
         if (n > 0) {
             write_here(map, map->told, n, (enum fence_here)here);
+            give_back_told(map, n);
         }
     }
 }
@@ -200,6 +209,7 @@ static void look_at_kernel(struct fence_map *map)
         }
         if (n > 0) {
             check(map, fence_vips_kernel(map->fence, map->told, n, (enum fence_kernel)state));
+            give_back_told(map, n);
         }
     }
 }
@@ -238,6 +248,7 @@ static void write_set(struct fence_map *map)
             map->kernel_has[i] = -1;
             map->fenced[i] = *now;
             map->fenced_ifindex[i] = ifindex_of_zone(map, now);
+            map->addresses_version++;
         }
         if (vip->used) {
             map->n_vips6 += now->family == 6;
@@ -253,6 +264,7 @@ static void write_set(struct fence_map *map)
     } else if (fence_map_nftables(map)) {
         check(map, nft_fence_replace_vips(nftables_fence(map->nftables), map->told, n));
     }
+    give_back_told(map, n);
 }
 
 void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n)
@@ -273,6 +285,11 @@ void fence_map_prune_strays(struct fence_map *map)
     if (map->n_kept > 0) {
         write_set(map);
     }
+}
+
+uint64_t fence_map_get_addresses_version(const struct fence_map *map)
+{
+    return map->addresses_version;
 }
 
 uint32_t fence_map_count_ipv6(const struct fence_map *map)

@@ -78,6 +78,9 @@ const struct addr *fence_map_strays(const struct fence_map *map, uint32_t *ret_n
 /* Removes those stray addresses from the map that the kernel no longer has. */
 void fence_map_prune_strays(struct fence_map *map);
 
+/* Returns a number that changes whenever the map gains or loses the address of a VIP. */
+uint64_t fence_map_get_addresses_version(const struct fence_map *map);
+
 /* Returns the number of IPv6 VIPs in the map. */
 uint32_t fence_map_count_ipv6(const struct fence_map *map);
 

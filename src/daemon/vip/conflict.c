@@ -15,6 +15,7 @@
 #include "daemon/vip/member_mac.h"
 #include "io/net/probe.h"
 #include "io/net/watch.h"
+#include "io/process/pages.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -49,8 +50,8 @@ struct conflict_detector
         uint64_t waiting[VIPS_MAX / 64]; /* VIPs for which it has answered meanwhile */
     } judged;
     bool has_filter; /* The last call of watch_set_addresses() succeeded. */
-    size_t n_watched;
-    struct addr watched[VIPS_MAX]; /* the addresses that were passed to that call */
+    uint64_t addresses_version; /* of the addresses that were passed to that call */
+    struct addr watched[VIPS_MAX]; /* the argument of one such call */
 };
 
 static void tell_probe(struct conflict_detector *detector, uint16_t vip, uint64_t moved, bool failed)
@@ -311,25 +312,32 @@ static bool is_own(void *ud, const uint8_t mac[6])
     return netlink_has_mac(context->netlink, mac);
 }
 
-bool conflict_table_changed(struct conflict_detector *detector)
+static void set_address_filter(struct conflict_detector *detector)
 {
     size_t n = 0;
+
+    FOR_USED_VIPS(slot, vip, detector->context->table) {
+        detector->watched[n++] = vip->address.addr;
+    }
+    int err = watch_set_addresses(detector->watch, detector->watched, n);
+    detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
+    pages_give_back(detector->watched, n * sizeof detector->watched[0]);
+}
+
+bool conflict_table_changed(struct conflict_detector *detector, uint64_t addresses_version)
+{
     bool has_macs = false;
-    bool has_same_addresses = true;
 
     if (!detector->watch) {
         return false;
     }
-    FOR_USED_VIPS(slot, vip, detector->context->table) {
-        has_same_addresses = has_same_addresses && addr_equal(&detector->watched[n], &vip->address.addr);
-        detector->watched[n++] = vip->address.addr;
-        has_macs |= vip->settings.vmac != 0;
-    }
     /* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
-    if (!detector->has_filter || !has_same_addresses || n != detector->n_watched) {
-        int err = watch_set_addresses(detector->watch, detector->watched, n);
-        detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
-        detector->n_watched = n;
+    if (!detector->has_filter || addresses_version != detector->addresses_version) {
+        set_address_filter(detector);
+        detector->addresses_version = addresses_version;
+    }
+    FOR_USED_VIPS(slot, vip, detector->context->table) {
+        has_macs |= vip->settings.vmac != 0;
     }
     return watch_set_routers(detector->watch, has_macs);
 }

@@ -28,9 +28,11 @@ NODISCARD int conflict_open(struct conflict_detector *detector);
 /* Closes the packet sockets. */
 void conflict_close(struct conflict_detector *detector);
 
-/* Updates the socket filter for the table's VIPs. Returns whether conflict_set_links() must be called again.
+/*
+ * Updates the socket filter for the table's VIPs. `addresses_version` must change whenever their addresses
+ * do. Returns whether conflict_set_links() must be called again.
  */
-bool conflict_table_changed(struct conflict_detector *detector);
+bool conflict_table_changed(struct conflict_detector *detector, uint64_t addresses_version);
 
 /* Sets the interfaces on which the module watches ARP and ND packets. */
 void conflict_set_links(struct conflict_detector *detector, const char (*names)[DEV_SIZE], int n_names);

@@ -304,7 +304,7 @@ void kernel_table_changed(struct kernel *kernel)
     if (kernel->keeps_earlier_fence && !adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel_replace_earlier_fence(kernel);
     }
-    if (conflict_table_changed(kernel->deps.conflict)) {
+    if (conflict_table_changed(kernel->deps.conflict, fence_map_get_addresses_version(kernel->deps.map))) {
         links_update(kernel->deps.links);
     }
     kernel->ops->holdings_changed(kernel->ud);
