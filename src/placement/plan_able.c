@@ -335,7 +335,9 @@ void plan_able(struct plan *plan)
             }
             plan->scratch->able[slot] = able(plan, vip, places);
             /* Who has asked for even loads means the node that has just come back, too. */
-            plan->scratch->awaits |= plan->input->patient && plan->table->rebalance != 0 && places.answered != 0 && (silent(places) & ~places.alone) != 0;
+            if (plan->input->patient && plan->table->rebalance != 0 && places.answered != 0 && (silent(places) & ~places.alone) != 0) {
+                plan->scratch->awaits = true;
+            }
         }
     }
 }
