@@ -182,7 +182,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
         core->agent.last_index = event->disk.last_index;
         if (event->disk.caught_up && !core->caught_up) {
             core->caught_up = core->agent.dirty = core->agent.beat_now = true;
-            core->long_lease.start_index = event->disk.target;
+            core->start_index = event->disk.target;
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             contest_caught_up(core, event->now);
         }

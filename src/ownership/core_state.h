@@ -138,6 +138,7 @@ struct core
     int nodes_end;         /* no node of the table has had a slot from here on, nor a VIP one of a word of bits from `words` on */
     unsigned words;
     bool caught_up;
+    uint64_t start_index; /* the last entry that was on this node's disk at its start; valid once `caught_up` is set */
     bool voted; /* it is a voter, by the table at the last look */
     struct hearing hearing[NODES_MAX];
     struct relayed relayed[NODES_MAX];
@@ -208,7 +209,6 @@ struct core
     struct /* long_lease.c */
     {
         uint64_t index;       /* the phase that `acked` is about */
-        uint64_t start_index; /* the last entry that was on this node's disk at its start */
         bool has_assumed_promises;
         time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
         time_ns acked[NODES_MAX];    /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
