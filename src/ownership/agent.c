@@ -1,4 +1,4 @@
-/* The agent: what this node holds (N2-N6), by the lease that it has (lease.c), and what its heartbeats (beat.c) say of that.
+/* The agent: what this node holds (N2-N7), by the lease that it has (lease.c), and what its heartbeats (beat.c) say of that.
  *
  * Happy path: a heartbeat goes out, answers of a majority move the lease's end forward, the kernel is told (ACT_LEASE);
  * a committed move makes this node the owner, the earlier owner's `released` arrives, the address is added, announced
@@ -111,6 +111,26 @@ void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n)
         core->agent.adopted[vip] = right_denied(core, (unsigned)vip) ? 0 : core->table->vips[vip].moved;
         core->agent.adopt_by = core->started + pace_get_longest_lease(core);
     }
+}
+
+uint64_t agent_get_reported_index(const struct core *core)
+{
+    /* The previous process's lease rests on the voters that it knew. From a higher index, the leader would conclude that the
+     * lease in this node's kernel follows a later change of the voters (L5). */
+    if (core->agent.awaits_fence && RULE(N7_REPORT)) {
+        return MIN(core->table->applied, core->start_index);
+    }
+    return core->table->applied;
+}
+
+bool agent_is_fence_open(const struct core *core, time_ns now)
+{
+    return now < core->agent.gate && !core->agent.awaits_fence;
+}
+
+uint32_t agent_get_kernel_lease_ms(const struct core *core, time_ns now)
+{
+    return agent_is_fence_open(core, now) ? (uint32_t)((core->agent.gate - now) / MS) : 0;
 }
 
 static void begin_hold(struct core *core, unsigned vip, time_ns now, struct actions *actions)
@@ -263,7 +283,7 @@ static void add_permitted(struct core *core, time_ns now, struct actions *action
 static uint64_t compute_held(const struct core *core, time_ns now, struct lacks *ret_lacks)
 {
     uint64_t held = core->table->applied, first = NEVER;
-    bool open = now < core->agent.gate;
+    bool open = agent_is_fence_open(core, now);
     *ret_lacks = (struct lacks){0};
     if (core->slot == SLOT_NONE) {
         return held;
@@ -322,6 +342,9 @@ static void update_released(struct core *core)
     if (!core->caught_up || released <= core->agent.released) {
         return;
     }
+    if (core->agent.awaits_fence && RULE(N7_REPORT)) {
+        return; /* The previous process's load balancer may still forward for a VIP whose address is gone. */
+    }
     released = units_limit_released(core, released);
     if (released <= core->agent.released) {
         return;
@@ -348,7 +371,7 @@ static void own_hearing(struct core *core, time_ns now)
         return;
     }
     core->hearing[core->slot].heard = now;
-    core->hearing[core->slot].applied = core->table->applied;
+    core->hearing[core->slot].applied = agent_get_reported_index(core);
     FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
         struct runout *r = &core->runout[i][core->slot];
         if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
@@ -422,6 +445,9 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
         core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
     }
     bool all_dropped = drop_forbidden(core, now, actions);
+    if (core->agent.awaits_fence && RULE(N7_ADD)) {
+        return;
+    }
     if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
         if (announce_kept(core, now, actions)) {
             add_permitted(core, now, actions);
@@ -482,12 +508,12 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
     }
     contest_step(core, now, actions);
     dry_run_step(core, now, actions);
-    if (core->agent.defends && now < core->agent.gate) {
+    if (core->agent.defends && agent_is_fence_open(core, now)) {
         contest_defend(core, now, actions);
     }
     if (core->agent.results) {
         take_results(core, now, actions);
-    } else if (core->agent.dirty || core->settle_dirty || core->agent.told.applied != core->table->applied) {
+    } else if (core->agent.dirty || core->settle_dirty || core->agent.told.applied != agent_get_reported_index(core)) {
         look_at_all(core, turned, now, actions);
     }
     lease_return_promises(core, now);

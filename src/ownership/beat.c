@@ -94,6 +94,13 @@ static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
     return done < awaited(core) || seldom < HEARTBEAT_GAP ? HEARTBEAT_GAP : seldom;
 }
 
+/* Returns whether the leader should give this node extra time because its kernel is slow (L1). Adopted addresses work only until
+ * the previous process's lease expires, so a node that has some and cannot attach its packet fence gets no extra time. */
+static bool needs_time_for_kernel(const struct core *core)
+{
+    return core->agent.awaits_fence ? core->agent.n_present == 0 : core->agent.waits;
+}
+
 void beat_step(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->slot == SLOT_NONE || !core->table->voters) {
@@ -105,14 +112,14 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .from = core->self,
         .run = core->run,
         .gen = core->table->nodes[core->slot].gen,
-        .applied = core->table->applied,
+        .applied = agent_get_reported_index(core),
         .released = core->agent.released,
         .held = core->agent.held,
         .lacks = core->agent.lacks,
         .n_held = core->agent.n_present,
-        .lease_ms = now < core->agent.gate ? (uint32_t)((core->agent.gate - now) / MS) : 0,
+        .lease_ms = agent_get_kernel_lease_ms(core, now),
         .returns = core->agent.returned,
-        .waits = core->agent.waits,
+        .waits = needs_time_for_kernel(core),
         .leader = core->lead.leader,
         .missing = core->agent.missing,
         .checks = core->table->checks_index,

@@ -586,7 +586,7 @@ static bool step_one(struct core *core, unsigned vip, time_ns now, struct action
     if (c->probing && now >= c->at) {
         c->probing = false;
     }
-    bool held = bit_get(core->agent.present, vip) && now < core->agent.gate; /* nobody hears what is sent while the gate is closed */
+    bool held = bit_get(core->agent.present, vip) && agent_is_fence_open(core, now); /* nobody hears what is sent while the gate is closed */
     if (c->kind == CONFLICT_DEFENDED && !c->probing && held && now >= c->at) {
         ask(core, vip, now, actions); /* silence is no proof that the other host is gone */
     }

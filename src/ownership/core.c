@@ -272,6 +272,10 @@ void core_step(struct core *core, const struct event *event, struct actions *act
         table_changed(core, now, actions);
     }
     dispatch(core, event, actions);
+    /* EV_LINKS brings the interfaces on which attaching has succeeded, so no other event may end the wait. */
+    if (event->awaits_fence || event->type == EV_LINKS) {
+        core->agent.awaits_fence = event->awaits_fence && core->caught_up;
+    }
     bool more = (event->type == EV_KERNEL && event->kernel.more) || (event->type == EV_RESET && event->reset.more);
     bool echo = event->type == EV_KERNEL && !core->agent.results && !changed; /* whatever else is due has its time already */
     if (more || echo) {

@@ -125,6 +125,12 @@ bool right_allowed(const struct core *core, unsigned vip, time_ns now); /* ... a
 /* agent.c */
 void agent_table_changed(struct core *core);
 void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n);
+/* Returns the log index that this node reports as applied (N7). */
+uint64_t agent_get_reported_index(const struct core *core);
+/* Returns for how many more milliseconds the kernel passes the packets of VIPs under this process's lease. */
+uint32_t agent_get_kernel_lease_ms(const struct core *core, time_ns now);
+/* Returns whether this process's packet fence is attached and open. */
+bool agent_is_fence_open(const struct core *core, time_ns now);
 void agent_kernel(struct core *core, const struct event *event, struct actions *actions);
 /* `turned`: the loop has turned since the step before. */
 void agent_step(struct core *core, bool turned, time_ns now, struct actions *actions);

@@ -268,6 +268,7 @@ struct core
         uint64_t present[BIT_WORDS]; /* VIP slots whose address is in the kernel, or may be there at any moment: */
         uint64_t late[BIT_WORDS];    /* ... its addition is under way */
         bool waits;                  /* as the last event had it */
+        bool awaits_fence;           /* The node has applied its log, but has not attached its packet fence yet (N7). */
         bool has_unreported_errors;  /* from the last event */
         uint64_t failed[BIT_WORDS];  /* additions that failed, tried again at retry_at */
         uint64_t silent[BIT_WORDS];  /* present, but this run has not announced it */

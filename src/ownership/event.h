@@ -96,6 +96,7 @@ struct event
     struct slew slew; /* read no later than `now` */
     time_ns writing_since; /* when the oldest write that Raft waits for was given to the disk; 0 = it waits for none */
     bool waits; /* the kernel has yet to answer a request about its addresses or routes: more of them wait until then */
+    bool awaits_fence; /* This process has not attached its packet fence yet (N7). Only EV_LINKS ends that wait. */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */

@@ -50,8 +50,7 @@ static void assume_long_promises_from_before_restart(struct core *core)
 {
     const struct long_lease *state = &core->table->long_lease;
 
-    if (state->phase == LONG_LEASE_NONE || state->granted_index > core->start_index ||
-        !RULE(L8_RESTART)) {
+    if (state->phase == LONG_LEASE_NONE || state->granted_index > core->start_index || !RULE(L8_RESTART)) {
         return;
     }
     FOR_MEMBERS_OF(node, member, core) {

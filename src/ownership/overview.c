@@ -185,7 +185,8 @@ uint64_t core_usable(const struct core *core, time_ns now)
         if (n->status != NODE_ADMITTED || core_silent(core, i, now)) {
             continue;
         }
-        bool lease = i == core->slot ? core->agent.running : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
+        bool has_own_lease = core->agent.running && !core->agent.awaits_fence;
+        bool lease = i == core->slot ? has_own_lease : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
         if (lease && !core_stuck(core, i, now)) {
             usable |= 1ull << i;
             bool is_impaired = standing_get_impairments(core, i, now).as_holder != IMPAIRMENT_NONE;

@@ -66,6 +66,9 @@ void report_send(struct core *core, time_ns now, struct actions *actions)
     if (!core->agent.has_report || core->slot == SLOT_NONE || !core->lead.leader) {
         return;
     }
+    if (core->agent.awaits_fence) {
+        return; /* It is not known yet which interfaces can carry VIPs. */
+    }
     if (refresh_report(core)) {
         return;
     }

@@ -78,7 +78,7 @@ static bool owner_holds(const struct core *core, int vip, time_ns now)
         return false;
     }
     if (node == core->slot) {
-        return now < core->agent.gate && core_holds(core->agent.held, &core->agent.lacks, vip, v->moved);
+        return agent_is_fence_open(core, now) && core_holds(core->agent.held, &core->agent.lacks, vip, v->moved);
     }
     const struct hearing *h = &core->hearing[node];
     return h->heard && !core_silent(core, node, now) && h->last.gen == n->gen &&
@@ -400,7 +400,7 @@ enum node_state core_node_state(const struct core *core, int node, time_ns now)
 uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now)
 {
     if (node == core->slot) {
-        return now < core->agent.gate ? (uint32_t)((core->agent.gate - now) / MS) : 0;
+        return agent_get_kernel_lease_ms(core, now);
     }
     const struct hearing *h = &core->hearing[node];
     if (!h->heard || h->last.gen != core->table->nodes[node].gen) {

@@ -42,7 +42,9 @@ add_test(NAME sim_maintenance COMMAND sim --maintenance --seeds 1..60)
 set_tests_properties(sim_maintenance PROPERTIES COST 50)
 # The kernel keeps additions waiting, and the node goes on meanwhile.
 add_test(NAME sim_slow_kernel COMMAND sim --slow-kernel --seeds 1..60)
-set_tests_properties(sim_slow_kernel PROPERTIES COST 50)
+# A restarted daemon replaces the previous packet fence late, while that fence has a long lease.
+add_test(NAME sim_slow_kernel_restarts COMMAND sim --slow-kernel --restarts --faults 100 --seeds 61..120)
+set_tests_properties(sim_slow_kernel sim_slow_kernel_restarts PROPERTIES COST 50)
 # Syncs take up to five seconds: recoveries have bounds, planned moves no outage, and no healthy node is fenced.
 add_test(NAME sim_slow_disks COMMAND sim --slow-disks --seeds 1..72)
 set_tests_properties(sim_slow_disks PROPERTIES COST 40)

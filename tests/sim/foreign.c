@@ -143,7 +143,7 @@ static void caught_up(struct sim_node *node)
  * acks are counted here as well, from the wire. */
 void foreign_step(struct sim_node *node, const struct event *event)
 {
-    if (node->shut == SHUT_NEXT && node->kernel.lease_end > event->now) {
+    if (node->shut == SHUT_NEXT && node->own_lease_end > event->now) {
         world_violated(VIOLATION_FOREIGN, "%c keeps its gate open though another host claims what it has", 'a' + node->slot);
     }
     if (node->shut == SHUT_NEXT) {

@@ -9,6 +9,7 @@
 #include "sim.h"
 
 #define VALID_NS (6000 * MS) /* kernel.c of the daemon: with the fence, for a small table */
+#define ATTACH_DELAY_MAX_UNITS 8
 
 static bool passes(const struct sim_node *node, int address)
 {
@@ -106,6 +107,10 @@ void kernel_removed(struct sim_node *node, int address)
 
 void kernel_lease(struct sim_node *node, uint64_t end)
 {
+    node->own_lease_end = end;
+    if (node->awaits_fence) {
+        return; /* The fence in the kernel, if there is one, keeps the lease of an earlier run. */
+    }
     node->kernel.lease_end = end;
     oracle_all_holders(node);
 }
@@ -191,11 +196,34 @@ bool kernel_flush_one(struct sim_node *node)
  * force until this run sets one. The daemon keeps it for no longer, and only while the earlier set is still right (docs/design/fence.md). */
 void kernel_adopt_attach(struct sim_node *node)
 {
+    if (node->awaits_fence) {
+        uint64_t longest = chance_permille(&world.slow, 300) ? ATTACH_DELAY_MAX_UNITS * world.unit : world.unit / 10;
+        node->attach_due = clock_own(node) + chance_below(&world.slow, longest);
+        return;
+    }
     if (node->adopted) {
         node->fenced_changed = UINT64_MAX;
         node->attached = true;
         kernel_table_changed(node);
     }
+}
+
+void kernel_finish_attaching(struct sim_node *node)
+{
+    world_note("attach", node->slot, 0, 0);
+    node->attach_due = UINT64_MAX;
+    node->awaits_fence = false;
+    node->attached = true;
+    for (int address = 0; address < ADDRS; address++) {
+        if (has_vip(node, address) || node->kernel.addresses[address].present) {
+            node->kernel.fenced |= 1u << address;
+        }
+    }
+    node->kernel.fence = true;
+    kernel_lease(node, node->own_lease_end);
+    node->fenced_changed = UINT64_MAX;
+    kernel_table_changed(node);
+    act_links(node);
 }
 
 static void adopt_done(struct sim_node *node)
@@ -212,7 +240,9 @@ void kernel_adopt_late(struct sim_node *node)
         }
     }
     if (!node->replica.caught_up) {
-        kernel_adopt_attach(node);
+        if (!node->awaits_fence) {
+            kernel_adopt_attach(node);
+        }
         adopt_done(node);
     }
     node->adopt_due = UINT64_MAX;
@@ -260,7 +290,7 @@ void kernel_table_changed(struct sim_node *node)
             fenced |= 1u << address;
         }
     }
-    if (fenced != node->kernel.fenced && (!node->adopted || node->attached)) {
+    if (fenced != node->kernel.fenced && !node->awaits_fence && (!node->adopted || node->attached)) {
         kernel_set(node, fenced);
     }
     for (int address = 0; address < ADDRS; address++) {

@@ -30,7 +30,7 @@ static const char *USAGE =
     "  --seconds S        faults stop after S simulated seconds of a seed, at the latest\n"
     "  --break RULE       the rule is not kept\n"
     "  --maintenance      somebody maintains the nodes, one after the other, all the while\n"
-    "  --slow-kernel      some additions of addresses come late\n"
+    "  --slow-kernel      some additions of addresses come late, and so does the packet fence\n"
     "  --slow-disks       syncs take up to 5 s; one event at a time, and each recovery has a bound\n"
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"

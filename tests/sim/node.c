@@ -36,6 +36,7 @@ static uint64_t next_timer(const struct sim_node *node)
     uint64_t own = node->core_due < node->renew_due ? node->core_due : node->renew_due;
 
     own = node->adopt_due < own ? node->adopt_due : own;
+    own = MIN(own, node->attach_due);
 
     for (int i = 0; i < node->table->vips_end || i < ADDRS; i++) {
         if (i < VIPS_MAX && node->announcing[i].on && node->announcing[i].at < own) {
@@ -106,6 +107,7 @@ static void step(struct sim_node *node, struct event *event)
     node->slew_seen = node->slew_told;
     event->writing_since = node->consensus == NULL ? 0 : consensus_writing_since_ms(node->consensus) * MS;
     event->waits = act_waits(node);
+    event->awaits_fence = node->awaits_fence;
     event->wall_ms = (int64_t)(1700000000000ull + event->now / MS);
     if (event->type == EV_APPLIED) {
         node->applied_queued = false;
@@ -392,7 +394,7 @@ static void renew(struct sim_node *node, uint64_t own)
 {
     for (int i = 0; i < node->table->vips_end; i++) {
         int address = node->table->vips[i].used ? address_index(&node->table->vips[i].address.addr) : -1;
-        if (address >= 0 && core_may_hold(node->core, i, own)) {
+        if (address >= 0 && !node->awaits_fence && core_may_hold(node->core, i, own)) {
             kernel_renew(node, address);
         }
     }
@@ -440,6 +442,10 @@ static bool timer(struct sim_node *node)
         kernel_adopt_late(node);
         return true;
     }
+    if (node->attach_due <= own) {
+        kernel_finish_attaching(node);
+        return true;
+    }
     if (node->renew_due <= own) {
         renew(node, own);
         return true;
@@ -471,6 +477,9 @@ static void open_process(struct sim_node *node)
     node->adopt_due = UINT64_MAX;
     node->adopted = node->vips_told = 0;
     node->attached = false;
+    node->awaits_fence = world.slow_kernel;
+    node->attach_due = UINT64_MAX;
+    node->own_lease_end = 0;
     node->core_due = node->renew_due = clock_own(node) + 250 * MS;
     node->about_to_announce = -1;
     node->checked.at = 0;
@@ -518,7 +527,7 @@ static void start_on(struct sim_node *node)
         node->phase = START_LINKS;
         break;
     case START_LINKS:
-        if (!node->adopted) {
+        if (!node->adopted && !node->awaits_fence) {
             kernel_attach(node);
         }
         act_links(node);

@@ -34,6 +34,8 @@
     X(N3_SERIAL, "an addition is still in flight while entries are applied")                                           \
     X(N3_GATE, "the gate is opened again while the kernel holds what N2 forbids")                                      \
     X(N4, "a start does not remove what an earlier run left")                                                          \
+    X(N7_ADD, "a daemon adds addresses before it has attached its packet fence")                                       \
+    X(N7_REPORT, "a daemon reports new entries and releases before it has attached its packet fence")                  \
     X(N5, "the kernel does not keep the lease")                                                                        \
     X(N5_ABSOLUTE, "the kernel is given a relative time")                                                              \
     X(N6_GATE, "the gate stays open when another host claims what the node has")                                       \

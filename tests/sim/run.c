@@ -296,7 +296,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
 
     world_open(seed, options->luck, options->trace, stats);
     world.maintenance = options->maintenance;
-    world.slow_kernel = options->slow_kernel;
+    world.slow_kernel = options->slow_kernel || is_any_rule_broken(SIM_RULE_N7_ADD, SIM_RULE_N7_REPORT);
     world.slow_disks = options->slow_disks;
     world.survival = options->survival;
     world.scripted = world.slow_disks || world.survival;

@@ -327,6 +327,9 @@ struct sim_node
     uint32_t adopted; /* addresses that an earlier run left behind its fence, which is in force still */
     uint64_t adopt_due;
     bool attached; /* this run's fence is in force */
+    bool awaits_fence;      /* With --slow-kernel, this run has not attached its fence yet. */
+    uint64_t attach_due;    /* when it will have done so, by its own clock; UINT64_MAX if it has not begun */
+    uint64_t own_lease_end; /* the lease in this run's fence, attached or not */
     uint64_t core_due, renew_due; /* own clock, ns */
     struct announcing announcing[VIPS_MAX];
     int about_to_announce; /* VIP slot whose may-hold has been asked, or -1 */
@@ -407,7 +410,7 @@ struct world
     bool scripted, script_done; /* one of them does, and has finished */
     bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
-    bool slow_kernel; /* it keeps some additions waiting */
+    bool slow_kernel; /* it keeps some additions waiting, and delays the attaching of the fence */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
     bool answers;     /* what clients are told is one history (reader.c) */
     bool reach;       /* nodes ask each other's VIPs (prober.c) */
@@ -584,6 +587,7 @@ void kernel_set(struct sim_node *node, uint32_t fenced);
 void kernel_attach(struct sim_node *node);
 bool kernel_flush_one(struct sim_node *node);
 void kernel_adopt_attach(struct sim_node *node);
+void kernel_finish_attaching(struct sim_node *node); /* Call it when attach_due has come. */
 void kernel_adopt_late(struct sim_node *node); /* not caught up in time */
 void kernel_adopt_take(struct sim_node *node, struct event *event);
 void kernel_detach_if_released(struct sim_node *node);
