@@ -47,7 +47,6 @@ struct dispatcher
     /* The following flags describe the current iteration of the event loop. */
     bool has_stepped;
     bool has_sent_heartbeat;
-    bool step_began_with_earlier_fence;
 
     struct actions actions;
     struct event_queue results; /* The results of actions come before all other events (rule N3). */
@@ -136,13 +135,6 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         kernel_replace_earlier_fence(modules->kernel);
         return addresses_execute_actions(modules->addresses, action, n_left);
     case ACT_ADDR_ADD:
-        if (dispatcher->step_began_with_earlier_fence) {
-            /* The ownership state machine chose the interface while only the previous vipd process's packet
-             * fence was attached. Replacing that fence reports which interfaces have this process's fence,
-             * and the state machine then repeats the action. */
-            kernel_replace_earlier_fence(modules->kernel);
-            break;
-        }
         return addresses_execute_actions(modules->addresses, action, n_left);
     case ACT_PROBE:
         conflict_start_probe(modules->conflict, action);
@@ -226,6 +218,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->now = daemon_now();
     event->writing_since = storage_writing_since(modules->storage, raft_node_writing_since_ms(modules->raft));
     event->waits = requester_has_overdue_request(dispatcher->context->requester);
+    event->awaits_fence = own_report_awaits_fence(modules->own_report);
     event->has_unreported_errors =
         own_report_has_unreported_errors(modules->own_report) || vip_routes_are_delayed(modules->routes);
     event->starts_units = units_are_starting(modules->units);
@@ -270,11 +263,10 @@ static void run_state_machine_step(struct dispatcher *dispatcher, struct event *
     }
     if (event->type == EV_FOREIGN) {
         /* Another host claims a VIP, so the packet fence may have to close (docs/safety.md, rule N6). This
-         * process cannot close the fence that the previous vipd process left, so it replaces that fence
-         * first. */
+         * process cannot close the fence that the previous vipd process left, so it replaces that fence.
+         */
         kernel_replace_earlier_fence(dispatcher->modules->kernel);
     }
-    dispatcher->step_began_with_earlier_fence = kernel_keeps_earlier_fence(dispatcher->modules->kernel);
     if (catches_up) {
         adopt_fill_event(dispatcher->modules->adopt, event);
     }

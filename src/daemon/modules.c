@@ -279,7 +279,26 @@ static void on_address_renewal_begins(void *ud)
     vip_routes_repair_next_batch(modules->routes);
 }
 
-static const struct attachment_ops ATTACHMENT_OPS = {.coverage_changed = update_links};
+static void on_fence_attached(void *ud)
+{
+    struct modules *modules = ud;
+
+    kernel_fence_attached(modules->kernel);
+}
+
+static void on_earlier_fence_incomplete(void *ud)
+{
+    struct modules *modules = ud;
+
+    kernel_abandon_earlier_fence(modules->kernel);
+}
+
+static const struct attachment_ops ATTACHMENT_OPS = {
+    .attached = on_fence_attached,
+    .coverage_changed = update_links,
+    .earlier_fence_incomplete = on_earlier_fence_incomplete,
+};
+
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
 static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
 static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states};
@@ -371,7 +390,6 @@ static void create_vip_modules(struct modules *modules)
                                                              .map = modules->fence_map,
                                                              .attachment = modules->attachment,
                                                              .host = modules->host,
-                                                             .adopt = modules->adopt,
                                                              .conflict = modules->conflict,
                                                              .addresses = modules->addresses,
                                                              .routes = modules->routes,

@@ -9,6 +9,7 @@ struct own_report
     const struct context *context;
     struct timer post_timer;
     struct report report;
+    bool is_fence_attached; /* The report was built after this process had attached its packet fence. */
 };
 
 struct own_report *own_report_new(const struct context *context)
@@ -35,9 +36,15 @@ const struct link *own_report_find_link(const struct own_report *own, const char
     return link_named(own->report.links, own->report.n_links, name);
 }
 
-void own_report_replace(struct own_report *own, const struct report *report)
+void own_report_replace(struct own_report *own, const struct report *report, bool is_fence_attached)
 {
     report_copy(&own->report, report);
+    own->is_fence_attached = is_fence_attached;
+}
+
+bool own_report_awaits_fence(const struct own_report *own)
+{
+    return !own->is_fence_attached;
 }
 
 void own_report_post_to_core(struct own_report *own)

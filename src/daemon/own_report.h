@@ -21,8 +21,13 @@ const struct report *own_report_get(const struct own_report *own);
 /* Returns the interface with that name in this node's health report, or NULL. */
 const struct link *own_report_find_link(const struct own_report *own, const char *name);
 
-/* Replaces the report by a copy of `report`. The caller then calls own_report_post_to_core(). */
-void own_report_replace(struct own_report *own, const struct report *report);
+/* Replaces the report by a copy of `report`. `is_fence_attached` says whether this process had attached its
+ * packet fence when `report` was built. The caller then calls own_report_post_to_core(). */
+void own_report_replace(struct own_report *own, const struct report *report, bool is_fence_attached);
+
+/* Returns true until the report shows on which interfaces this process's packet fence is in force. In that
+ * time the node must not add or renew an address (docs/safety.md, rule N7). */
+bool own_report_awaits_fence(const struct own_report *own);
 
 /* Passes this node's health report to the ownership state machine, which sends it to the leader. */
 void own_report_post_to_core(struct own_report *own);

@@ -1,5 +1,5 @@
-/* Happy path: attachment_begin() goes round once in the loop. After that a worker does, each second and whenever there may be a new
- * interface, because the kernel may be slow to say what stands at one: whoever makes and deletes interfaces keeps it busy.
+/* Happy path: attachment_begin() starts the first round. Further rounds follow each second, and whenever there may be a new
+ * interface. A worker makes all rounds, because reading or changing an interface's programs takes the kernel's rtnl lock.
  * A new interface carries VIPs when the worker has been there.
  *
  * Failure modes: programs that were taken away by hand are put back, and doctor tells; an interface on which none can stand
@@ -44,8 +44,9 @@ struct attachment_round
     unsigned n_links;
     unsigned wanted[LINKS_MAX]; /* ifindexes of those that carry VIPs: one may get another name during the round */
     unsigned n_wanted;
-    bool begins; /* the first round, for which the loop waits */
+    bool begins; /* The node holds no VIP until this first round has ended, so the round leaves slow steps to the next one. */
     bool look; /* at some of the others, too */
+    _Atomic bool is_aborted; /* The daemon is exiting. The loop sets this flag while the round runs. */
 
     /* Each round updates these for the next one. */
     unsigned *visited; /* ifindexes, sorted */
@@ -57,6 +58,14 @@ struct attachment_round
     unsigned n_seen, n_others;
 };
 
+/* The job that checks whether an earlier process's packet fence is still in force on every interface. */
+struct earlier_fence_check
+{
+    struct job job;
+    bool is_complete;   /* the result */
+    bool must_repeat;   /* Something has changed since the job was queued. Only the loop uses this flag. */
+};
+
 struct attachment
 {
     const struct context *context;
@@ -66,6 +75,7 @@ struct attachment
     void *ud;
     struct balance *balance;
     bool has_begun; /* Until then the fence of an earlier run stays in force, if there is one. */
+    bool has_attached_fence; /* The first round has ended. */
     bool again, anew;
     unsigned n_kept; /* programs that the service manager has */
     bool serves; /* the last round had the programs of services */
@@ -73,6 +83,7 @@ struct attachment
     unsigned n_links;
     struct place links[LINKS_MAX]; /* as of the last round */
     struct attachment_round round;
+    struct earlier_fence_check earlier_check;
 };
 
 /* ---------------------------------------------------------------- the worker's */
@@ -170,7 +181,7 @@ static void visit_lo(struct attachment_round *round, bool known)
 static void visit_all(struct attachment_round *round, const struct if_nameindex *all, unsigned n, unsigned *visited)
 {
     round->n_seen = 0;
-    for (unsigned i = 0; i < n; i++) {
+    for (unsigned i = 0; i < n && !round->is_aborted; i++) {
         bool known = round->n_visited > 0 && bsearch(&all[i].if_index, round->visited, round->n_visited, sizeof *visited, compare), wanted = false;
         FOR_FIRST(ifindex, round->wanted, round->n_wanted) {
             wanted |= *ifindex == all[i].if_index;
@@ -217,6 +228,13 @@ static void go_round(void *data)
     }
 }
 
+static void run_earlier_fence_check(void *data)
+{
+    struct earlier_fence_check *check = data;
+
+    check->is_complete = fence_is_attached_everywhere();
+}
+
 /* ---------------------------------------------------------------- the loop's */
 
 static void prepare(struct attachment *attachment)
@@ -225,6 +243,7 @@ static void prepare(struct attachment *attachment)
 
     round->fence = fence_map_fence(attachment->map);
     round->balance = attachment->balance;
+    round->begins = !attachment->has_attached_fence;
     round->links = attachment->links;
     round->n_links = attachment->n_links;
     if (attachment->anew) {
@@ -288,18 +307,23 @@ static void on_round(void *ud)
 {
     struct attachment *attachment = ud;
     bool changed = take(attachment), again = attachment->again;
+    bool is_first = !attachment->has_attached_fence;
+
     attachment->again = false;
-    if (changed) {
+    attachment->has_attached_fence = true;
+    if (is_first) {
+        attachment->ops->attached(attachment->ud);
+    } else if (changed) {
         attachment->ops->coverage_changed(attachment->ud);
     }
-    if (again) {
+    if (again || is_first) {
         attachment_start_round(attachment, false);
     }
 }
 
 bool attachment_is_idle(const struct attachment *attachment)
 {
-    return attachment->has_begun && !job_is_pending(&attachment->round.job);
+    return attachment->has_attached_fence && !job_is_pending(&attachment->round.job);
 }
 
 void attachment_start_round(struct attachment *attachment, bool checks_others)
@@ -335,16 +359,49 @@ void attachment_begin(struct attachment *attachment)
     struct nftables *nftables = fence_map_nftables(attachment->map);
 
     attachment->has_begun = true;
+    if (fence_map_fence(attachment->map)) {
+        attachment_start_round(attachment, false);
+        return;
+    }
     if (nftables) {
         nftables_begin(nftables, attachment->ops->coverage_changed, attachment->ud);
     }
-    if (fence_map_fence(attachment->map)) {
-        prepare(attachment);
-        attachment->round.begins = true;
-        go_round(&attachment->round);
-        attachment->round.begins = false;
-        (void)take(attachment);
-        attachment_start_round(attachment, false);
+    attachment->has_attached_fence = true;
+    attachment->ops->attached(attachment->ud);
+}
+
+bool attachment_has_attached_fence(const struct attachment *attachment)
+{
+    return attachment->has_attached_fence;
+}
+
+static void on_earlier_fence_checked(void *ud)
+{
+    struct attachment *attachment = ud;
+
+    if (!attachment->earlier_check.is_complete) {
+        attachment->ops->earlier_fence_incomplete(attachment->ud);
+    } else if (attachment->earlier_check.must_repeat) {
+        attachment_check_earlier_fence(attachment);
+    }
+}
+
+void attachment_check_earlier_fence(struct attachment *attachment)
+{
+    struct earlier_fence_check *check = &attachment->earlier_check;
+
+    if (attachment->has_begun || context_is_stopping(attachment->context)) {
+        return;
+    }
+    if (fence_map_nftables(attachment->map)) { /* Reading the tables of nftables does not take the rtnl lock. */
+        if (!fence_map_is_earlier_fence_on_all_links(attachment->map)) {
+            attachment->ops->earlier_fence_incomplete(attachment->ud);
+        }
+        return;
+    }
+    check->must_repeat = job_is_pending(&check->job);
+    if (!check->must_repeat) {
+        worker_queue(attachment->context->workers[WORKER_FENCE], &check->job);
     }
 }
 
@@ -358,8 +415,8 @@ bool attachment_is_interface_fenced(const struct attachment *attachment, const c
     if (!fence_map_fence(attachment->map)) {
         return !node_faults_include_packet_fence(&own_report_get(attachment->own_report)->faults);
     }
-    if (!attachment->has_begun) {
-        return fence_check_any(dev) == 0;
+    if (!attachment->has_attached_fence) {
+        return fence_check_link_type(dev) == 0;
     }
     return place && place->in_force;
 }
@@ -388,12 +445,22 @@ struct attachment *attachment_new(const struct context *context, const struct fe
     attachment->ops = ops;
     attachment->ud = ud;
     attachment->round.job = (struct job){.work = go_round, .data = &attachment->round, .done = on_round, .ud = attachment};
+    attachment->earlier_check.job =
+        (struct job){.work = run_earlier_fence_check, .data = &attachment->earlier_check, .done = on_earlier_fence_checked, .ud = attachment};
     return attachment;
 }
 
 void attachment_close(struct attachment *attachment)
 {
-    worker_cancel(attachment->context->workers[WORKER_FENCE], &attachment->round.job);
+    struct worker *worker = attachment->context->workers[WORKER_FENCE];
+
+    /* The first round is completed, so that the next process finds the same packet fence on all interfaces. */
+    attachment->round.is_aborted = attachment->has_attached_fence;
+    worker_cancel(worker, &attachment->earlier_check.job);
+    if (job_is_pending(&attachment->round.job)) {
+        worker_cancel(worker, &attachment->round.job);
+        keep_programs(attachment); /* The round may have attached programs that the next process has to replace. */
+    }
 }
 
 void attachment_free(struct attachment *attachment)

@@ -19,8 +19,12 @@ struct attachment;
 
 struct attachment_ops
 {
-    /* The set of interfaces on which the fence is in force has changed. */
+    /* The first pass over the interfaces has ended. */
+    void (*attached)(void *ud);
+    /* The set of interfaces on which the fence is in force has changed since then. */
     void (*coverage_changed)(void *ud);
+    /* attachment_check_earlier_fence() has found an interface without a packet fence. */
+    void (*earlier_fence_incomplete)(void *ud);
 };
 
 /*
@@ -34,14 +38,25 @@ struct attachment *attachment_new(const struct context *context, const struct fe
                                   void *ud);
 void attachment_free(struct attachment *attachment);
 
-/* Waits until a running pass over the interfaces has ended. The eBPF programs stay attached. */
+/* Ends a running pass over the interfaces early, unless it is the first one, and waits for the worker. The
+ * eBPF programs stay attached. */
 void attachment_close(struct attachment *attachment);
 
 /*
- * Makes the first pass over the interfaces, on the event loop. It replaces the packet fence of an earlier
- * process. The fence's map must have the table's VIPs by then.
+ * Starts the first pass over the interfaces, which replaces the packet fence of an earlier process, and then
+ * calls ops->attached(). Without the eBPF fence, that call happens before this function returns. The fence's
+ * map must already have the table's VIPs.
  */
 void attachment_begin(struct attachment *attachment);
+
+/* Returns whether the first pass over the interfaces has ended. */
+bool attachment_has_attached_fence(const struct attachment *attachment);
+
+/*
+ * Starts a check of whether an earlier process's packet fence is in force on every interface. If it is not,
+ * ops->earlier_fence_incomplete() is called. After attachment_begin() this function does nothing.
+ */
+void attachment_check_earlier_fence(struct attachment *attachment);
 
 /*
  * Starts a pass over the interfaces on a worker thread. It visits new interfaces and those that carry VIPs
@@ -62,7 +77,7 @@ bool attachment_is_idle(const struct attachment *attachment);
  * Returns whether the last pass found the packet fence in force on the interface.
  *
  * With `fence: addresses` the result is always true. If the kernel has refused the fence, it is always
- * false. Before attachment_begin() the result describes the fence of an earlier process.
+ * false. Until the first pass has ended, the result says only whether the eBPF fence supports the interface.
  */
 bool attachment_is_interface_fenced(const struct attachment *attachment, const char *dev);
 

@@ -45,18 +45,12 @@ struct fence_map
 
 /* ---------------------------------------------------------------- the interfaces */
 
-static int lacks_earlier(const char *dev, unsigned ifindex, void *ud)
-{
-    int rv = fence_check_any(dev);
-    return rv != 0 && rv != -ENODEV && rv != -EOPNOTSUPP; /* gone, or of a kind on which no fence can stand */
-}
-
 bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map)
 {
     if (fence_map_nftables(map)) {
         return nft_fence_has_earlier(nftables_fence(map->nftables));
     }
-    return fence_each_link(lacks_earlier, NULL) == 0;
+    return fence_is_attached_everywhere();
 }
 
 /* ---------------------------------------------------------------- the set of VIPs that it knows */

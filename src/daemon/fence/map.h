@@ -56,7 +56,7 @@ void fence_map_seal(struct fence_map *map);
 bool fence_map_is_locked(const struct fence_map *map);
 
 /* Returns whether an earlier process has left a fence of this process's kind on every interface that can have
- * one. */
+ * one. With the eBPF fence, this function waits for the kernel's rtnl lock. */
 NODISCARD bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map);
 
 /*

@@ -299,6 +299,11 @@ static int collect_renewals(struct addresses *addresses)
     int slot = addresses->next_renewed_slot;
     int n = 0;
 
+    /* The previous process's packet fence assumes that the addresses expire when that process said they
+     * would. */
+    if (own_report_awaits_fence(addresses->deps.own_report)) {
+        return 0;
+    }
     for (; slot < context->table->vips_end && n < BATCH_MAX; slot++) {
         const struct vip *vip = &context->table->vips[slot];
         if (vip->used && core_link_for(context->core, slot) && core_may_hold(context->core, slot, now) &&
@@ -407,7 +412,7 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
     const struct link *link = core_link_for(context->core, slot);
     uint8_t mac[MAC_SIZE];
 
-    if (!link) {
+    if (!link || own_report_awaits_fence(addresses->deps.own_report)) {
         return NETLINK_FORM_CORRECT;
     }
     struct netlink_item item = make_address_request(addresses, slot, link, mac);

@@ -107,14 +107,28 @@ static int check_removed(struct adopt *adopt, int rv)
 
 static int remove_all(struct adopt *adopt)
 {
+    struct requester *requester = adopt->context->requester;
+    int timeout_ms = requester_suspend_timeout(requester); /* N4: the node must not continue while the addresses exist. */
+
     adopt_forget(adopt);
-    return check_removed(adopt, netlink_flush_marked(adopt->context->netlink, say_removed, adopt)); /* N4: the lock proves that the earlier process is gone */
+    int err = netlink_flush_marked(adopt->context->netlink, say_removed, adopt); /* N4: the lock proves that the earlier process is gone */
+    requester_set_timeout(requester, timeout_ms);
+    return check_removed(adopt, err);
 }
 
-/* An interface that appears now has no fence: the earlier run is gone, and this one does not know its VIPs yet. */
-void adopt_links_changed(struct adopt *adopt)
+static int remove_address(struct adopt *adopt, const struct addr *addr)
 {
-    if (adopt->earlier && !fence_map_is_earlier_fence_on_all_links(adopt->map)) {
+    struct requester *requester = adopt->context->requester;
+    int timeout_ms = requester_suspend_timeout(requester); /* N4: the node must not continue while the address exists. */
+
+    int err = netlink_address_del(adopt->context->netlink, addr);
+    requester_set_timeout(requester, timeout_ms);
+    return check_removed(adopt, err);
+}
+
+void adopt_remove_earlier_addresses(struct adopt *adopt)
+{
+    if (adopt->earlier) {
         (void)remove_all(adopt);
     }
 }
@@ -207,7 +221,7 @@ void adopt_fill_event(struct adopt *adopt, struct event *event)
             adopt->earlier[n++] = addr;
             continue;
         }
-        if (check_removed(adopt, netlink_address_del(adopt->context->netlink, &addr))) {
+        if (remove_address(adopt, &addr) != 0) {
             break;
         }
         say_removed(adopt, &addr, "");

@@ -31,11 +31,8 @@ void adopt_free(struct adopt *adopt);
  */
 NODISCARD int adopt_open(struct adopt *adopt, bool is_member);
 
-/*
- * Removes the earlier process's addresses if an interface without a packet fence has appeared before the
- * table has caught up.
- */
-void adopt_links_changed(struct adopt *adopt);
+/* Removes the addresses that adopt_open() has kept. Call it only before the table has caught up. */
+void adopt_remove_earlier_addresses(struct adopt *adopt);
 
 /*
  * Returns how many addresses of an earlier process have not yet been passed to the ownership state machine.

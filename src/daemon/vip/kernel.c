@@ -43,10 +43,22 @@ struct kernel
     struct intruder intruder;
 };
 
-bool kernel_keeps_earlier_fence(const struct kernel *kernel)
+/* Limits how long the loop waits for one request to the kernel, so that heartbeats and acks are sent in time. */
+static void limit_waits_for_kernel(const struct kernel *kernel)
 {
-    return kernel->keeps_earlier_fence;
+    const struct context *context = kernel->context;
+    uint32_t interval_ms = context->table->timing.interval_ms;
+
+    if (context_is_stopping(context)) {
+        return;
+    }
+    if (interval_ms == 0) { /* The table is still empty. */
+        interval_ms = context->config->timing.interval_ms;
+    }
+    requester_set_timeout(context->requester, (int)MAX(interval_ms / PATIENCE, 1));
 }
+
+/* ---------------------------------------------------------------- replacing the previous process's packet fence */
 
 void kernel_replace_earlier_fence(struct kernel *kernel)
 {
@@ -57,7 +69,31 @@ void kernel_replace_earlier_fence(struct kernel *kernel)
     timer_stop(&kernel->replace_timer);
     kernel->ops->holdings_changed(kernel->ud); /* The programs of services must know the VIPs before they are attached. */
     attachment_begin(kernel->deps.attachment);
+}
+
+void kernel_fence_attached(struct kernel *kernel)
+{
     links_update(kernel->deps.links);
+    if (!context_is_stopping(kernel->context)) { /* Adopted addresses could not be renewed or corrected until now. */
+        addresses_renew_soon(kernel->deps.addresses);
+        vip_routes_schedule_address_repair(kernel->deps.routes);
+    }
+}
+
+void kernel_abandon_earlier_fence(struct kernel *kernel)
+{
+    if (kernel->context->caught_up) {
+        kernel_replace_earlier_fence(kernel);
+    } else {
+        adopt_remove_earlier_addresses(kernel->deps.adopt); /* This process's fence does not know the VIPs yet. */
+    }
+}
+
+static void check_earlier_fence_if_used(struct kernel *kernel)
+{
+    if (kernel->keeps_earlier_fence || adopt_count_earlier_addresses(kernel->deps.adopt) > 0) {
+        attachment_check_earlier_fence(kernel->deps.attachment);
+    }
 }
 
 static void on_replace_timer(void *ud)
@@ -67,9 +103,7 @@ static void on_replace_timer(void *ud)
 
 void kernel_set_lease(struct kernel *kernel, time_ns end)
 {
-    if (!context_is_stopping(kernel->context)) { /* who has a lease does not wait long for the kernel: heartbeats are in time */
-        requester_set_timeout(kernel->context->requester, (int)MAX(kernel->context->table->timing.interval_ms / PATIENCE, 1));
-    }
+    limit_waits_for_kernel(kernel); /* The timing may have changed. */
     fence_map_set_lease(kernel->deps.map, end);
     kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
@@ -217,6 +251,7 @@ static void on_links(void *ud)
 
     fence_map_follow_interfaces(kernel->deps.map);
     kernel_replace_earlier_fence(kernel); /* A new interface has no earlier fence. */
+    check_earlier_fence_if_used(kernel);
     links_update(kernel->deps.links);
     attachment_start_round(kernel->deps.attachment, false);
     host_refresh_routes(kernel->deps.host);
@@ -243,9 +278,7 @@ static void on_check(void *ud)
 {
     struct kernel *kernel = ud;
 
-    if (kernel->keeps_earlier_fence && !fence_map_is_earlier_fence_on_all_links(kernel->deps.map)) {
-        kernel_replace_earlier_fence(kernel);
-    }
+    check_earlier_fence_if_used(kernel);
     fence_map_prune_strays(kernel->deps.map);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
@@ -294,7 +327,7 @@ void kernel_table_changed(struct kernel *kernel)
 {
     schedule_conversion_after_upgrade(kernel);
     if (kernel->context->table->voters_index != kernel->voters_index_at_catch_up) {
-        kernel_replace_earlier_fence(kernel); /* The earlier lease rests on the earlier voters (N1). */
+        kernel_replace_earlier_fence(kernel); /* Until then, the node does not report that it has applied the change (N7). */
     }
     if (kernel->fenced_changed == kernel->context->table->changed) {
         return;
@@ -366,15 +399,16 @@ void kernel_caught_up(struct kernel *kernel)
 {
     /* This run's first lease takes a round trip. Until then its fence would drop the packets of the adopted addresses, which the earlier
      * fence passes under the earlier lease. That lease stays valid whatever this run does (docs/design/fence.md). */
-    if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt) && fence_map_is_earlier_fence_on_all_links(kernel->deps.map)) {
+    if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel->keeps_earlier_fence = true;
         kernel->voters_index_at_catch_up = kernel->context->table->voters_index;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
     } else {
         attachment_begin(kernel->deps.attachment);
     }
-    addresses_renew_soon(kernel->deps.addresses); /* those that an earlier run left */
-    links_update(kernel->deps.links);
+    if (!attachment_has_attached_fence(kernel->deps.attachment)) {
+        links_update(kernel->deps.links); /* Otherwise kernel_fence_attached() has built the first report. */
+    }
 }
 
 /* ---------------------------------------------------------------- begin and end */
@@ -450,6 +484,7 @@ int kernel_open(struct kernel *kernel, bool is_member)
         return err;
     }
     fence_map_remove_earlier_fence(kernel->deps.map);
+    limit_waits_for_kernel(kernel);
     if (fence_map_is_unfenced_witness(kernel->deps.map)) {
         return 0;
     }
@@ -478,13 +513,11 @@ static bool remove_unmarked(struct kernel *kernel)
 
 void kernel_release_all_vips(struct kernel *kernel)
 {
-    requester_set_timeout(kernel->context->requester, -1);
-    requester_wait_until_idle(kernel->context->requester); /* an addition may be under way */
+    (void)requester_suspend_timeout(kernel->context->requester); /* An addition may be under way. The timeout is never restored. */
     if (kernel->context->is_restart) {
         kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
     }
-    kernel_replace_earlier_fence(kernel); /* Only this run's fence can be sealed. */
     if (!fence_map_is_locked(kernel->deps.map)) {
         return; /* it never had the fence here: what there is belongs to another daemon, or is behind an earlier run's */
     }

@@ -98,18 +98,21 @@ void kernel_skip_command(struct kernel *kernel, const struct command *command, u
  */
 void kernel_command_applied(struct kernel *kernel, const struct command *command);
 
-/* Attaches the packet fence and builds the first health report, once the table has caught up with the
- * cluster. If this node goes on holding all the addresses that it has adopted from an earlier process, that
- * process's fence stays until kernel_replace_earlier_fence(), or until a timeout. */
+/* Starts to attach the packet fence, and builds the first health report, once the table has caught up with
+ * the cluster. If this node goes on holding all the addresses that it has adopted from an earlier process,
+ * that process's fence stays until kernel_replace_earlier_fence(), or until a timeout. */
 void kernel_caught_up(struct kernel *kernel);
 
-/* Returns whether an earlier process's packet fence is still attached although this node's table has caught
- * up with the cluster. */
-bool kernel_keeps_earlier_fence(const struct kernel *kernel);
-
-/* Attaches this process's fence in the place of the earlier one, unless that is done. The earlier fence knows
- * only the earlier process's VIPs, so this must precede every change of the addresses that the node holds. */
+/* Starts to attach this process's fence in the place of the earlier one, if kernel_caught_up() has kept that.
+ * The node neither takes a VIP nor reports a release until the new fence is attached (docs/safety.md, N7). */
 void kernel_replace_earlier_fence(struct kernel *kernel);
+
+/* Resumes the work that had to wait until this process's packet fence was attached. */
+void kernel_fence_attached(struct kernel *kernel);
+
+/* Stops relying on the earlier process's packet fence, which is missing on some interface. The fence is
+ * replaced or, if the table has not caught up yet, the earlier process's addresses are removed. */
+void kernel_abandon_earlier_fence(struct kernel *kernel);
 
 /* Handles the end of a netlink request that took `ms`, during which the requester thread rejected all other
  * requests. Schedules a repair of addresses, routes and rules, and rebuilds the health report. */

@@ -379,7 +379,7 @@ static void publish_report(struct links *links, const struct report *report)
         report->n_links != previous->n_links ||
         memcmp(report->links, previous->links, report->n_links * sizeof report->links[0]) != 0;
 
-    own_report_replace(links->deps.own_report, report);
+    own_report_replace(links->deps.own_report, report, attachment_has_attached_fence(links->deps.attachment));
     if (!is_cluster_link_down(links->context, report)) {
         links->cluster_link_down_ms = 0;
     } else if (links->cluster_link_down_ms == 0) {
@@ -402,9 +402,7 @@ static void on_update_timer(void *ud)
 void links_update(struct links *links)
 {
     if (!links->context->caught_up) {
-        /* An earlier process's packet fence stays in force until this process knows the VIPs. */
-        adopt_links_changed(links->deps.adopt);
-        return;
+        return; /* An earlier process's packet fence stays in force until this process knows the VIPs. */
     }
     AUTO_FREE struct report *report = HEAP_NEW(struct report, 1); /* A report is too large for the stack. */
     if (!report) {

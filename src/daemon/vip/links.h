@@ -14,7 +14,6 @@
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
 #include "daemon/vip/addresses.h"
-#include "daemon/vip/adopt.h"
 #include "daemon/vip/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/vip/host.h"
@@ -29,7 +28,6 @@ struct links_deps
     struct fence_map *map;
     const struct attachment *attachment;
     struct host *host;
-    struct adopt *adopt;
     struct conflict_detector *conflict;
     struct addresses *addresses;
     struct vip_routes *routes;

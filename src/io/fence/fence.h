@@ -67,6 +67,9 @@ NODISCARD int fence_check(const struct fence *fence, const char *dev);
  * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
 NODISCARD int fence_check_any(const char *dev);
 
+/* Returns whether fence_check_any() succeeds for every interface that can have a fence. */
+bool fence_is_attached_everywhere(void);
+
 /* Tests whether a fence of either kind understands the interface's link type. Returns 0, -EOPNOTSUPP, -ENODEV or another negative errno. */
 NODISCARD int fence_check_link_type(const char *dev);
 

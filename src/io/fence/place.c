@@ -328,6 +328,17 @@ int fence_check_any(const char *dev)
     return result == FENCE_FILTER ? 0 : result;
 }
 
+static int lacks_fence(const char *dev, unsigned ifindex, void *ud)
+{
+    int result = fence_check_any(dev);
+    return result != 0 && result != -ENODEV && result != -EOPNOTSUPP; /* The interface may be gone, or of an unsupported type. */
+}
+
+bool fence_is_attached_everywhere(void)
+{
+    return fence_each_link(lacks_fence, NULL) == 0;
+}
+
 int fence_check(const struct fence *fence, const char *dev)
 {
     struct place place;

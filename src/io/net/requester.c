@@ -82,6 +82,18 @@ void requester_wait_until_idle(struct requester *requester)
     }
 }
 
+int requester_suspend_timeout(struct requester *requester)
+{
+    if (requester == NULL) {
+        return NO_TIMEOUT;
+    }
+    int timeout_ms = requester->timeout_ms;
+
+    requester->timeout_ms = NO_TIMEOUT;
+    requester_wait_until_idle(requester);
+    return timeout_ms;
+}
+
 static void run_request_on_worker(void *data)
 {
     struct request_job *job = data;

@@ -40,6 +40,10 @@ void requester_set_timeout(struct requester *requester, int timeout_ms);
  * `requester` may be NULL. */
 void requester_wait_until_idle(struct requester *requester);
 
+/* Removes the timeout, and blocks like requester_wait_until_idle(), so that no later request is late or
+ * rejected. Returns the previous timeout, for requester_set_timeout(). `requester` may be NULL. */
+int requester_suspend_timeout(struct requester *requester);
+
 /* Runs request() in the requester's thread on a copy of the `size` bytes at `arg`. If the request completes
  * in time, the modified copy is written back to `arg`. If `requester` is NULL, request(arg) runs directly.
  *
