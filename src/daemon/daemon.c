@@ -31,6 +31,7 @@ struct daemon
     uv_signal_t term, intr, again, hup;
     struct timer close_timer;
     unsigned hand_over_looks;
+    bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
     int exit_status;
 };
 
@@ -427,7 +428,10 @@ static void on_joined(void *ud, uint64_t id)
 
 static void on_join_finished(void *ud)
 {
-    (void)gives_up(ud, open_member(ud));
+    struct daemon *d = ud;
+
+    d->has_just_joined = true;
+    uv_stop(&d->loop);
 }
 
 /* ---------------------------------------------------------------- the whole life */
@@ -455,6 +459,35 @@ static void create_modules(struct daemon *d, const struct config *config)
     d->close_timer.runs_after_close = true;
 }
 
+/* Runs the event loop until the daemon has closed. The start makes requests that take the kernel's rtnl lock, so a node that had
+ * to learn its id first finishes its start between two runs of the loop. */
+static void run_event_loop(struct daemon *d)
+{
+    uv_run(&d->loop, UV_RUN_DEFAULT);
+    if (!d->has_just_joined) {
+        return;
+    }
+    if (!context_is_stopping(&d->context)) {
+        (void)gives_up(d, open_member(d)); /* After an error, the loop closes the daemon. */
+    }
+    uv_run(&d->loop, UV_RUN_DEFAULT);
+}
+
+/* Stops the workers. If on_overdue() has ended the event loop, the jobs that clean up the kernel may still be queued. */
+static void stop_workers(struct daemon *d)
+{
+    static const enum worker_role CLEANING_ROLES[] = {WORKER_KERNEL, WORKER_FENCE};
+
+    FOR_ALL(role, CLEANING_ROLES) {
+        if (d->context.workers[*role]) {
+            (void)worker_await(d->context.workers[*role], -1); /* A wait without a timeout cannot fail. */
+        }
+    }
+    FOR_ALL(worker, d->context.workers) {
+        worker_stop(*worker);
+    }
+}
+
 int daemon_run(const struct config *config)
 {
     AUTO_FREE struct daemon *d = daemon_alloc(sizeof *d);
@@ -471,10 +504,8 @@ int daemon_run(const struct config *config)
         log_write(LOG_READY, "node=%s", config->node);
         manager_ready();
     }
-    uv_run(&d->loop, UV_RUN_DEFAULT);
-    FOR_ALL(worker, d->context.workers) {
-        worker_stop(*worker);
-    }
+    run_event_loop(d);
+    stop_workers(d);
     launcher_close(d->context.launcher);
     uv_walk(&d->loop, close_left, NULL);
     uv_run(&d->loop, UV_RUN_DEFAULT);

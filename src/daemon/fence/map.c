@@ -18,6 +18,14 @@
 
 #define KNOWN_MS 100 /* after VIPs came: thousands of them have taken enough of the loop's time by then */
 
+/* The worker job that closes the eBPF fence. That takes the kernel's rtnl lock, even if the fence stays attached. */
+struct close_job
+{
+    struct job job;
+    struct fence *fence;
+    bool detaches;
+};
+
 struct fence_map
 {
     const struct context *context;
@@ -27,6 +35,7 @@ struct fence_map
     char ebpf_error[NODE_FAULT_TEXT_SIZE]; /* why the kernel has refused the eBPF fence, or "" */
     int fence_lock;      /* the descriptor of the namespace's lock, which a node without the eBPF fence takes itself */
     bool fence_locked;
+    struct close_job close;
     struct timer known_timer;
     uint32_t n_vips6;
     uint32_t n_kept;
@@ -548,6 +557,15 @@ void fence_map_remove_earlier_fence(struct fence_map *map)
     }
 }
 
+static void run_close_job(void *data)
+{
+    const struct close_job *job = data;
+
+    if (fence_close(job->fence, job->detaches) != 0) {
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
+    }
+}
+
 void fence_map_close(struct fence_map *map, bool has_addresses_left)
 {
     nftables_close(map->nftables, has_addresses_left);
@@ -555,8 +573,9 @@ void fence_map_close(struct fence_map *map, bool has_addresses_left)
         (void)close(map->fence_lock);
         map->fence_locked = false;
     }
-    if (map->fence && fence_close(map->fence, !has_addresses_left)) { /* what could not be removed stays behind the fence */
-        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
+    if (map->fence) {
+        map->close = (struct close_job){.job = {.work = run_close_job, .data = &map->close}, .fence = map->fence, .detaches = !has_addresses_left};
+        worker_queue(map->context->workers[WORKER_FENCE], &map->close.job);
     }
     map->fence = NULL;
 }

@@ -26,7 +26,8 @@ void fence_map_free(struct fence_map *map);
  */
 NODISCARD int fence_map_open(struct fence_map *map, bool is_member);
 
-/* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. */
+/* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. The eBPF
+ * fence is closed by a job of WORKER_FENCE, which must end before fence_map_free(). */
 void fence_map_close(struct fence_map *map, bool has_addresses_left);
 
 /* Returns whether this node has a fence of either kind. */

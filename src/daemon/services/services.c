@@ -37,7 +37,6 @@ struct load_job
 struct unload_job
 {
     struct job job;
-    bool is_due;             /* The job has been queued, and has not run yet. */
     struct balance *balance; /* NULL if this process has loaded no programs */
 };
 
@@ -189,7 +188,6 @@ static void run_ebpf_unload_job(void *data)
     }
     (void)balance_close(job->balance, false); /* Only detaching could fail. */
     job->balance = NULL;
-    job->is_due = false;
 }
 
 /*
@@ -219,7 +217,6 @@ static struct balance *stop_using_programs(struct services *services)
 static void start_unloading_programs(struct services *services)
 {
     services->unload.balance = stop_using_programs(services);
-    services->unload.is_due = true;
     worker_queue(services->context->workers[WORKER_FENCE], &services->unload.job);
 }
 
@@ -428,13 +425,10 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
-    bool detaches = are_programs_loaded(services) && !keeps_programs;
-
-    worker_cancel(services->context->workers[WORKER_FENCE], &services->unload.job);
-    if (services->unload.is_due) {
-        run_ebpf_unload_job(&services->unload);
+    /* If an unload job is pending, it has not detached yet, and later programs were never attached. */
+    if (are_programs_loaded(services) && !keeps_programs && !job_is_pending(&services->unload.job)) {
+        start_unloading_programs(services);
+        return;
     }
-    if (balance_close(stop_using_programs(services), detaches) != 0) {
-        log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
-    }
+    (void)balance_close(stop_using_programs(services), false); /* Only detaching could fail. */
 }

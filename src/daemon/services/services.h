@@ -47,7 +47,7 @@ void services_begin(struct services *services);
 
 /*
  * Closes the eBPF programs of services, which must happen before the packet fence is closed. With
- * `keeps_programs` they stay attached.
+ * `keeps_programs` they stay attached. Otherwise a job of WORKER_FENCE detaches them.
  */
 void services_close(struct services *services, bool keeps_programs);
 

@@ -50,6 +50,7 @@ struct host
     struct read_routes_job read_job;
 
     struct source_routes_job source_job;
+    struct job remove_source_routes_job;
     struct timer source_timer;
     uv_poll_t source_poll;
     int logged_source_result;
@@ -386,6 +387,11 @@ int host_open(struct host *host)
     return uv_poll_start(&host->source_poll, UV_READABLE, on_route_monitor_readable);
 }
 
+static void run_remove_source_routes_job(void *data)
+{
+    (void)!link_local_sync_source_routes(false); /* Nothing can be done about routes that stay. */
+}
+
 void host_close(struct host *host, bool keeps_routes)
 {
     worker_cancel(host->context->workers[WORKER_KERNEL], &host->source_job.job);
@@ -396,7 +402,8 @@ void host_close(struct host *host, bool keeps_routes)
         }
     }
     if (host->source_job.result != 0 && !keeps_routes) {
-        (void)!link_local_sync_source_routes(false); /* Nothing can be done about routes that stay. */
+        host->remove_source_routes_job = (struct job){.work = run_remove_source_routes_job};
+        worker_queue(host->context->workers[WORKER_KERNEL], &host->remove_source_routes_job);
     }
     if (uv_is_active((uv_handle_t *)&host->source_poll)) {
         uv_poll_stop(&host->source_poll);

@@ -23,11 +23,12 @@ struct host *host_new(const struct context *context, const struct fence_map *map
                       void *ud);
 void host_free(struct host *host);
 
-/* Reads the routes and rules for the first time, on the event loop. Returns 0 or a negative errno. */
+/* Reads the routes and rules for the first time, before the event loop runs. Returns 0 or a negative
+ * errno. */
 NODISCARD int host_open(struct host *host);
 
 /* Undoes the module's changes to the host. With `keeps_routes`, the routes that keep the host from using a
- * VIP as its IPv6 source address stay for the next process. */
+ * VIP as its IPv6 source address stay for the next process. Otherwise a job of WORKER_KERNEL removes them. */
 void host_close(struct host *host, bool keeps_routes);
 
 /* Has a worker thread read the routes and rules again. */
