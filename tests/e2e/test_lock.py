@@ -2,18 +2,24 @@
 
 import contextlib
 import pathlib
+import signal
 import subprocess
 
 import pytest
 
 from cluster import CALM, TOP, Cluster, wait_until
+from test_restart_lease import LONG_LEASE, client_can_ping, restart_without_acks
 from witness import compiled, spawn
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
 HELD_S = 2.2  # The lock is held for one and a half lease durations.
 SLOW_KERNEL_MESSAGE = "the kernel was slow"
+LEASE_GAINED_MESSAGE = "this node has a lease from a quorum"
 LEASE_LOST_MESSAGE = "this node has lost its lease"
-LOOP_REQUEST_MESSAGE = "on the event loop"  # rtnl_requests.c prints it.
+# rtnl_requests.c prints these three messages.
+START_REQUEST_MESSAGE = "before the event loop"
+LOOP_STARTED_MESSAGE = "the event loop has started"
+LOOP_REQUEST_MESSAGE = "on the event loop"
 
 # This program makes the kernel hold the rtnl lock for the given number of seconds. The kernel holds the lock
 # while it copies out the address list (SIOCGIFCONF), and the program stalls that copy with a userfaultfd
@@ -37,13 +43,14 @@ os.close(faults)
 
 
 @contextlib.contextmanager
-def hold_rtnl_lock(netns):
-    with spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", HOLDER, str(HELD_S)], stdout=subprocess.PIPE, text=True) as holder:
+def hold_rtnl_lock(netns, seconds=HELD_S):
+    """Yields a process that holds the lock for that long, or until it is killed."""
+    with spawn(["ip", "netns", "exec", netns, "/usr/bin/python3", "-c", HOLDER, str(seconds)], stdout=subprocess.PIPE, text=True) as holder:
         said = holder.stdout.readline().strip()
         if "userfaultfd" in said:
             pytest.skip(said)
         assert said == "held"
-        yield
+        yield holder
 
 
 @pytest.mark.alone
@@ -94,28 +101,71 @@ def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
                 assert (gateway_in_proc in routes.read_text()) == is_expected
 
 
+@pytest.mark.alone
+def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
+    with Cluster(3, profile=LONG_LEASE) as cluster:
+        cluster.start().wait_formed()
+        leader = cluster.leader()
+        owner, third = (node for node in cluster if node is not leader)
+        address = cluster.vip4(0).split("/")[0]
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--nodes", owner.name)
+        held_since = cluster.vip("web")["since_ms"]
+        restart_without_acks(owner)
+        logged = len(owner.log_text())
+
+        third.stop()  # From now on, the leader needs the restarted node for a quorum.
+        with hold_rtnl_lock(owner.netns, seconds=6) as holder:
+            owner.exec("nft", "delete", "table", "inet", "deaf")
+            wait_until(lambda: LEASE_GAINED_MESSAGE in owner.log_text()[logged:], 15, "the new daemon has a lease")
+            leader.vipctl("vip", "add", cluster.vip4(1), "--name", "spare", "--disabled")
+            assert client_can_ping(cluster, address)
+            assert holder.poll() is None
+            holder.kill()
+        third.cont()
+
+        assert list(cluster.wait_held("web")) == [owner]
+        assert cluster.vip("web")["since_ms"] == held_since
+        wait_until(lambda: client_can_ping(cluster, address), 15, "the VIP replies under the new packet fence")
+
+
 def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
-    """A starting daemon may make such requests, which also shows that the library notices them."""
+    """The requests that a daemon makes before its event loop runs show that the library notices such requests."""
     library = compiled(TOP / "build" / "e2e", pathlib.Path(__file__).with_name("rtnl_requests.c"), ["-shared", "-fPIC"])
+
+    def start(node):
+        node.start(before=("env", f"LD_PRELOAD={library}"))
 
     def count_load_balancers():
         return sum("vipd_balance" in node.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout for node in cluster)
 
+    def add_service(node):
+        node.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
+        wait_until(lambda: count_load_balancers() == len(cluster.nodes), 15, "every node has attached the load balancer")
+
     with Cluster(3, profile=CALM) as cluster:
         for node in cluster:
-            node.start(before=("env", f"LD_PRELOAD={library}"))
+            start(node)
         cluster.wait_formed()
-        logs_at_start = {node: node.log_text() for node in cluster}
-        assert all(LOOP_REQUEST_MESSAGE in log for log in logs_at_start.values())
-
         owner = cluster.add_vip(cluster.vip4(0), "--name", "web", "--route", "198.51.100.0/24 via 10.77.0.251")
         cluster.add_vip(cluster.vip6(0), "--name", "six", "--vmac", "7")
-        owner.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
-        wait_until(lambda: count_load_balancers() == len(cluster.nodes), 15, "every node has attached the load balancer")
+        add_service(owner)
+
+        for number in (signal.SIGUSR2, signal.SIGKILL):
+            owner.signal(number)
+            owner.process.wait(20)
+            start(owner)
+            cluster.wait_formed().wait_held("web", "six")
+
         owner.vipctl("drain", owner.name, "--wait")
         owner.vipctl("service", "del", "site", "--wait")
         wait_until(lambda: count_load_balancers() == 0, 15, "every node has detached the load balancer")
-        owner.vipctl("vip", "del", "web", "six", "--wait")
+        owner.vipctl("vip", "del", "six", "--wait")
+        add_service(owner)
+        for node in cluster:
+            node.terminate()
+        assert count_load_balancers() == 0
 
-        for node, log_at_start in logs_at_start.items():
-            assert LOOP_REQUEST_MESSAGE not in node.log_text().removeprefix(log_at_start)
+        for node in cluster:
+            assert START_REQUEST_MESSAGE in node.log_text()
+            assert LOOP_STARTED_MESSAGE in node.log_text()
+            assert LOOP_REQUEST_MESSAGE not in node.log_text()
