@@ -44,7 +44,7 @@ struct attachment_round
     unsigned n_links;
     unsigned wanted[LINKS_MAX]; /* ifindexes of those that carry VIPs: one may get another name during the round */
     unsigned n_wanted;
-    bool begins; /* The node holds no VIP until this first round has ended, so the round leaves slow steps to the next one. */
+    bool begins; /* The node takes no VIP until this first round has ended, so the round leaves slow steps to the next one. */
     bool look; /* at some of the others, too */
     _Atomic bool is_aborted; /* The daemon is exiting. The loop sets this flag while the round runs. */
 
@@ -62,8 +62,8 @@ struct attachment_round
 struct earlier_fence_check
 {
     struct job job;
-    bool is_complete;   /* the result */
-    bool must_repeat;   /* Something has changed since the job was queued. Only the loop uses this flag. */
+    bool is_complete; /* the result */
+    bool must_repeat; /* Something has changed since the job was queued. Only the loop uses this flag. */
 };
 
 struct attachment

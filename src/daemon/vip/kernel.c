@@ -406,6 +406,7 @@ void kernel_caught_up(struct kernel *kernel)
     } else {
         attachment_begin(kernel->deps.attachment);
     }
+    addresses_renew_soon(kernel->deps.addresses); /* The fence must learn the lifetime that the table's size gives to addresses. */
     if (!attachment_has_attached_fence(kernel->deps.attachment)) {
         links_update(kernel->deps.links); /* Otherwise kernel_fence_attached() has built the first report. */
     }
