@@ -14,6 +14,7 @@ import pytest
 
 import kernel
 from cluster import CALM, PATIENCE_S, Cluster, ip_batch, run, wait_until
+from test_kubernetes import needs_kubernetes, run_kubeadm_phase
 from witness import spawn
 
 SHARED_VIP = "10.77.1.1"  # a VIP on eth0, in the subnet of the node's own address
@@ -129,16 +130,14 @@ def test_dnsmasq_identifies_itself_by_the_hosts_address(cluster):
     assert lease == {"netmask": "255.255.0.0", "server": node.ip4, "router": node.ip4, "dns": node.ip4}
 
 
-@skip_without_program("kubeadm", "Debian does not package it")
+@needs_kubernetes
 def test_kubeadm_puts_the_host_address_in_etcd_certificates(cluster):
     node = cluster.add_vip(f"{SHARED_VIP}/16")
     # kubeadm chooses an address of the interface that has the default route.
     ip_batch(["route add default via 10.77.0.250"], node.netns)
-    # With an explicit version, kubeadm does not look up the latest release.
-    version = run("kubeadm", "version", "-o", "short").stdout.strip()
     certificates = node.folder / "pki"
     for phase in ("etcd-ca", "etcd-server", "etcd-peer"):
-        node.exec("kubeadm", "init", "phase", "certs", phase, "--cert-dir", certificates, "--kubernetes-version", version)
+        run_kubeadm_phase(node, "certs", phase)
     for name in ("server", "peer"):
         names = run("openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", certificates / "etcd" / f"{name}.crt").stdout
         assert re.findall(r"IP Address:(10\.[\d.]+)", names) == [node.ip4]

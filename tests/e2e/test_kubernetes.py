@@ -16,11 +16,10 @@ VIP, ETCD_HOST = "10.77.1.1", "10.77.0.250"
 ENDPOINT = f"--control-plane-endpoint={VIP}:6443"
 WAIT_S = 240  # Three API servers start at once.
 
-pytestmark = [
-    pytest.mark.skipif(not (PREFIX / "complete").exists(), reason="conda-forge's kubernetes-server is missing: tests/install kubernetes"),
-    pytest.mark.slow,
-    pytest.mark.alone,
-]
+needs_kubernetes = pytest.mark.skipif(
+    not (PREFIX / "complete").exists(), reason="conda-forge's kubernetes-server is missing: tests/install kubernetes"
+)
+pytestmark = [needs_kubernetes, pytest.mark.slow, pytest.mark.alone]
 
 
 @pytest.fixture
@@ -48,6 +47,7 @@ def start(cluster, netns, name, *command):
 
 
 def run_kubeadm_phase(node, *phase):
+    """Writes certificates into the node's folder `pki`. With an explicit version, kubeadm does not look up the latest release."""
     version = run(PREFIX / "bin/kubeadm", "version", "-o", "short").stdout.strip().split("-")[0].split("+")[0]
     node.exec(PREFIX / "bin/kubeadm", "init", "phase", *phase, "--cert-dir", node.folder / "pki", "--kubernetes-version", version)
 
