@@ -115,8 +115,8 @@ void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n)
 
 uint64_t agent_get_reported_index(const struct core *core)
 {
-    /* The previous process's lease rests on the voters that it knew. From a higher index, the leader would conclude that the
-     * lease in this node's kernel follows a later change of the voters (L5). */
+    /* The kernel still has the previous process's lease, which the old voters granted. If this node reported a later change of
+     * the voters as applied, the leader could make a second change while that lease is valid (L5). */
     if (core->agent.awaits_fence && RULE(N7_REPORT)) {
         return MIN(core->table->applied, core->start_index);
     }

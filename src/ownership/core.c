@@ -272,7 +272,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
         table_changed(core, now, actions);
     }
     dispatch(core, event, actions);
-    /* EV_LINKS brings the interfaces on which attaching has succeeded, so no other event may end the wait. */
+    /* Only EV_LINKS may end the wait for the packet fence, because it says on which interfaces the fence is attached. */
     if (event->awaits_fence || event->type == EV_LINKS) {
         core->agent.awaits_fence = event->awaits_fence && core->caught_up;
     }

@@ -425,7 +425,7 @@ void services_begin(struct services *services)
 
 void services_close(struct services *services, bool keeps_programs)
 {
-    /* If an unload job is pending, it has not detached yet, and later programs were never attached. */
+    /* A pending unload job detaches all programs anyway, and cannot be queued a second time. */
     if (are_programs_loaded(services) && !keeps_programs && !job_is_pending(&services->unload.job)) {
         start_unloading_programs(services);
         return;

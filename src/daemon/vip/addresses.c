@@ -299,8 +299,7 @@ static int collect_renewals(struct addresses *addresses)
     int slot = addresses->next_renewed_slot;
     int n = 0;
 
-    /* The previous process's packet fence assumes that the addresses expire when that process said they
-     * would. */
+    /* A renewed address would outlast the expiry time that the previous process's packet fence has (N7). */
     if (own_report_awaits_fence(addresses->deps.own_report)) {
         return 0;
     }
@@ -412,8 +411,11 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
     const struct link *link = core_link_for(context->core, slot);
     uint8_t mac[MAC_SIZE];
 
-    if (!link || own_report_awaits_fence(addresses->deps.own_report)) {
+    if (!link) {
         return NETLINK_FORM_CORRECT;
+    }
+    if (own_report_awaits_fence(addresses->deps.own_report)) {
+        return NETLINK_FORM_CORRECT; /* A correction would renew the address, which rule N7 forbids. */
     }
     struct netlink_item item = make_address_request(addresses, slot, link, mac);
     if (item.keeps_prefix_length) {

@@ -141,8 +141,8 @@ static void on_adopt_timer(void *ud)
     if (!adopt->context->caught_up && longest_ms > adopt->adopt_ms) {
         timer_start(&adopt->adopt_timer, on_adopt_timer, longest_ms - adopt->adopt_ms);
         adopt->adopt_ms = longest_ms;
-    } else if (!adopt->context->caught_up && adopt->earlier) {
-        (void)remove_all(adopt);
+    } else if (!adopt->context->caught_up) {
+        adopt_remove_earlier_addresses(adopt);
     }
 }
 
