@@ -10,7 +10,8 @@
  *   3   vipd 0.3
  *   4   vipd 0.4
  *   5   vipd 0.5
- *   6   vipd 0.6 */
+ *   6   vipd 0.6
+ *   7   vipd 0.7 */
 
 /* A build that pretends to be of the next version; tests put it beside this one. */
 #ifndef VIPD_PRETEND_FORMAT
@@ -18,6 +19,6 @@
 #endif
 
 #define FORMAT_FIRST 1u /* what this version reads: never more than the last format of the version before it */
-#define FORMAT_LAST (6u + VIPD_PRETEND_FORMAT)
+#define FORMAT_LAST (7u + VIPD_PRETEND_FORMAT)
 
 #endif
