@@ -192,6 +192,7 @@ foreach(source ${unit_tests})
   add_executable(${test} ${source})
   target_link_libraries(${test} PRIVATE daemon web notify PkgConfig::CMOCKA)
   add_test(NAME ${test} COMMAND ${test} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${test} PROPERTIES SKIP_RETURN_CODE 77)
 endforeach()
 # The corpora are replayed with the sanitizers, like the unit tests: other builds need no fuzz targets.
 set(test_folders scenario sim bench faulty)

@@ -293,7 +293,7 @@ static inline bool is_socket_reset(int fd)
 
 /* Runs the tests, or prints why they are skipped if network namespaces are not available. */
 #define RUN_BALANCE_TESTS(tests)                                                                             \
-    (report_if_test_network_unavailable() ? 0 : cmocka_run_group_tests(tests, NULL, NULL))
+    (report_if_test_network_unavailable() ? EXIT_SKIPPED : cmocka_run_group_tests(tests, NULL, NULL))
 
 static inline bool report_if_test_network_unavailable(void)
 {

@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "skip.h"
+
 #define BED_PATIENCE_NS (10 * 1000000000ull) /* how long a condition may take before the test fails */
 #define BED_MS 1000000ull
 

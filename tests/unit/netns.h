@@ -18,6 +18,7 @@
 
 #include "base/addr.h"
 #include "base/base.h"
+#include "skip.h"
 
 #define NETNS_DEADLINE_MS 60000 /* for what hangs, not for what is slow on a busy machine */
 

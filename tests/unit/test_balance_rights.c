@@ -47,7 +47,7 @@ int main(void)
     const char *missing = bed_missing();
     if (missing) {
         print_message("SKIPPED: %s\n", missing);
-        return 0;
+        return EXIT_SKIPPED;
     }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

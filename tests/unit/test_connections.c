@@ -173,6 +173,7 @@ static void many(void **state)
     struct rlimit limit = {.rlim_cur = 3 * N, .rlim_max = 3 * N};
 
     if (setrlimit(RLIMIT_NOFILE, &limit) < 0) {
+        printf("skipped: this host does not permit so many open files\n");
         skip();
     }
     int listener = listening(PORT);
@@ -201,7 +202,7 @@ int main(void)
     };
 
     if (!netns_available()) {
-        return 77;
+        return EXIT_SKIPPED;
     }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -479,7 +479,7 @@ int main(int argc, char **argv)
     const char *reason = bed_missing();
     if (reason) {
         print_message("SKIPPED: the kernel fence: %s\n", reason);
-        return 0;
+        return EXIT_SKIPPED;
     }
     if (argc == 2 && strcmp(argv[1], "--cost") == 0) {
         return print_costs();

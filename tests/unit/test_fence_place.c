@@ -324,7 +324,7 @@ int main(void)
     const char *reason = bed_missing();
     if (reason) {
         print_message("SKIPPED: the kernel fence on interfaces: %s\n", reason);
-        return 0;
+        return EXIT_SKIPPED;
     }
     const struct CMUnitTest tests[] = {
         LINK_TEST(attaching_is_idempotent_and_closing_leaves_it_in_force),

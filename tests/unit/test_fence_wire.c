@@ -567,7 +567,7 @@ int main(void)
     const char *reason = bed_missing();
     if (reason) {
         print_message("SKIPPED: the kernel fence on the wire: %s\n", reason);
-        return 0;
+        return EXIT_SKIPPED;
     }
     const struct CMUnitTest tests[] = {
         WIRE_TEST(a_lease_lets_vips_answer_and_its_end_silences_them_alone),

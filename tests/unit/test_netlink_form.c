@@ -214,7 +214,7 @@ int main(void)
     };
 
     if (!netns_available()) {
-        return 0;
+        return EXIT_SKIPPED;
     }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -683,7 +683,7 @@ int main(void)
 
     if (reason != NULL) {
         print_message("SKIPPED: the nftables fence: %s\n", reason);
-        return 0;
+        return EXIT_SKIPPED;
     }
     const struct CMUnitTest tests[] = {
         BED_TEST(test_vips_answer_only_during_the_lease),

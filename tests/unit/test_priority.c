@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "io/process/priority.h"
+#include "skip.h"
 
 static int nice_now(void)
 {
@@ -190,7 +191,7 @@ int main(void)
     };
     if (getuid() != 0) {
         print_message("skipped: needs root\n");
-        return 0;
+        return EXIT_SKIPPED;
     }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

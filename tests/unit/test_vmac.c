@@ -163,7 +163,7 @@ static void test_administrators_change_of_arp_announce_is_kept(void **state)
 int main(void)
 {
     if (!netns_available()) {
-        return 0;
+        return EXIT_SKIPPED;
     }
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_arp_announce_is_restored_when_last_macvlan_is_removed,

@@ -333,7 +333,7 @@ static void test_close_within_callback(void **state)
 int main(int argc, char **argv)
 {
     if (!netns_available()) {
-        return 0;
+        return EXIT_SKIPPED;
     }
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
