@@ -30,18 +30,16 @@
 #include <systemd/sd-journal.h>
 
 #include "base/journal.h"
+#include "base/log_fields.h"
 #include "base/throttle.h"
-#include "base/utf8.h"
 
 #define LINES_MAX 20       /* of one message ... */
 #define WINDOW_MS 10000    /* ... in this time */
-#define FIELDS_SIZE 1024   /* formatted fields of one message */
 #define FIELDS_MAX 24      /* fields of one journal entry */
 #define NODE_MAX 64        /* with the NUL */
 #define NAME_TEXT_MAX 32   /* a message's id as text, with the NUL */
-#define LINE_SIZE (FIELDS_SIZE + 512)
-#define ENTRY_SIZE (FIELDS_SIZE + FIELDS_MAX * sizeof("VIPD_"))
-#define CUT " ..."
+#define LINE_SIZE (LOG_FIELDS_SIZE + 512)
+#define ENTRY_SIZE (LOG_FIELDS_SIZE + FIELDS_MAX * sizeof("VIPD_"))
 #define QUEUE_MAX 128 /* messages that wait for the thread */
 #define END_S 1       /* for those that wait at the end */
 
@@ -63,7 +61,7 @@ struct entry
 {
     enum log_id id;
     struct timespec at;
-    char fields[FIELDS_SIZE];
+    char fields[LOG_FIELDS_SIZE];
 };
 
 static struct
@@ -171,12 +169,6 @@ static void message_name(enum log_id id, char ret[NAME_TEXT_MAX])
     ret[i] = '\0';
 }
 
-/* A peer's bytes may be in a field: a newline would forge a line, an escape steer the terminal. */
-static void clean(char *text)
-{
-    utf8_replace_controls(text, '?');
-}
-
 /* "sentence (fields) [advice]" */
 static void format_sentence(const struct message *message, const char *fields, char *ret, size_t size)
 {
@@ -210,20 +202,6 @@ static void write_line(const struct message *message, const struct timespec *at_
             return;
         }
     }
-}
-
-const char *log_quoted(const char *text, char ret[LOG_QUOTED_SIZE])
-{
-    size_t at = 0;
-
-    for (const char *c = text; *c != '\0' && at + 2 < LOG_QUOTED_SIZE; c++) {
-        if (*c == '"' || *c == '\\') {
-            ret[at++] = '\\';
-        }
-        ret[at++] = *c;
-    }
-    ret[at] = '\0';
-    return ret;
 }
 
 /* The next "key=value" of *fields as "VIPD_KEY=value" in buf, the value without its quotes; its length, or 0 at the
@@ -431,7 +409,7 @@ bool log_is_enabled(enum log_id id)
 
 void log_write(enum log_id id, const char *fields, ...)
 {
-    char text[FIELDS_SIZE];
+    char text[LOG_FIELDS_SIZE];
     int64_t now_ms;
     va_list args;
 
@@ -444,14 +422,8 @@ void log_write(enum log_id id, const char *fields, ...)
     if (CATALOGUE[id].level <= state.level &&
         (CATALOGUE[id].level == LOG_TRACE || throttle_pass(&state.throttles[id], now_ms, LINES_MAX, WINDOW_MS))) {
         va_start(args, fields);
-        int n = vsnprintf(text, sizeof(text), fields, args);
+        log_fields_format(text, fields, args);
         va_end(args);
-        if (n < 0) {
-            text[0] = '\0';
-        } else if ((size_t)n >= sizeof(text)) {
-            memcpy(text + sizeof(text) - sizeof(CUT), CUT, sizeof(CUT));
-        }
-        clean(text);
         emit(id, text);
     }
     pthread_mutex_unlock(&state.lock);

@@ -32,16 +32,11 @@ NODISCARD int log_start(void);
 /* Before the process ends: waits a second for what is still to be written, and for the journal to read it. When no other thread writes. */
 void log_stop(void);
 
-/* One message; `fields` is a printf format of "key=value key=value" (values without blanks, or quoted), or "". One id writes at most 20 lines in 10 s, then
- * one line that says how many more there were. */
+/* Writes one message. `fields` is a printf format of "key=value key=value", or "". The format must contain the keys: a value may be any text, and is
+ * quoted and escaped as needed (base/log_fields.h). One id writes at most 20 lines in 10 s, then one line that says how many more there were. */
 void log_write(enum log_id id, const char *fields, ...) PRINTF(2, 3);
 
 /* Returns whether the log level lets that message through. Messages of LOG_TRACE, which users know as `debug`, are not rate-limited. */
 bool log_is_enabled(enum log_id id);
-
-/* Text that others wrote, as a quoted value has it: with a backslash before quotes and backslashes. What does not fit is cut. Returns ret. */
-#define LOG_QUOTED_SIZE 512
-const char *log_quoted(const char *text, char ret[LOG_QUOTED_SIZE]);
-#define LOG_QUOTED(text) log_quoted(text, (char[LOG_QUOTED_SIZE]){0}) /* lives as long as the caller's block */
 
 #endif

@@ -104,8 +104,7 @@ uint64_t daemon_random(void)
 int log_error(enum log_id id, const char *what, int err)
 {
     if (err < 0) {
-        const char *quote = strchr(what, ' ') ? "\"" : "";
-        log_write(id, "what=%s%s%s error=\"%s\"", quote, what, quote, strerror(-err));
+        log_write(id, "what=%s error=\"%s\"", what, strerror(-err));
     }
     return err;
 }

@@ -43,17 +43,9 @@ static const enum log_fields FIELDS_OF_MESSAGE[LOG_IDS_N] = {
     [LOG_MAINTENANCE] = FIELDS_MAINTENANCE_STEP,
 };
 
-#define MORE_FIELDS_SIZE 128
-
-/*
- * Logs a message with the VIP's name and address, then `more_fields`, which is empty or begins with a space.
- */
-static void write_vip_message(const struct table *table, const struct action *action, const char *more_fields)
-{
-    const struct vip *vip = &table->vips[action->log.vip];
-
-    log_write(action->log.id, "vip=%s address=%s%s", vip->name, PREFIX_TEXT(&vip->address), more_fields);
-}
+/* These macros give the format and the values of the fields with which a message about a VIP begins. */
+#define VIP_FORMAT "vip=%s address=%s"
+#define VIP_VALUES(vip) (vip).name, PREFIX_TEXT(&(vip).address)
 
 static void write_message(const struct modules *modules, const struct action *action)
 {
@@ -62,7 +54,6 @@ static void write_message(const struct modules *modules, const struct action *ac
     uint64_t value = action->log.value;
     bool has_node = action->log.node >= 0 && action->log.node < NODES_MAX;
     const char *node = has_node ? table->nodes[action->log.node].name : "-";
-    char more_fields[MORE_FIELDS_SIZE];
     uint8_t mac[MAC_SIZE];
 
     switch (FIELDS_OF_MESSAGE[id]) {
@@ -70,20 +61,19 @@ static void write_message(const struct modules *modules, const struct action *ac
         log_write(id, "node=%s", node);
         break;
     case FIELDS_VIP:
-        write_vip_message(table, action, "");
+        log_write(id, VIP_FORMAT, VIP_VALUES(table->vips[action->log.vip]));
         break;
     case FIELDS_MOVE:
-        TEXT_PRINT(more_fields, " to=%s reason=%s", node, reason_text((enum reason)value));
-        write_vip_message(table, action, more_fields);
+        log_write(id, VIP_FORMAT " to=%s reason=%s", VIP_VALUES(table->vips[action->log.vip]), node,
+                  reason_text((enum reason)value));
         break;
     case FIELDS_CONFLICT:
         big_endian_put(mac, value, MAC_SIZE);
-        TEXT_PRINT(more_fields, " mac=%s", MAC_TEXT(mac));
-        write_vip_message(table, action, more_fields);
+        log_write(id, VIP_FORMAT " mac=%s", VIP_VALUES(table->vips[action->log.vip]), MAC_TEXT(mac));
         break;
     case FIELDS_REFUSAL:
-        TEXT_PRINT(more_fields, " error=\"%s\"", strerror((int)value));
-        write_vip_message(table, action, more_fields);
+        log_write(id, VIP_FORMAT " error=\"%s\"", VIP_VALUES(table->vips[action->log.vip]),
+                  strerror((int)value));
         break;
     case FIELDS_TERM:
         log_write(id, "term=%ju", value);
@@ -94,7 +84,7 @@ static void write_message(const struct modules *modules, const struct action *ac
     case FIELDS_CHECK:
         api_get_check_counters(modules->context->metrics, table, (int)value)->changes++;
         log_write(id, "check=%s why=\"%s\"", table->checks[value].spec.name,
-                  LOG_QUOTED(health_results(modules->health)[value].detail));
+                  health_results(modules->health)[value].detail);
         break;
     case FIELDS_MAINTENANCE_STEP:
         log_write(value == STEP_FAILED ? LOG_MAINTENANCE_FAILED : id, "node=%s step=%s", node,

@@ -148,7 +148,7 @@ static void a_strangers_bytes_forge_no_line(void **state)
     log_write(LOG_STRANGER, "from=%s", "x\n00:00:00.000 note ready: ready\033[2J");
     assert_int_equal(count_lines(captured()), 1);
     assert_null(strchr(captured(), '\033'));
-    assert_non_null(strstr(captured(), "from=x?00:00:00.000 note ready: ready?[2J)"));
+    assert_non_null(strstr(captured(), "from=\"x?00:00:00.000 note ready: ready?[2J\")"));
 }
 
 static void long_fields_are_cut_and_marked(void **state)
@@ -208,11 +208,31 @@ static void the_journal_gets_fields(void **state)
 /* A program says what looks like another field. */
 static void quoted_text_stays_in_its_field(void **state)
 {
-    char quoted[LOG_QUOTED_SIZE];
+    connect_journal("", 0);
+    log_write(LOG_DROP, "why=\"%s\" vip=web", "bl\xc3\xa5 \"x\" c:\\d vip=other");
+    assert_non_null(strstr(journal.last, "\nVIPD_WHY=bl\xc3\xa5 \"x\" c:\\d vip=other\nVIPD_VIP=web\n"));
+}
+
+static void test_unquoted_value_stays_in_its_field(void **state)
+{
+    connect_journal("", 0);
+    log_write(LOG_HOOK_FAILED, "n=%ju saved=%s/%.*s dev=%s empty=%s vip=web", (uintmax_t)7, "/a vip=other", 1, "bc", "\"x", "");
+    assert_non_null(strstr(journal.last, "\nVIPD_N=7\nVIPD_SAVED=/a vip=other/b\nVIPD_DEV=\"x\nVIPD_EMPTY=\nVIPD_VIP=web\n"));
+}
+
+static void test_value_keeps_its_quotes_wherever_it_is_cut(void **state)
+{
+    char text[1100];
 
     connect_journal("", 0);
-    log_write(LOG_DROP, "why=\"%s\" vip=web", log_quoted("bl\xc3\xa5 \"x\" c:\\d vip=other", quoted));
-    assert_non_null(strstr(journal.last, "\nVIPD_WHY=bl\xc3\xa5 \"x\" c:\\d vip=other\nVIPD_VIP=web\n"));
+    for (size_t len = 990; len < 1040; len++) {
+        memset(text, 'x', len);
+        strcpy(text + len, "\\\" a=b");
+        ahead_s += 11;
+        log_write(LOG_HOOK_FAILED, "why=\"%s\" z=%s", text, " a=b");
+        assert_matches(journal.last, "\\(why=\"([^\"\\]|\\\\.)*\"[ z=.]*(\"[ a=b.]*\")?\\)");
+        assert_null(strstr(journal.last, "\nVIPD_A="));
+    }
 }
 
 static void fields_of_the_journal_are_bounded(void **state)
@@ -347,6 +367,8 @@ int main(void)
         CAPTURED(a_file_gets_no_colour),
         CAPTURED(the_journal_gets_fields),
         CAPTURED(quoted_text_stays_in_its_field),
+        CAPTURED(test_unquoted_value_stays_in_its_field),
+        CAPTURED(test_value_keeps_its_quotes_wherever_it_is_cut),
         CAPTURED(fields_of_the_journal_are_bounded),
         CAPTURED(a_redirected_stderr_is_not_the_journal),
         CAPTURED(a_journal_that_fails_loses_nothing),

@@ -164,8 +164,11 @@ static void stop_after_removal(struct admission *admission, const char *by)
 {
     const struct context *context = admission->context;
 
-    log_write(LOG_GONE, "cluster=%s node=%s%s%s", context->config->cluster, context->name,
-              by[0] != '\0' ? " by=" : "", by);
+    if (by[0] != '\0') {
+        log_write(LOG_GONE, "cluster=%s node=%s by=%s", context->config->cluster, context->name, by);
+    } else {
+        log_write(LOG_GONE, "cluster=%s node=%s", context->config->cluster, context->name);
+    }
     admission->ops->removed(admission->ud);
     context_stop(context, DAEMON_UNWANTED);
 }

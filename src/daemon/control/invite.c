@@ -337,7 +337,7 @@ struct call *invites_handle_join_request(struct invites *invites, uint64_t guest
     }
     call->guest = guest;
     call->uid = CALL_GUEST;
-    log_write(LOG_INVITATION, "node=\"%s\" from=%s", LOG_QUOTED(value_get_string(request.args, "node", "")),
+    log_write(LOG_INVITATION, "node=\"%.256s\" from=%s", value_get_string(request.args, "node", ""),
               ADDR_TEXT(from));
     return call;
 }

@@ -254,7 +254,7 @@ static void record_failed_attempt(struct receiver_state *state, bool is_rejected
     bool gives_up = (is_rejected && state->n_failures >= REJECTED_ATTEMPTS_MAX) ||
                     now_ms - state->first_failure_ms > GIVE_UP_AFTER_MS;
     log_write(gives_up ? LOG_NOTIFY_LOST : LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"",
-              get_receiver(state)->name, state->n_failures, LOG_QUOTED(state->error));
+              get_receiver(state)->name, state->n_failures, state->error);
     if (gives_up) {
         set_pending_delivery_update(state, DELIVERY_LOST);
         TEXT_COPY(state->update.why, state->error);
@@ -269,7 +269,7 @@ static void record_delivery(struct receiver_state *state, const char *output)
     state->pending_addresses = 0;
     state->n_failures = 0;
     if (output[0] != '\0') {
-        log_write(LOG_NOTIFY, "notification=%s but=\"%s\"", name, LOG_QUOTED(output));
+        log_write(LOG_NOTIFY, "notification=%s but=\"%s\"", name, output);
     } else {
         log_write(LOG_NOTIFY, "notification=%s", name);
     }

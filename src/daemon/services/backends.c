@@ -155,7 +155,7 @@ static void record_check_result(struct checked_backend *backend, bool has_passed
     backend->status.verdict_since_ms = daemon_wall_ms();
     log_write(health->damping.verdict == DAMPING_PASSES ? LOG_BACKEND_PASSES : LOG_BACKEND_FAILS,
               "service=%s backend=%s why=\"%s\"", get_service(backend)->name,
-              service_format_endpoint(&backend->status.at, endpoint), LOG_QUOTED(health->why));
+              service_format_endpoint(&backend->status.at, endpoint), health->why);
 }
 
 /* ---------------------------------------------------------------- Backends in direct mode

@@ -107,7 +107,7 @@ static void conclude(const struct hook_job *job, uint16_t error, const char *why
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
     if (error == ATTACH_REPAIRED) {
-        log_write(LOG_ATTACH_REPAIRED, "vip=%s program=%s output=\"%s\"", job->event.name, job->program, LOG_QUOTED(why));
+        log_write(LOG_ATTACH_REPAIRED, "vip=%s program=%s output=\"%s\"", job->event.name, job->program, why);
     } else if (error) {
         enum log_id id = is_attach(job) ? LOG_ATTACH_FAILED : LOG_HOOK_FAILED;
         if (job->begun_ms) {
@@ -119,7 +119,7 @@ static void conclude(const struct hook_job *job, uint16_t error, const char *why
         }
         record->failure = h->n_failed + h->n_dropped;
         TEXT_COPY(h->failures[record->failure % HOOKS_FAILURES_MAX], why);
-        log_write(id, "hook=%s vip=%s program=%s why=\"%s\"", point, job->event.name, job->program, LOG_QUOTED(why));
+        log_write(id, "hook=%s vip=%s program=%s why=\"%s\"", point, job->event.name, job->program, why);
     } else {
         log_write(LOG_HOOK, "hook=%s vip=%s program=%s ms=%u", point, job->event.name, job->program, record->took_ms);
     }
