@@ -13,7 +13,7 @@ import psycopg2
 PAUSE_S = 0.05
 
 
-def write_row(host, row):
+def write_row(host: str, row: int) -> str:
     """Returns the outcome of one attempt."""
     connection = psycopg2.connect(host=host, user="postgres", sslmode="disable", connect_timeout=2, tcp_user_timeout=2000)
     try:
@@ -29,7 +29,7 @@ def write_row(host, row):
         connection.close()
 
 
-def main():
+def main() -> None:
     for row in itertools.count(int(sys.argv[2])):
         try:
             outcome = write_row(sys.argv[1], row)

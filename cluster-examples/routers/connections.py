@@ -18,12 +18,12 @@ DOWNLOAD = b"download\n"
 REQUEST = b"request\n"
 
 
-async def send_time(writer):
+async def send_time(writer: asyncio.StreamWriter) -> None:
     writer.write(f"{time.time():.6f}\n".encode())
     await writer.drain()
 
 
-async def serve_connection(reader, writer):
+async def serve_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     with contextlib.closing(writer), contextlib.suppress(OSError):  # The client reports connections that break.
         line = await reader.readline()
         print("connection from", writer.get_extra_info("peername")[0], flush=True)
@@ -35,13 +35,13 @@ async def serve_connection(reader, writer):
             line = await reader.readline()
 
 
-async def serve():
+async def serve() -> None:
     server = await asyncio.start_server(serve_connection, port=PORT)
     print("listening", flush=True)
     await server.serve_forever()
 
 
-async def run_connection(address, number):
+async def run_connection(address: str, number: int) -> None:
     is_download = number % 2 == 0
     try:
         reader, writer = await asyncio.open_connection(address, PORT)
@@ -55,7 +55,7 @@ async def run_connection(address, number):
         print(f"connection {number} failed: {error}", flush=True)
 
 
-async def open_connections(address, count):
+async def open_connections(address: str, count: int) -> None:
     await asyncio.gather(*(run_connection(address, number) for number in range(count)))
 
 
