@@ -4,6 +4,7 @@
 #
 #   nodes=(a b c)                        the nodes, by the names of nodes/NAME.yaml in the tour's own folder
 #   hosts=(web1)                         further hosts on the same network, if any, besides the client
+#   rootless=1                           it also works in a user namespace, and so without root
 #   . "$(dirname "$0")/../tour.sh"
 #   build                                packages are installed, vipd and vipctl are built
 #   network; daemons                     node number N of the list is 10.0.0.N and fd00::N
@@ -33,7 +34,8 @@ case ${1:-} in
     --clean) ;;
     *) sed -n '2,/^$/s/^# \{0,1\}//p' "$0"; [ "$1" = --help ] || [ "$1" = -h ] || exit 2; exit 0 ;;
 esac
-[ "$(id -u)" -eq 0 ] || { echo "$example: creating network namespaces requires root; run: sudo $0 $*" >&2; exit 1; }
+[ "$(id -u)" -eq 0 ] || [ -n "${rootless:-}" ] || { echo "$example: this example requires root; run: sudo $0 $*" >&2; exit 1; }
+PATH=$PATH:/usr/sbin:/sbin
 
 mountpoint -q / || {
     echo "$example: ip netns exec requires / to be a mount point; in a chroot, run mount --bind DIR DIR before chroot DIR" >&2
@@ -115,6 +117,38 @@ if [ "${1:-}" = --clean ]; then
     exit 0
 fi
 
+# try_network [OPTION]...: does what a tour's network needs, in namespaces that end at once. The options are those of unshare.
+try_network() {
+    unshare "$@" --net --mount sh -ec '
+        mount -t tmpfs none /run
+        command -v ip >/dev/null || exit 0 # It may not be installed yet.
+        ip link add type bridge
+        ip netns add probe
+        ip netns exec probe ip link add type veth' 2>&1
+}
+
+# A tour that may not create network namespaces starts again as the root of a user namespace, if it can.
+if ! refusal=$(try_network); then
+    remedy='in a container, start the container with --privileged'
+    [ "$(id -u)" -eq 0 ] || remedy="run: sudo $0 $*"
+    if [ -z "${rootless:-}" ] || [ -n "${TOUR_IN_USER_NAMESPACE:-}" ]; then
+        fail "cannot create a network of namespaces ($refusal); $remedy"
+    fi
+    refusal=$(try_network --map-root-user) || fail "cannot create a network of namespaces, even in a user namespace ($refusal); $remedy"
+    # Neither sudo nor the host's network is available in there.
+    [ -n "${VIPD_BIN:-}" ] || [ ! -e "$top/CMakeLists.txt" ] || "$top/tests/install" build
+    # shellcheck disable=SC2016
+    TOUR_IN_USER_NAMESPACE=1 exec unshare --map-root-user --net --mount sh -ec 'mount -t tmpfs none /run; exec bash "$0" "$@"' "$0" "$@"
+fi
+
+# After sudo, the owner of the checkout must still be able to build in it.
+return_build_folder() {
+    [ "${SUDO_UID:-}" = "$(stat -c %u "$top")" ] || return 0
+    # A tour that has not built anything lacks these.
+    chown -hf --from=0 --reference="$top" "$top/build" "$top/build/.examples.lock" || true
+    chown -hfR --from=0 --reference="$top" "$top/build/release" || true
+}
+
 folder=$(mktemp -d "${state_glob}XXXXXX")
 tag=vipd-$example-${folder##*.}
 : >"$folder/namespaces"
@@ -136,6 +170,7 @@ leave() {
     # a subshell that a signal hits before it is set up has these traps, too
     [ "$BASHPID" = "$$" ] || return
     trap '' HUP INT PIPE TERM
+    return_build_folder
     if [ -f "$folder/kept" ]; then return; fi
     if [ "$status" -ne 0 ] && [ "$status" -lt 128 ]; then
         for file in "$folder"/*/*.log; do
@@ -240,7 +275,7 @@ require_packages() {
 # build [LIST...]: installs what building needs and those lists of tests/install, and builds. VIPD_BIN, a folder with vipd and vipctl,
 # is taken as it is; so is what is installed, where these examples are (package vipd-examples).
 build() {
-    local list
+    local list foreign
     title 'Install the packages and build vipd'
     if [ ! -e "$top/CMakeLists.txt" ]; then
         require_packages "$@"
@@ -248,10 +283,12 @@ build() {
         cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/vipd-"{web,notify,https,units} "$folder/bin/"
         return
     fi
-    [ -n "${VIPD_BIN:-}" ] || "$top/tests/install" build
+    [ -n "${VIPD_BIN:-}${TOUR_IN_USER_NAMESPACE:-}" ] || "$top/tests/install" build
     for list in "$@"; do "$top/tests/install" "$list"; done
-    mkdir -p "$top/build"
     if [ -z "${VIPD_BIN:-}" ]; then
+        foreign=$(find "$top"{,/build{,/release,/.examples.lock}} -maxdepth 0 ! -writable -print -quit 2>/dev/null || true)
+        [ -z "$foreign" ] || fail "cannot build, because $foreign is not writable; run: sudo chown -R \$USER $foreign"
+        mkdir -p "$top/build"
         is_of_here || tell 'The first build of vipd takes a minute or two.'
         mkdir "$folder/bin"
         (
@@ -292,6 +329,8 @@ network() {
     for name in "${places[@]}"; do plug "$name"; done
     draw
     tell "Each host is a network namespace: $tag-a, $tag-b and so on."
+    [ -z "${TOUR_IN_USER_NAMESPACE:-}" ] ||
+        tell "They run in a user namespace, without root. vipd may not load eBPF programs there, so it uses nftables instead."
 }
 
 # The picture of the network.
@@ -389,16 +428,22 @@ stop_client() {
 
 # leave_running LINE...: what --keep leaves, and how to get at it; without --keep nothing.
 leave_running() {
-    local node=${nodes[0]} line
+    local node=${nodes[0]} line enter=sudo clean="sudo $0"
     [ -n "$keep" ] || { echo; return 0; }
+    if [ -n "${TOUR_IN_USER_NAMESPACE:-}" ]; then
+        # A user namespace has no name, so it is entered through a process.
+        start client entrance sleep infinity
+        enter="nsenter -t $! -U -m --preserve-credentials"
+        clean=$0
+    fi
     : >"$folder/kept"
     title 'The cluster is still running'
     cat <<END
-   enter a node:       sudo ip netns exec $tag-$node bash --rcfile $folder/$node/shell
+   enter a node:       $enter ip netns exec $tag-$node bash --rcfile $folder/$node/shell
    run on the node:    vipctl status;  vipctl vip list;  ip addr
-   enter the client:   sudo ip netns exec $tag-client bash
+   enter the client:   $enter ip netns exec $tag-client bash
    logs:               $folder/$node/vipd.log
 END
     for line in "$@"; do printf '   %s\n' "$line"; done
-    printf '   remove it all:      sudo %s --clean %s\n' "$0" "$tag"
+    printf '   remove it all:      %s --clean %s\n' "$clean" "$tag"
 }

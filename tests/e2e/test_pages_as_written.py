@@ -20,7 +20,7 @@ VIP = "10.1.0.50"
 RUN_ELSEWHERE = {
     r"sudo apt install |git clone |vipd/src/packages/build": "tests/vm/readme",
     r"sudo dnf install ": "tests/vm/platforms",  # It installs the package with rpm, as Debian has no repository for dnf.
-    r"sudo cluster-examples/quickstart/run": "tests/e2e/test_quickstart.py",
+    r"cluster-examples/quickstart/run": "tests/e2e/test_quickstart.py",
 }
 
 # The machines have no sshd and no mirror. Like apt, this ssh fails unless the remote command becomes root.

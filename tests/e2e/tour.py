@@ -22,10 +22,10 @@ def namespaces(tag):
 
 class Tour:
     """A run of an example's script in a process group of its own. `build`: builds what it runs by itself; `before`: a command that runs it;
-    `more`: in its environment."""
+    `examples`: the folder that has it; `more`: in its environment."""
 
-    def __init__(self, example, *args, build=False, before=(), **more):
-        self.example, self.script = example, EXAMPLES / example / "run"
+    def __init__(self, example, *args, build=False, before=(), examples=EXAMPLES, **more):
+        self.example, self.script = example, examples / example / "run"
         environment = {key: value for key, value in os.environ.items() if key != "VIPD_BIN"}
         environment["TOUR_PATIENCE_S"] = str(2 * PATIENCE_S)  # beside other tests it takes longer than in front of somebody
         if not build:
@@ -77,8 +77,8 @@ class Tour:
     def folder(self):
         return pathlib.Path("/tmp") / f"vipd-{self.example}.{self.tag.rsplit('-', 1)[1]}"
 
-    def clean(self):
-        return subprocess.run([self.script, "--clean", self.tag], check=True, capture_output=True, text=True)
+    def clean(self, before=()):
+        return subprocess.run([*before, self.script, "--clean", self.tag], check=True, capture_output=True, text=True)
 
     def figures(self, pattern):
         """The milliseconds that the tour measured, in order."""
