@@ -32,6 +32,14 @@ if(VIPD_SANITIZE)
 endif()
 simulator(sim -O2 -g)
 
+# A few seeds of each mode below. Without --all, tests/run runs only these.
+foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "long-leases;--faults;100" "reach;--faults;40"
+    answers faulty "loss;20;--seconds;600")
+  list(GET mode 0 name)
+  add_test(NAME sim_sample_${name} COMMAND sim --${mode} --seeds 1..4)
+  set_tests_properties(sim_sample_${name} PROPERTIES LABELS sample)
+endforeach()
+
 # 520 seeds, in parts that keep several processors busy. The longest tests start first (COST).
 foreach(first RANGE 1 391 130)
   math(EXPR last "${first} + 129")

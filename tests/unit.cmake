@@ -1,0 +1,25 @@
+# A unit test is one file tests/unit/test_NAME.c with its own main. Its labels follow from what the file uses:
+#   kernel   It makes network namespaces. Without root it is skipped, as a whole or in part.
+#   timed    It has deadlines, because it uses sockets, processes or a clock. The others only compute.
+set(kernel_pattern "#include \"(netns|fence_|balance_)")
+set(timed_pattern "${kernel_pattern}|#include (<(uv|sys/socket|sys/wait)\\.h>|\"(io|daemon|client|web|notify|vipd))|clock_gettime")
+
+file(GLOB unit_tests CONFIGURE_DEPENDS tests/unit/test_*.c)
+foreach(source ${unit_tests})
+  get_filename_component(test ${source} NAME_WE)
+  add_executable(${test} ${source})
+  target_link_libraries(${test} PRIVATE daemon web notify PkgConfig::CMOCKA)
+  add_test(NAME ${test} COMMAND ${test} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(${test} PROPERTIES SKIP_RETURN_CODE 77 LABELS unit)
+  foreach(label kernel timed)
+    file(STRINGS ${source} found REGEX "${${label}_pattern}" LIMIT_COUNT 1)
+    if(found)
+      set_property(TEST ${test} APPEND PROPERTY LABELS ${label})
+    endif()
+  endforeach()
+endforeach()
+
+# Optimising the tests' own code would take far longer than running it.
+if(optimised)
+  set_source_files_properties(${unit_tests} PROPERTIES COMPILE_OPTIONS "-O0;-U_FORTIFY_SOURCE;-UNDEBUG")
+endif()
