@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -13,7 +14,17 @@ import kernel
 import witness as witnesses
 from cluster import Cluster, ip, ip_batch, wait_until
 
-FREEZER = pathlib.Path("/sys/fs/cgroup/freezer")
+
+def find_cgroup2():
+    """Returns where version 2 of the control groups is mounted, or None."""
+    tops = map(pathlib.Path, ("/sys/fs/cgroup", "/sys/fs/cgroup/unified"))
+    return next((top for top in tops if (top / "cgroup.controllers").exists()), None)
+
+
+# Version 1 is preferred, because its freezer holds back even SIGKILL.
+FREEZER = FREEZER_V1 = pathlib.Path("/sys/fs/cgroup/freezer")
+if not (FREEZER_V1 / "cgroup.procs").exists():
+    FREEZER = find_cgroup2() or FREEZER_V1
 MEMORY = pathlib.Path("/sys/fs/cgroup/memory")
 DISK_KIB = 24 * 1024
 RENEW_S = 40  # a node is removed: drained, demoted, fenced, cleared, deleted
@@ -84,7 +95,7 @@ class Ground(Cluster):
     @staticmethod
     def cgroup_missing(top):
         """Why there is no such cgroup controller, or None."""
-        return None if (top / "cgroup.procs").exists() else f"no cgroup v1 controller at {top}"
+        return None if os.access(top / "cgroup.procs", os.W_OK) else f"no cgroup controller that can be written at {top}"
 
     def close(self):
         with contextlib.suppress(OSError):
@@ -135,15 +146,25 @@ class Ground(Cluster):
             with contextlib.suppress(OSError, KeyError):  # it may be gone again: no room, no address
                 (folders[node] / "cgroup.procs").write_text(str(node.process.pid))
 
+    def _set_frozen(self, node, frozen):
+        if FREEZER == FREEZER_V1:
+            (self.freezers[node] / "freezer.state").write_text("FROZEN" if frozen else "THAWED")
+        else:
+            (self.freezers[node] / "cgroup.freeze").write_text("1" if frozen else "0")
+
+    def _is_frozen(self, node):
+        if FREEZER == FREEZER_V1:
+            return (self.freezers[node] / "freezer.state").read_text().strip() == "FROZEN"
+        return "frozen 1" in (self.freezers[node] / "cgroup.events").read_text()
+
     def freeze(self, node):
-        state = self.freezers[node] / "freezer.state"
-        state.write_text("FROZEN")
-        wait_until(lambda: state.read_text().strip() == "FROZEN", 5, f"{node.name} frozen")
+        self._set_frozen(node, True)
+        wait_until(lambda: self._is_frozen(node), 5, f"{node.name} frozen")
         self.frozen_nodes.add(node)
 
     def thaw(self):
         for node in list(self.frozen_nodes):
-            (self.freezers[node] / "freezer.state").write_text("THAWED")
+            self._set_frozen(node, False)
         self.frozen_nodes.clear()
 
     def starve(self, node, spare):
