@@ -10,6 +10,7 @@ import pathlib
 import re
 import signal
 import tempfile
+import textwrap
 
 import pytest
 
@@ -20,6 +21,7 @@ from scene import Scene
 
 
 LIMIT_S = 300  # of a test, and of what its fixtures do before and after it, each
+SLOWEST_FILES_N = 15
 ENDS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -75,6 +77,7 @@ def end_in_order(_number, _frame):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "slow: takes more than a few seconds; left out by tests/run --quick")
+    config.addinivalue_line("markers", "release: tests/run runs it only with --release")
     config.addinivalue_line("markers", f"limit(seconds): fails after it, instead of after {LIMIT_S} s")
     config.addinivalue_line("markers", "alone: it loads the machine, or measures what others would disturb; no other test runs beside it")
     for number in ENDS:  # SIGINT is ignored in the background of a shell, and a tour could not even trap the one that it is to survive
@@ -84,12 +87,12 @@ def pytest_configure(config):
         lock, parent = lock_of(config.workerinput["testrunuid"]), os.getppid()
         atexit.register(lambda: os.getppid() == parent or lock.unlink(missing_ok=True))  # else the parent does it
     else:
+        obstacle = clusters.run(clusters.TOP / "tests/machine").stdout.strip()
+        if obstacle:
+            raise pytest.UsageError(f"the end-to-end tests cannot run here: {obstacle}")
         config.pluginmanager.register(Teller(config))
-    if os.getuid() != 0:
-        raise pytest.UsageError("the end-to-end tests make network namespaces: run them as root")
-    with open("/proc/self/mountinfo") as mounts:
-        if not any(line.split()[4] == "/" for line in mounts):
-            raise pytest.UsageError("/ is no mount point, as in a chroot, and ip netns exec needs one: mount --bind DIR DIR before")
+        if "E2E_DURATIONS" in os.environ:
+            config.pluginmanager.register(Durations(pathlib.Path(os.environ["E2E_DURATIONS"])))
     for program in (clusters.VIPD, clusters.VIPCTL):
         if not program.exists():
             raise pytest.UsageError(f"{program} is not there: build first, or set VIPD_BIN to a build directory")
@@ -193,6 +196,28 @@ def desk(tmp_path):
         yield made
 
 
+class Durations:
+    """Writes the seconds of each test, with its fixtures, to a file, and prints the sums of the slowest test files."""
+
+    def __init__(self, path):
+        self.path = path
+        self.seconds = collections.Counter()
+
+    def pytest_runtest_logreport(self, report):
+        self.seconds[report.nodeid] += report.duration
+
+    def pytest_terminal_summary(self, terminalreporter):
+        self.path.parent.mkdir(parents=True, exist_ok=True)
+        self.path.write_text("".join(f"{seconds:.2f}\t{test}\n" for test, seconds in self.seconds.most_common()))
+        files = collections.Counter()
+        for test, seconds in self.seconds.items():
+            files[test.partition("::")[0]] += seconds
+        terminalreporter.section("slowest files")
+        for file, seconds in files.most_common(SLOWEST_FILES_N):
+            terminalreporter.line(f"{seconds:6.0f} s {file}")
+        terminalreporter.line(f"{files.total():6.0f} s in all; {self.path} has each test")
+
+
 class Teller:
     """In the process that tells what the others do, and cleans up after them, whatever ended them."""
 
@@ -218,6 +243,9 @@ class Teller:
         if report.failed:  # pytest names the failures only at the end, which a run that is killed never reaches.
             crash = getattr(report.longrepr, "reprcrash", None)
             terminal.write(f"\n    {report.nodeid} failed: {crash or report.longrepr}\n", flush=True)
+            if self.workers:  # A parallel run is a long one, so the details cannot wait for its end.
+                details = [report.longreprtext, *(f"--- {title}\n{text}" for title, text in report.sections)]
+                terminal.write(textwrap.indent("\n".join(details), "    | ") + "\n", flush=True)
         if report.when == "teardown":
             for text in (text for name, text in report.user_properties if name == "said"):
                 terminal.write(f"\n    {report.nodeid.split('::')[-1]}: {text}", flush=True)

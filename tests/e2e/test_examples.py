@@ -8,6 +8,7 @@ import signal
 import pytest
 
 from cluster import CALM, TOP, VIPCTL, VIPD, run
+from seeds import RUN_SEED
 from tour import EXAMPLES, Tour
 
 # What a tour must say, besides ending well; it checks itself what it claims.
@@ -62,30 +63,43 @@ def type_what_the_page_says(tour):
         assert (done.returncode == 0) != ("refused" in comment), f"{line}: exit {done.returncode}\n{done.stdout}{done.stderr}"
 
 
+def check_to_its_end(whole):
+    assert whole.end() == 0, whole.text
+    try:
+        for words in SAYS[whole.example]:
+            assert words in text_of(whole), whole.text
+        assert not re.search(r"\S.{100,}", whole.text.split("The cluster is still running")[0]), "a line that no terminal shows whole"
+        if whole.example not in LONG:
+            type_what_the_page_says(whole)
+    finally:
+        whole.clean()
+    whole.assert_gone()
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("example", TOURS)
-def test_two_at_a_time(example, say):
+def test_an_example_shows_what_it_promises(example, say):
+    with Tour(example, "--keep", **ENVIRONMENTS.get(example, {})) as whole:
+        check_to_its_end(whole)
+    outages = whole.figures(r"(?:outage lasted|could write for|between two \w+ was) (\d+) ms")
+    say("; ".join(f"{ms} ms" for ms in outages))
+
+
+@pytest.mark.release
+@pytest.mark.slow
+@pytest.mark.parametrize("example", TOURS)
+def test_two_at_a_time(example):
     """One goes on to its end, while another one of its kind is interrupted. Neither disturbs the other, and nothing stays of them."""
     steps = len(re.findall(r"^title ", (EXAMPLES / example / "run").read_text(), re.MULTILINE))
-    step = min(random.randint(4, steps) for _ in range(2))  # any, and more often an early one, which takes less time
+    rng = random.Random(f"{RUN_SEED}/{example}")
+    step = min(rng.randint(4, steps) for _ in range(2))  # any, and more often an early one, which takes less time
     environment = ENVIRONMENTS.get(example, {})
     with Tour(example, "--keep", **environment) as whole, Tour(example, **environment) as interrupted:
         interrupted.read_until(rf"^{step}\. ")
         interrupted.signal(signal.SIGINT)
         assert interrupted.ended_by(signal.SIGINT), f"interrupted at step {step}\n{interrupted.text}"
         interrupted.assert_gone()
-        assert whole.end() == 0, whole.text
-        try:
-            for words in SAYS[example]:
-                assert words in text_of(whole), whole.text
-            assert not re.search(r"\S.{100,}", whole.text.split("The cluster is still running")[0]), "a line that no terminal shows whole"
-            if example not in LONG:
-                type_what_the_page_says(whole)
-        finally:
-            whole.clean()
-        whole.assert_gone()
-    outages = whole.figures(r"(?:outage lasted|could write for|between two \w+ was) (\d+) ms")
-    say("; ".join(f"{ms} ms" for ms in outages))
+        check_to_its_end(whole)
 
 
 def test_every_example_is_tested():

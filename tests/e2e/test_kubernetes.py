@@ -19,7 +19,7 @@ WAIT_S = 240  # Three API servers start at once.
 needs_kubernetes = pytest.mark.skipif(
     not (PREFIX / "complete").exists(), reason="conda-forge's kubernetes-server is missing: tests/install kubernetes"
 )
-pytestmark = [needs_kubernetes, pytest.mark.slow, pytest.mark.alone]
+pytestmark = [needs_kubernetes, pytest.mark.slow, pytest.mark.alone, pytest.mark.release]
 
 
 @pytest.fixture

@@ -8,11 +8,15 @@ import sys
 import pytest
 
 from cluster import BIN, TOP
+from faults import KINDS
+from ground import find_cgroup2
 from pairs import ARBITERS
+from seeds import RUN_SEED
 from witness import spawn
 
 # (rounds, seed, nodes, profile), each in a process of its own, and for about as long
-CAMPAIGNS = [(54, "25", 3, "default"), (54, "27", 3, "default"), (46, "26", 5, "fast"), (46, "28", 5, "fast")]
+SHORT_CAMPAIGNS = [(32, 25, 3, "default"), (28, 26, 5, "fast")]
+LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "default"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
 SEED = "25"
 PAIR_ROUNDS = 10
 # Each seed has several power losses, so that a takeover does not depend on one of them.
@@ -20,9 +24,9 @@ PAIR_SEEDS = {"none": "13", "shared-folder": "17", "etcd": "8", "gateway": "22"}
 TIMEOUT_S = 1800  # up to 54 rounds, of 4 to 10 seconds each: what has to be well in time, the nemesis judges by itself
 
 
-def begin(*args):
+def begin(*args, before=()):
     return spawn(
-        [sys.executable, TOP / "tests" / "nemesis", *args],
+        [*before, sys.executable, TOP / "tests" / "nemesis", *args],
         env={**os.environ, "VIPD_BIN": str(BIN)},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
@@ -53,10 +57,10 @@ def nemesis(*args):
     return end(begin(*args))
 
 
-def run_together(campaigns):
+def run_together(campaigns, options):
     """Returns (exit code, what it printed) for each campaign."""
     running = [
-        begin("--rounds", str(rounds), "--seed", seed, "--nodes", str(nodes), "--profile", profile)
+        begin("--rounds", str(rounds), "--seed", str(seed), "--nodes", str(nodes), "--profile", profile, *options)
         for rounds, seed, nodes, profile in campaigns
     ]
     try:
@@ -68,19 +72,46 @@ def run_together(campaigns):
                 process.wait(60)
 
 
+def check_campaigns(campaigns, say, *options):
+    """Returns what they printed. One runs for each processor, because its daemons and its witness, all real-time processes, can fill one."""
+    processors = len(os.sched_getaffinity(0))
+    ended = []
+    for first in range(0, len(campaigns), processors):
+        ended += run_together(campaigns[first:first + processors], options)
+    for (rounds, *_), (code, text) in zip(campaigns, ended):
+        assert code == 0, violation_first(text)
+        assert re.search(rf"^rounds {rounds}, .*double ownership 0 ms", text, re.MULTILINE), text
+        say(text.splitlines()[-1])
+    return "".join(text for _, text in ended)
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.limit(TIMEOUT_S + 60)
+def test_every_kind_of_fault(say):
+    text = check_campaigns(SHORT_CAMPAIGNS, say, "--in-turn")
+    struck = set(re.findall(r"^([a-z-]+) +[1-9]\d* +\d", text, re.MULTILINE))
+    assert struck == {kind for kind, fault in KINDS.items() if not fault.by_name and not fault.missing()}, text
+    missing = [f"{kind}: {fault.missing()}" for kind, fault in KINDS.items() if fault.missing()]
+    if missing:
+        pytest.skip(f"the other faults have passed; {'; '.join(missing)}")
+
+
+@pytest.mark.release
 @pytest.mark.slow
 @pytest.mark.alone
 @pytest.mark.limit(TIMEOUT_S + 60)
 def test_random_faults(say):
-    """200 rounds. One campaign runs for each processor, because its daemons and its witness, all real-time processes, can fill one."""
-    processors = len(os.sched_getaffinity(0))
-    ended = []
-    for first in range(0, len(CAMPAIGNS), processors):
-        ended += run_together(CAMPAIGNS[first:first + processors])
-    for (rounds, *_), (code, text) in zip(CAMPAIGNS, ended):
-        assert code == 0, violation_first(text)
-        assert re.search(rf"^rounds {rounds}, .*double ownership 0 ms", text, re.MULTILINE), text
-        say(text.splitlines()[-1])
+    check_campaigns(LONG_CAMPAIGNS, say)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(find_cgroup2() is None, reason="no cgroup v2 controller is mounted")
+def test_a_daemon_is_frozen_without_cgroup_v1():
+    hide_v1 = '[ ! -d /sys/fs/cgroup/freezer ] || mount -t tmpfs none /sys/fs/cgroup/freezer; exec "$0" "$@"'
+    code, text = end(begin("--faults", "freeze", "--rounds", "1", "--seed", SEED, "--profile", "wan",
+                           before=["unshare", "--mount", "sh", "-ec", hide_v1]))  # fmt: skip
+    assert code == 0 and "round 1: freeze" in text, violation_first(text)
 
 
 @pytest.mark.slow

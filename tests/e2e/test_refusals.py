@@ -11,6 +11,7 @@ import sys
 import pytest
 
 from cluster import CALM, CONFLICT, DONE, NOT_FOUND, PATIENCE_S, VIPD, Cluster, run, wait_until
+from seeds import RUN_SEED
 
 
 @pytest.fixture(scope="module")
@@ -203,7 +204,7 @@ print(sent)
 
 def test_garbage_from_strangers_is_dropped(watched, say):
     """Datagrams and connections full of nonsense at every node: no daemon ends, no lease, no VIP and no leader goes."""
-    seed = random.randrange(2**32)
+    seed = RUN_SEED
     leader, owners = watched.leader(), watched.wait_held(*watched.vips)
     pids = [node.pid for node in watched]
     targets = [node.ip4 for node in watched]
@@ -239,7 +240,7 @@ def test_many_silent_connections_shut_nobody_out(watched):
 
 
 def test_garbage_at_the_control_socket(watched):
-    seed = random.randrange(2**32)
+    seed = RUN_SEED
     r = random.Random(seed)
     node = watched["a"]
     pid = node.pid
