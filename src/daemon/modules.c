@@ -251,11 +251,12 @@ static void update_service_states(void *ud)
     datapath_update_vip_states(modules->datapath);
 }
 
-static void prepare_datapath_for_vip_address(void *ud, int slot)
+static void prepare_for_vip_address(void *ud, int slot)
 {
     struct modules *modules = ud;
 
     datapath_clear_neighbour_deleted_flag(modules->datapath, slot);
+    vip_routes_prepare_subnet(modules->routes, slot);
 }
 
 static void install_routes_of_vip(void *ud, int slot)
@@ -310,7 +311,7 @@ static const struct conflict_ops CONFLICT_OPS = {
 
 static const struct addresses_ops ADDRESSES_OPS = {
     .batch_begins = update_service_states,
-    .before_add = prepare_datapath_for_vip_address,
+    .before_add = prepare_for_vip_address,
     .after_add = install_routes_of_vip,
     .before_remove = hand_over_services_of_vip,
     .renewal_begins = on_address_renewal_begins,

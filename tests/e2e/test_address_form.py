@@ -1,16 +1,19 @@
 """Tests that the prefix length with which a VIP is added to its interface depends on the host's own
 addresses, and that it changes without moving the VIP."""
 
+import contextlib
 import json
 import signal
 import socket
 import struct
+import subprocess
 
 import kernel
 import pytest
 
 import eternal
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
+from witness import spawn
 
 WAIT_S = 30
 IFA_FLAGS, IFA_PROTO, VIPD_MARK = 8, 11, 0x76
@@ -88,6 +91,71 @@ def test_vip_prefix_length_follows_added_and_removed_host_addresses(cluster):
     ip("-n", node.netns, "addr", "del", "203.0.113.2/24", "dev", "wan0")
     wait_addresses(node, "wan0", ["203.0.113.10/24"])
     assert cluster.vip("wan")["moved"] == moved
+
+
+@contextlib.contextmanager
+def record_netlink_events(node):
+    """Yields a list that, after the block, has a line of `ip monitor` for each change of an address or route during the block."""
+    path = node.folder / "events"
+    events = []
+
+    def is_marker_recorded(marker):
+        ip_batch([f"route add blackhole {marker}", f"route del blackhole {marker}"], node.netns)
+        return marker in path.read_text()
+
+    with open(path, "w") as file:
+        monitor = spawn(["ip", "-o", "-n", node.netns, "monitor", "address", "route"], stdin=subprocess.DEVNULL, stdout=file)
+    try:
+        wait_until(lambda: is_marker_recorded("192.0.2.1"), WAIT_S, "the monitor has subscribed")
+        yield events
+        wait_until(lambda: is_marker_recorded("192.0.2.2"), WAIT_S, "the monitor has printed all events")
+    finally:
+        monitor.kill()
+        monitor.wait()
+    events += path.read_text().splitlines()
+
+
+def find_events(events, text, deleted=False):
+    return [index for index, event in enumerate(events) if text in event and event.startswith("Deleted") == deleted]
+
+
+def list_routes(node, *selector):
+    return ip("-n", node.netns, "route", "show", *selector).stdout
+
+
+def test_vips_keep_their_prefix_length_while_the_host_address_is_briefly_gone(cluster):
+    node = cluster["a"]
+    node.vipctl("vip", "add", "10.77.1.1/16", "fd77::1:1/64", "--wait")
+    with record_netlink_events(node) as events:
+        ip_batch([f"addr del {address} dev eth0" for address in (f"{node.ip4}/16", f"{node.ip6}/64", "10.77.1.1/32", "fd77::1:1/128")],
+                 node.netns)  # fmt: skip
+        wait_until(lambda: node.has("10.77.1.1") and node.has("fd77::1:1") and list_routes(node, "proto", "118"), WAIT_S,
+                   "the VIPs are back, with a route")  # fmt: skip
+        ip_batch([f"addr add {node.ip4}/16 dev eth0", f"addr add {node.ip6}/64 dev eth0 nodad"], node.netns)
+        wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
+    assert not find_events(events, "10.77.1.1/16") and not find_events(events, "fd77::1:1/64"), events
+
+
+def test_subnet_route_stays_until_the_host_address_has_its_own(cluster):
+    """In a gap between the two routes, the kernel would reject the gateway that a network manager adds after the address."""
+    node = cluster["a"]
+    node.vipctl("vip", "add", *(f"203.0.113.{number}/24" for number in range(10, 50)), "--dev", "wan0", "--wait")
+    with record_netlink_events(node) as events:
+        ip("-n", node.netns, "addr", "add", "203.0.113.2/24", "dev", "wan0")
+        wait_until(lambda: list_addresses(node, "wan0")[0] == "203.0.113.2/24", WAIT_S, "the host's address is the first")
+        wait_until(lambda: not list_routes(node, "proto", "118"), WAIT_S, "vipd's route is gone")
+    route = "203.0.113.0/24 dev wan0 proto"
+    assert find_events(events, f"{route} kernel")[0] < find_events(events, f"{route} 118", deleted=True)[0]
+
+
+def test_subnet_route_returns_before_a_vip_with_the_subnet_prefix_length(cluster):
+    """An address that the host gets directly after the VIP is a secondary address, which has no route of its own."""
+    node = cluster["a"]
+    node.vipctl("vip", "add", "203.0.113.10/24", "--dev", "wan0", "--wait")
+    with record_netlink_events(node) as events:
+        ip("-n", node.netns, "addr", "del", "203.0.113.10/24", "dev", "wan0")
+        wait_until(lambda: node.has("203.0.113.10") and list_routes(node, "proto", "118"), WAIT_S, "the VIP and its route are back")
+    assert find_events(events, "203.0.113.0/24 dev wan0")[0] < find_events(events, "local 203.0.113.10 ")[0]
 
 
 def add_address_as_vipd_0_5_did(node, dev, text):

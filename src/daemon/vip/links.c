@@ -40,7 +40,10 @@ static const struct link *find_previous_link(const struct links *links, const ch
  *
  * An interface loses its address for a moment when a DHCP lease starts over, or when the host's network
  * service restarts. No VIP should move for that. So the subnet stays in the report for LOST_SUBNET_GRACE_MS,
- * and vipd provides its route. An interface that is down or gone gets no such grace period. */
+ * and vipd provides its route. An interface that is down or gone gets no such grace period.
+ *
+ * The report keeps the host's address itself, and not just its network. The VIPs therefore remain /32 or
+ * /128, and the address does not return as a secondary address of a VIP. */
 
 /*
  * Returns whether this node has a VIP in `subnet` on `link`. A VIP that the kernel has deleted together with
@@ -89,11 +92,45 @@ static uint64_t find_loss_time_ms(const struct links *links, const char *dev, co
     return now_ms;
 }
 
+/* Returns whether an address of the host, and not just an on-link route, puts `addr` on the link. */
+static bool has_host_address_in_subnet_of(const struct link *link, const struct addr *addr)
+{
+    FOR_FIRST(own, link->prefixes, link->n_prefixes) {
+        if (prefix_is_host(own) && prefix_is_subnet(own) && prefix_contains(own, addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * Returns whether the interface still has `subnet`, a prefix of the previous report, or an equivalent.
+ *
+ * Routes are read later than addresses, so the route of a deleted address is in the report for a moment. That
+ * route is no equivalent of the address, and the address's grace period covers the loss of both.
+ */
+static bool is_subnet_covered(const struct links *links, const struct link *link, const struct prefix *subnet)
+{
+    if (table_vip_by_addr(links->context->table, &subnet->addr) != SLOT_NONE) {
+        return link_carries(link, &subnet->addr); /* Another program had added a VIP's address. */
+    }
+    if (prefix_is_host(subnet)) {
+        return has_host_address_in_subnet_of(link, &subnet->addr);
+    }
+    FOR_FIRST(lost, links->lost, links->n_lost) {
+        if (streq(lost->dev, link->name) && prefix_is_host(&lost->subnet) &&
+            lost->subnet.len == subnet->len && prefix_contains(subnet, &lost->subnet.addr)) {
+            return true;
+        }
+    }
+    return link_carries(link, &subnet->addr);
+}
+
 /* Returns whether the interface has lost a subnet of the previous report that its VIPs still need. */
 static bool has_lost_needed_subnet(const struct links *links, const struct report *report,
                                    const struct link *link, const struct prefix *subnet)
 {
-    if (!prefix_is_subnet(subnet) || link_carries(link, &subnet->addr)) {
+    if (!prefix_is_subnet(subnet) || is_subnet_covered(links, link, subnet)) {
         return false;
     }
     if (subnet->addr.family == 6 && link->no_ipv6) {

@@ -1,5 +1,6 @@
 #include "daemon/vip/routes.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,6 +65,7 @@ struct route_entry
     struct addr error_vip; /* the VIP for which that error was reported */
     uint64_t delete_at_ms; /* when to delete the route or rule; 0 while it is needed */
     uint64_t restored_ms;  /* when it was last added again after another program had deleted it */
+    uint64_t prepared_ms;  /* when vip_routes_prepare_subnet() last added it */
     uint16_t n_deletions;  /* consecutive deletions by another program */
 };
 
@@ -612,6 +614,50 @@ void vip_routes_set_bgp_table(struct vip_routes *routes, uint32_t table)
     routes->bgp_table = table;
 }
 
+/* Adds a subnet route, even if it counts as installed or its backoff is running. The kernel deletes it
+ * without a notification when the interface loses its last address. */
+static void add_subnet_route_at_once(void *ud, const struct vip_object *object)
+{
+    const struct object_owner *owner = ud;
+    struct kernel_object resolved;
+    struct kernel_reason reason;
+
+    assert(object->kind == VIP_OBJECT_SUBNET_ROUTE);
+    (void)resolve_route_or_rule(owner, object, &resolved); /* Resolving a subnet route cannot fail. */
+    struct route_entry *entry = find_or_create_entry(owner->routes, &resolved);
+    if (!entry || entry->prepared_ms == daemon_now_ms()) {
+        return; /* The VIPs of one batch need not repeat the request. */
+    }
+    /* After a failure, the next pass tries again and reports the error. */
+    entry->is_installed = add_route_or_rule(owner->routes, &resolved, &reason) >= 0;
+    if (entry->is_installed) {
+        entry->error = 0;
+    }
+    entry->prepared_ms = daemon_now_ms();
+}
+
+void vip_routes_prepare_subnet(struct vip_routes *routes, int slot)
+{
+    const struct vip *vip = &routes->context->table->vips[slot];
+    const struct link *link = find_vip_link(routes, vip);
+
+    if (!link || vip->address.addr.family != 4) {
+        return;
+    }
+    /* A VIP that is not held yet has no object other than its subnet route. */
+    struct object_owner owner = {.routes = routes, .dev = link->name};
+    const struct vip_objects_input input = make_vip_objects_input(routes, vip, link, false);
+    vip_objects_list(&input, add_subnet_route_at_once, &owner);
+
+    FOR_FIRST(lost, routes->lost, routes->n_lost) {
+        if (streq(lost->dev, link->name) && prefix_contains(&lost->subnet, &vip->address.addr)) {
+            struct vip_object object;
+            vip_object_make_subnet_route(&lost->subnet, &object);
+            add_subnet_route_at_once(&owner, &object);
+        }
+    }
+}
+
 void vip_routes_install(struct vip_routes *routes, int slot)
 {
     const struct addr *vip = context_vip_addr(routes->context, slot);
@@ -642,6 +688,17 @@ static bool awaits_first_lease(const struct vip_routes *routes, bool is_anycast,
     return is_anycast || !routes->context->caught_up;
 }
 
+/* Returns whether the object is the route of a subnet whose primary IPv4 address may still be a VIP. The
+ * host's own address gets its route from the kernel only when the last such VIP has become a /32. */
+static bool awaits_kernel_subnet_route(const struct vip_routes *routes, const struct kernel_object *object)
+{
+    const struct gateway *gateway = &object->gateway;
+
+    return object->kind == VIP_OBJECT_SUBNET_ROUTE && gateway->family == 4 &&
+           netlink_has_vip_with_subnet_prefix(routes->context->netlink, gateway->ifindex[0],
+                                              &gateway->route.to);
+}
+
 /* Returns whether an entry that no VIP needs must stay for now, and schedules its later deletion. */
 static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry)
 {
@@ -655,6 +712,9 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     if (is_bgp_route && awaits_first_lease(routes, is_anycast, now_ms)) {
         timer_start_unless_due_sooner(&routes->repair_timer, run_repair,
                                       routes->opened_ms + ADOPTED_ROUTE_GRACE_MS - now_ms);
+        return true;
+    }
+    if (awaits_kernel_subnet_route(routes, object)) {
         return true;
     }
     /* A VIP that this node may no longer hold keeps its routes and rules until its address is removed. */

@@ -57,6 +57,11 @@ void vip_routes_remove_all(struct vip_routes *routes);
  */
 void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_subnet *lost, int n_lost);
 
+/* Adds the route to the subnet of an IPv4 VIP whose address is about to be added, if the host has none. The
+ * VIP may become the subnet's primary address, and the kernel then adds no route for a later address of the
+ * host. */
+void vip_routes_prepare_subnet(struct vip_routes *routes, int slot);
+
 /* Installs the routes and rules of a VIP whose address was just added. */
 void vip_routes_install(struct vip_routes *routes, int slot);
 

@@ -99,6 +99,9 @@ NODISCARD int netlink_add(struct netlink *netlink, struct netlink_item *items, i
  * All but the first VIP of a subnet are secondary addresses, whose routes the kernel rebuilds each time their primary goes. */
 #define NETLINK_SUBNET_VIPS_MAX 64
 
+/* Returns whether a VIP in `subnet` has that subnet's prefix length on the interface, either in the kernel or in the current batch. */
+bool netlink_has_vip_with_subnet_prefix(struct netlink *netlink, int ifindex, const struct prefix *subnet);
+
 enum netlink_form
 {
     NETLINK_FORM_CORRECT,

@@ -54,9 +54,7 @@ static bool is_vip_with_subnet_prefix(const struct mirror_address *entry, int if
            prefix_contains(subnet, &entry->addr);
 }
 
-/* Returns whether a VIP on the interface already has the prefix length of `subnet`, either in the kernel or
- * in the batch that is being built. */
-static bool has_vip_with_subnet_prefix(struct netlink *nl, int ifindex, const struct prefix *subnet)
+bool netlink_has_vip_with_subnet_prefix(struct netlink *nl, int ifindex, const struct prefix *subnet)
 {
     for (int i = 0; i < nl->submission.n; i++) {
         if (is_vip_with_subnet_prefix(&nl->submission.requests[i].address, ifindex, subnet)) {
@@ -108,7 +106,7 @@ static uint8_t choose_prefix_length(struct netlink *nl, const struct netlink_ite
         return vip->len;
     }
     if (count_vips_with_subnet_prefix(nl, link) < NETLINK_SUBNET_VIPS_MAX ||
-        !has_vip_with_subnet_prefix(nl, link->ifindex, vip)) {
+        !netlink_has_vip_with_subnet_prefix(nl, link->ifindex, vip)) {
         return vip->len;
     }
     return addr_bits(&vip->addr);
