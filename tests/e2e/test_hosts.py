@@ -126,6 +126,46 @@ def test_host_with_only_a_link_local_address_uses_it_as_source(cluster):
     node.vipctl("vip", "del", "fd77::1:1", "--wait")
 
 
+def test_routes_are_still_copied_after_their_notifications_have_overflowed():
+    with Cluster(1, profile=CALM) as single:
+        node = single["a"]
+        ip("-n", node.netns, "addr", "del", f"{node.ip6}/64", "dev", "eth0")
+        single.start().wait_formed()
+        node.vipctl("vip", "add", "fd77::1:1/64", "--dev", "eth0", "--wait")
+
+        def add_route_and_wait_for_copy(number):
+            ip("-n", node.netns, "route", "add", f"2001:db8:{number}::/48", "via", "fe80::c", "dev", "eth0")
+            show = ("-6", "-n", node.netns, "route", "show", "table", "all", f"2001:db8:{number}::/48")
+            wait_until(lambda: "src fe80:" in ip(*show).stdout, WAIT_S, f"route {number} is copied")
+
+        add_route_and_wait_for_copy(1)
+        add_route_and_wait_for_copy(2)
+        node.stop()
+        ip_batch(["route add 2001:db8:ff::/48 dev eth0", "route del 2001:db8:ff::/48 dev eth0"] * 1000, node.netns)
+        node.cont()
+        for number in range(3, 30):  # Updates for other reasons may still find the first ones.
+            add_route_and_wait_for_copy(number)
+
+
+@pytest.mark.parametrize("vip, old, new, remote", [("10.77.1.1/16", "10.77.0.250", "10.77.0.199", "198.51.100.1"),
+                                                   ("fd77::1:1/64", "fd77::c", "fd77::fe:20", "2001:db8::1")])  # fmt: skip
+def test_source_vip_follows_a_new_gateway_of_the_host(vip, old, new, remote):
+    """The VIP's copy of the default route hides the host's own, so a stale copy would cut the host off."""
+    with Cluster(1, profile=CALM) as single:
+        node = single["a"]
+        ip("-n", node.netns, "route", "add", "default", "via", old, "proto", "dhcp", "metric", "1024")
+        single.start().wait_formed()
+        single.add_vip(vip, "--source", "yes")
+
+        def vip_sends_through(gateway):
+            route = json.loads(ip("-j", "-n", node.netns, "route", "get", remote).stdout)[0]
+            return (route["gateway"], route["prefsrc"]) == (gateway, vip.split("/")[0])
+
+        wait_until(lambda: vip_sends_through(old), WAIT_S, "the VIP uses the host's gateway")
+        ip("-n", node.netns, "route", "replace", "default", "via", new, "proto", "dhcp", "metric", "1024")
+        wait_until(lambda: vip_sends_through(new), WAIT_S, "the VIP uses the new gateway")
+
+
 def test_deprecated_host_address_remains_the_source(cluster):
     """The router withdraws the prefix, which deprecates the host's address. Linux still uses that address
     as a source, but without vipd's rules it would consider a VIP in the same subnet an equally good

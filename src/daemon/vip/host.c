@@ -83,7 +83,9 @@ static void on_routes_read(void *ud)
     if (!host->read_job.has_succeeded) {
         return;
     }
-    if (memcmp(&routes->rules, &host->routes.rules, sizeof routes->rules) != 0) {
+    bool have_gateways_changed =
+        memcmp(routes->on_link.hops, host->routes.on_link.hops, sizeof routes->on_link.hops) != 0;
+    if (have_gateways_changed || memcmp(&routes->rules, &host->routes.rules, sizeof routes->rules) != 0) {
         host->ops->rules_changed(host->ud);
     }
     memcpy(&host->routes, routes, sizeof *routes);
@@ -250,6 +252,10 @@ static void on_route_monitor_readable(uv_poll_t *poll, int status, int events)
 
     if (link_local_poll_route_changes(host->source_job.monitor)) {
         host_schedule_source_update(host);
+    }
+    /* libuv stops a handle whose socket has an error, such as an overrun. Reading has cleared that error. */
+    if (status < 0) {
+        (void)log_error(LOG_NETLINK, "routes", uv_poll_start(poll, UV_READABLE, on_route_monitor_readable));
     }
 }
 

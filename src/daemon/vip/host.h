@@ -15,7 +15,7 @@ struct host;
 
 struct host_ops
 {
-    /* The host's policy routing rules have changed. */
+    /* The host's policy routing rules or gateways have changed. VIPs have copies of both. */
     void (*rules_changed)(void *ud);
 };
 

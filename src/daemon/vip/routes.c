@@ -75,11 +75,12 @@ struct vip_routes
     struct vip_routes_deps deps;
     struct timer repair_timer;
     struct timer pause_timer;
-    bool is_repairing;    /* The current pass is a repair. */
-    bool must_verify_all; /* The next repair marks all entries as unverified. */
-    time_ns repair_ns;    /* how long the current repair has waited for the kernel */
-    int last_verified;    /* the entry at which vip_routes_repair_next_batch() has stopped */
-    bool has_logged_full; /* A route or rule did not fit into `entries`. */
+    bool is_repairing;     /* The current pass is a repair. */
+    bool must_verify_all;  /* The next repair marks all entries as unverified. */
+    bool rereads_gateways; /* The current pass reads the host's default gateways from the kernel. */
+    time_ns repair_ns;     /* how long the current repair has waited for the kernel */
+    int last_verified;     /* the entry at which vip_routes_repair_next_batch() has stopped */
+    bool has_logged_full;  /* A route or rule did not fit into `entries`. */
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
     char warning[WARNING_SIZE];
@@ -453,24 +454,35 @@ static void resolve_configured_route(const struct object_owner *owner, struct ga
 
 _Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for all gateways");
 
-/* Gives a default route the gateways of the host's default route. They are looked up once for each VIP and
- * interface. Returns false if there are none. */
-static bool resolve_default_route(const struct object_owner *owner, struct kernel_object *object)
+/* Copies the VIP's newest default route on the interface to `ret`. Returns false if it has none. */
+static bool find_known_default_route(const struct object_owner *owner, int ifindex, struct kernel_object *ret)
 {
-    struct vip_routes *routes = owner->routes;
-    struct gateways found = {.family = owner->vip.family, .ifindex = find_ifindex(routes, owner->dev)};
-    const struct route_entry *entry = find_next_entry_of_vip(routes, &owner->vip, NULL);
+    const struct route_entry *entry = find_next_entry_of_vip(owner->routes, &owner->vip, NULL);
 
-    for (; entry; entry = find_next_entry_of_vip(routes, &owner->vip, entry)) {
-        const struct kernel_object *known = &entry->object;
-        if (known->kind == VIP_OBJECT_DEFAULT_ROUTE && known->gateway.ifindex[0] == found.ifindex) {
-            memcpy(object, known, sizeof *object);
+    for (; entry; entry = find_next_entry_of_vip(owner->routes, &owner->vip, entry)) {
+        if (entry->object.kind == VIP_OBJECT_DEFAULT_ROUTE && entry->object.gateway.ifindex[0] == ifindex) {
+            memcpy(ret, &entry->object, sizeof *ret);
             return true;
         }
     }
-    if (requester_run_request(routes->context->requester, route_read_default_gateways, &found,
-                              sizeof found) != 0) {
-        return false;
+    return false;
+}
+
+/* Gives a default route the gateways of the host's default route. Returns false if there are none. The VIP's
+ * route hides the host's, so each full repair reads the gateways again. */
+static bool resolve_default_route(const struct object_owner *owner, struct kernel_object *object)
+{
+    struct vip_routes *routes = owner->routes;
+    int ifindex = find_ifindex(routes, owner->dev);
+    struct gateways found = {.family = owner->vip.family, .ifindex = ifindex};
+
+    if (!routes->rereads_gateways && find_known_default_route(owner, ifindex, object)) {
+        return true;
+    }
+    int err =
+        requester_run_request(routes->context->requester, route_read_default_gateways, &found, sizeof found);
+    if (err != 0) {
+        return find_known_default_route(owner, ifindex, object);
     }
     struct vip_route *route = &object->gateway.route;
     FOR_FIRST(hop, found.hops, found.n) {
@@ -751,15 +763,14 @@ static bool awaits_replacement_bgp_route(struct vip_routes *routes, const struct
     return false;
 }
 
-/* Makes the next pass add the replacement of a deleted BGP route again, if the kernel had rejected the
- * replacement as a duplicate. IPv6 treats routes that differ only in their interface as duplicates. */
-static void reinstall_replacement_bgp_route(struct vip_routes *routes, const struct kernel_object *deleted)
+/* Makes the next pass add the replacement of a deleted route again, if the kernel had rejected the
+ * replacement as a duplicate. IPv6 treats routes that differ only in their next hop as duplicates. */
+static void reinstall_replacement_route(struct vip_routes *routes, const struct kernel_object *deleted)
 {
     struct route_entry *entry = find_next_entry_of_vip(routes, &deleted->vip, NULL);
 
     for (; entry; entry = find_next_entry_of_vip(routes, &deleted->vip, entry)) {
-        if (entry->object.kind == VIP_OBJECT_BGP_ROUTE && entry->is_needed &&
-            entry->error == GATEWAY_EXISTS) {
+        if (entry->object.kind == deleted->kind && entry->is_needed && entry->error == GATEWAY_EXISTS) {
             entry->is_installed = false;
             timer_start_unless_due_sooner(&routes->pause_timer, resume_route_reconciliation, 0);
         }
@@ -786,8 +797,10 @@ static void delete_unneeded_entries(struct vip_routes *routes)
             entry->is_deleted = true;
             has_deleted = true;
         }
-        if (entry->is_deleted && entry->object.kind == VIP_OBJECT_BGP_ROUTE) {
-            reinstall_replacement_bgp_route(routes, &entry->object);
+        bool may_have_replacement =
+            entry->object.kind == VIP_OBJECT_BGP_ROUTE || entry->object.kind == VIP_OBJECT_DEFAULT_ROUTE;
+        if (entry->is_deleted && may_have_replacement) {
+            reinstall_replacement_route(routes, &entry->object);
         }
         if (is_route_of_routed_vip(&entry->object)) {
             routes->routed_ns += daemon_now() - started;
@@ -928,11 +941,13 @@ static void run_repair(void *ud)
             entry->is_unverified = true;
         }
     }
+    routes->rereads_gateways = routes->must_verify_all;
     routes->must_verify_all = false;
     routes->repair_ns = 0;
     routes->is_repairing = true;
     vip_routes_reconcile(routes);
     routes->is_repairing = false;
+    routes->rereads_gateways = false;
 }
 
 void vip_routes_schedule_repair(struct vip_routes *routes)
