@@ -125,6 +125,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .checks = core->table->checks_index,
         .passing = core->health.passing,
         .failing = core->health.failing,
+        .unconfirmed = health_get_unconfirmed_checks(core),
         .writing_ms = disk_writing_ms(core, now),
         .slow_ppm = slew_slow_ppm(core),
         .fast_ppm = slew_fast_ppm(core),

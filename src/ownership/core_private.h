@@ -215,6 +215,8 @@ void hook_step(struct core *core, time_ns now, struct actions *actions);
 
 /* health.c */
 void health_table_changed(struct core *core);
+/* Returns the set of checks that have yet to pass after this node's maintenance command. It is empty at other times. */
+uint64_t health_get_unconfirmed_checks(const struct core *core);
 void health_result(struct core *core, const struct event *event, struct actions *actions);
 /* The leader: brings what a node says of its checks into the table; whether something was proposed. */
 bool health_lead(struct core *core, time_ns now, struct actions *actions);

@@ -167,6 +167,7 @@ struct event
             uint64_t changed; /* of the definition that was looked at */
             bool passed;
             bool is_denied; /* The server of an HTTP check has answered with an error status. */
+            uint64_t return_index; /* maintenance_get_return_index() of this node when the run began */
         } health;
         struct
         {

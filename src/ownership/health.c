@@ -48,6 +48,7 @@ static void forget(struct core *core, int check)
     memset(&core->health.checks[check], 0, sizeof core->health.checks[check]);
     core->health.passing &= ~(1ull << check);
     core->health.failing &= ~(1ull << check);
+    core->health.fresh_passes[check] = 0;
 }
 
 void health_table_changed(struct core *core)
@@ -68,6 +69,46 @@ void health_table_changed(struct core *core)
     }
 }
 
+uint64_t health_get_unconfirmed_checks(const struct core *core)
+{
+    uint64_t return_index = maintenance_get_return_index(&core->table->maintenance, core->slot);
+    uint64_t unconfirmed = 0;
+
+    if (return_index == 0) {
+        return 0;
+    }
+    if (core->health.return_index != return_index) {
+        return core->health.running; /* No run has been counted in this wait. */
+    }
+    FOR_BITS(check, core->health.running) {
+        if (core->health.fresh_passes[check] < core->table->checks[check].spec.rise) {
+            unconfirmed |= 1ull << check;
+        }
+    }
+    return unconfirmed;
+}
+
+/* Counts a run as evidence for the maintenance that waits for this node, if the run began during that wait. */
+static void count_fresh_run(struct core *core, const struct event *event)
+{
+    uint8_t *passes = &core->health.fresh_passes[event->health.check];
+    uint64_t return_index = maintenance_get_return_index(&core->table->maintenance, core->slot);
+
+    if (return_index == 0 || event->health.return_index != return_index) {
+        return;
+    }
+    if (core->health.return_index != return_index) {
+        core->health.return_index = return_index;
+        memset(core->health.fresh_passes, 0, sizeof core->health.fresh_passes);
+    }
+    if (!event->health.passed) {
+        *passes = 0;
+    } else if (*passes < UINT8_MAX) {
+        (*passes)++;
+    }
+    core->agent.beat_now = true;
+}
+
 void health_result(struct core *core, const struct event *event, struct actions *actions)
 {
     unsigned i = event->health.check;
@@ -75,6 +116,7 @@ void health_result(struct core *core, const struct event *event, struct actions 
     if (i >= CHECKS_MAX || !core_runs_check(core, (int)i) || core->health.changed[i] != event->health.changed) {
         return; /* of a definition that is no more */
     }
+    count_fresh_run(core, event);
     const struct check_spec *spec = &core->table->checks[i].spec;
     struct damping *damping = &core->health.checks[i];
     /* A server that denies having the role is believed at once. */

@@ -192,25 +192,79 @@ static bool has_restarted(const struct core *core, int node)
     return before != 0 && core_node_run(core, node) != 0 && core_node_run(core, node) != before;
 }
 
-static enum return_wait find_check_wait(const struct core *core, int node, char ret_why[192])
+/* Returns whether the node runs the check, and runs that began after the command have not shown yet that it passes. */
+static bool is_check_unconfirmed(const struct core *core, int node, int slot, time_ns now)
+{
+    const struct check *check = &core->table->checks[slot];
+    const struct heartbeat *beat = &core->hearing[node].last;
+
+    if (node == core->slot) {
+        return has_bit(health_get_unconfirmed_checks(core), slot);
+    }
+    if (beat->format >= 7) {
+        return has_bit(beat->unconfirmed, slot);
+    }
+    /* An older daemon reports only its verdicts, so a failure must have had the time to become one. */
+    time_ns time_to_fail = ((time_ns)check->spec.fall * check->spec.every_ms + check->spec.timeout_ms) * MS;
+    return in_set(check->passing, node) && now < core->lead.maintenance.since + time_to_fail;
+}
+
+static enum return_wait describe_pending_check(const struct check *check, char ret_why[192])
+{
+    snprintf(ret_why, 192, "check %.63s has not yet passed on the node", check->spec.name);
+    return RETURN_WAIT_CHECK_PENDING;
+}
+
+/* The role that the node had may now be that of any one node. */
+static enum return_wait find_role_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
+{
+    const struct check *check = &core->table->checks[slot];
+
+    if (!has_bit(core->table->maintenance.before.passing, slot)) {
+        return RETURN_WAIT_NONE;
+    }
+    if (is_role_wrong(core->table, check, ret_why)) {
+        return RETURN_WAIT_ROLE_NOT_UNIQUE;
+    }
+    if (!in_set(check->failing, node) && is_check_unconfirmed(core, node, slot, now)) {
+        return describe_pending_check(check, ret_why);
+    }
+    return RETURN_WAIT_NONE;
+}
+
+/* A check must pass, unless it was already failing when the node's turn came. */
+static enum return_wait find_ordinary_check_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
+    const struct check *check = &core->table->checks[slot];
 
-    for (int i = 0; i < CHECKS_MAX; i++) {
-        const struct check *check = &core->table->checks[i];
-        bool passes = in_set(check->passing, node), anew = check->changed > m->run;
+    if (check->spec.name[0] == '\0' || !has_bit(m->before.passing | m->before.unknown, slot)) {
+        return RETURN_WAIT_NONE;
+    }
+    if (in_set(check->failing, node)) {
+        snprintf(ret_why, 192, "check %.63s is failing on the node", check->spec.name);
+        return RETURN_WAIT_CHECK_FAILING;
+    }
+    /* A check that has been redefined meanwhile may not apply to the node, and then never gets a result. */
+    bool expects_result = has_bit(m->before.passing, slot) && check->changed <= m->run;
+    if ((expects_result && !in_set(check->passing, node)) || is_check_unconfirmed(core, node, slot, now)) {
+        return describe_pending_check(check, ret_why);
+    }
+    return RETURN_WAIT_NONE;
+}
 
-        if (check->spec.role) { /* The role that the node had may now be that of any one node. */
-            if (has_bit(m->before.passing, i) && is_role_wrong(core->table, check, ret_why)) {
-                return RETURN_WAIT_ROLE_NOT_UNIQUE;
-            }
-            continue;
+static enum return_wait find_check_wait(const struct core *core, int node, time_ns now, char ret_why[192])
+{
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
+        enum return_wait wait;
+
+        if (core->table->checks[slot].spec.role) {
+            wait = find_role_wait(core, node, slot, now, ret_why);
+        } else {
+            wait = find_ordinary_check_wait(core, node, slot, now, ret_why);
         }
-        if (has_bit(m->before.passing, i) && check->spec.name[0] != '\0' && !passes &&
-            (!anew || in_set(check->failing, node))) {
-            snprintf(ret_why, 192, "check %.63s %s on the node", check->spec.name,
-                     in_set(check->failing, node) ? "is failing" : "has not yet passed");
-            return in_set(check->failing, node) ? RETURN_WAIT_CHECK_FAILING : RETURN_WAIT_CHECK_PENDING;
+        if (wait != RETURN_WAIT_NONE) {
+            return wait;
         }
     }
     return RETURN_WAIT_NONE;
@@ -310,7 +364,7 @@ static enum return_wait find_return_wait(const struct core *core, int node, time
     if (!core->table->nodes[node].witness && impairment == IMPAIRMENT_NONE && !in_set(core_usable(core, now), node)) {
         return describe_wait(RETURN_WAIT_NO_LEASE, "the node has no lease yet", ret_why);
     }
-    wait = find_check_wait(core, node, ret_why);
+    wait = find_check_wait(core, node, now, ret_why);
     if (wait != RETURN_WAIT_NONE) {
         return wait;
     }

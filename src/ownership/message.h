@@ -103,6 +103,8 @@ struct heartbeat
     uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (standing.c) */
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
+    /* Since format 7: */
+    uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
 };
 
 #define ANSWER_REPORTS_MAX 64

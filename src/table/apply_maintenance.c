@@ -41,6 +41,14 @@ bool maintenance_has(const struct maintenance *maintenance, int node)
            maintenance->steps[maintenance->at].node == node;
 }
 
+uint64_t maintenance_get_return_index(const struct maintenance *maintenance, int node)
+{
+    if (!maintenance_has(maintenance, node) || maintenance->steps[maintenance->at].state != STEP_RETURNING) {
+        return 0;
+    }
+    return maintenance->changed;
+}
+
 static struct maintenance *of(const struct apply *apply)
 {
     return &apply->table->maintenance;
@@ -86,6 +94,20 @@ static void set_draining(const struct apply *apply, struct node *node, bool on)
     }
 }
 
+static uint64_t find_checks_without_result(const struct table *table, int node)
+{
+    uint64_t unknown = 0;
+
+    for (int i = 0; i < CHECKS_MAX; i++) {
+        const struct check *check = &table->checks[i];
+
+        if (check->spec.name[0] != '\0' && !has_bit(check->passing | check->failing, node)) {
+            unknown |= 1ull << i;
+        }
+    }
+    return unknown;
+}
+
 static void begin_turn(const struct apply *apply, struct maintenance_step *step)
 {
     struct node *node = &apply->table->nodes[step->node];
@@ -96,6 +118,9 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         m->before.passing = 0;
         for (int i = 0; i < CHECKS_MAX; i++) {
             m->before.passing |= (apply->table->checks[i].passing >> step->node & 1) << i;
+        }
+        if (apply->table->format >= 7) {
+            m->before.unknown = find_checks_without_result(apply->table, step->node);
         }
         m->before.had_fence_fault = node_faults_include_packet_fence(&node->faults);
         m->before.had_services_fault = node_faults_include_services(&node->faults);

@@ -60,6 +60,7 @@ struct maintenance_step
 struct maintenance_before
 {
     uint64_t passing; /* set of checks */
+    uint64_t unknown; /* since format 7: the set of checks that had no result */
     bool had_fence_fault;
     bool had_services_fault;
     uint16_t n_links;
@@ -152,6 +153,9 @@ bool maintenance_may(enum step_state from, enum step_state to);
 bool maintenance_is_open(const struct maintenance *maintenance);
 /* Whether the node's turn has come and is not over: it is drained by the run. */
 bool maintenance_has(const struct maintenance *maintenance, int node);
+/* Returns the log index since which the maintenance has been waiting for the node to be healthy after its command, or 0 if it is not
+ * waiting for that. */
+uint64_t maintenance_get_return_index(const struct maintenance *maintenance, int node);
 
 const char *step_state_text(enum step_state state);               /* "waiting", ... */
 const char *maintenance_state_text(enum maintenance_state state); /* "none", "running", ... */

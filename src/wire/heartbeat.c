@@ -90,6 +90,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, claimed_number, .since = 6),
     UINT(heartbeat, takeover_number, .since = 6),
     BOOL(heartbeat, starts_units, .since = 6),
+    UINT(heartbeat, unconfirmed, .since = 7),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

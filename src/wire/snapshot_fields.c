@@ -203,5 +203,6 @@ FIELDS(SNAPSHOT_MAINTENANCE,
     TEXT(maintenance, why),
     TEXT(maintenance, tail),
     BOOL(maintenance, before.had_fence_fault, .since = 6),
-    BOOL(maintenance, before.had_services_fault, .since = 6));
+    BOOL(maintenance, before.had_services_fault, .since = 6),
+    UINT(maintenance, before.unknown, .since = 7));
 /* clang-format on */

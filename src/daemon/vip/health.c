@@ -10,6 +10,9 @@
 
 #include "io/check/check.h"
 
+/* While a maintenance waits for this node, a check's interval is at most its timeout plus this pause. */
+#define RECHECK_PAUSE_MS 1000u
+
 struct health_watch
 {
     struct handles handles;
@@ -18,6 +21,7 @@ struct health_watch
     uint8_t check;
     uint64_t changed; /* the definition that is watched */
     struct check_run *run;
+    uint64_t return_index; /* that of `health` when the run began */
     char detail[CHECK_DETAIL_SIZE];
 };
 
@@ -28,6 +32,7 @@ struct health_checks
     struct health_watch *watched[CHECKS_MAX]; /* NULL: this node does not run it */
     struct api_check checks[CHECKS_MAX];      /* their last results */
     uint64_t checks_changed;                  /* table->changed as of the last poll */
+    uint64_t return_index;                    /* maintenance_get_return_index() as of the last poll */
 };
 
 static void on_result(void *ud, bool passed, const char *detail)
@@ -42,7 +47,8 @@ static void on_result(void *ud, bool passed, const char *detail)
     health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
     bool is_http = health->context->table->checks[watch->check].spec.kind == CHECK_HTTP;
     bool is_denied = is_http && check_is_http_denial(passed, detail);
-    POST_EVENT(health->context, EV_HEALTH, .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied});
+    POST_EVENT(health->context, EV_HEALTH,
+               .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied, .return_index = watch->return_index});
 }
 
 static void on_due(uv_timer_t *timer)
@@ -59,7 +65,45 @@ static void on_due(uv_timer_t *timer)
                                   .launcher = health->context->launcher,
                                   .gateway = gateways->n > 0 ? gateways->hops : NULL};
 
+    if (watch->run == NULL) {
+        watch->return_index = health->return_index;
+    }
     check_start(&watch->run, health->context->loop, &job, on_result, watch);
+}
+
+static uint32_t choose_interval_ms(const struct health_watch *watch)
+{
+    const struct check_spec *spec = &watch->health->context->table->checks[watch->check].spec;
+
+    if (watch->health->return_index == 0) {
+        return spec->every_ms;
+    }
+    return MIN(spec->every_ms, spec->timeout_ms + RECHECK_PAUSE_MS);
+}
+
+/* Reschedules the checks when a maintenance begins or ceases to wait for their results. */
+static void follow_maintenance(struct health_checks *health)
+{
+    const struct table *table = health->context->table;
+    uint64_t return_index = 0;
+
+    if (maintenance_is_open(&table->maintenance)) {
+        return_index = maintenance_get_return_index(&table->maintenance, table_node_by_id(table, health->context->self));
+    }
+    if (health->return_index == return_index) {
+        return;
+    }
+    health->return_index = return_index;
+    for (int i = 0; i < CHECKS_MAX; i++) {
+        struct health_watch *watch = health->watched[i];
+
+        if (watch == NULL) {
+            continue;
+        }
+        uint32_t interval_ms = choose_interval_ms(watch);
+        bool runs_at_once = return_index != 0 && watch->run == NULL;
+        uv_timer_start(&watch->timer, on_due, runs_at_once ? 0 : interval_ms, interval_ms);
+    }
 }
 
 /* `changed`: the definition to watch; 0 = none. Without memory it has no results until the table changes. */
@@ -85,12 +129,13 @@ static void follow(struct health_checks *health, uint8_t check, uint64_t changed
         watch->check = check;
         watch->changed = changed;
         handles_add_timer(watch, &watch->timer);
-        uv_timer_start(&watch->timer, on_due, 0, health->context->table->checks[check].spec.every_ms);
+        uv_timer_start(&watch->timer, on_due, 0, choose_interval_ms(watch));
     }
 }
 
 void health_poll(struct health_checks *health)
 {
+    follow_maintenance(health);
     if (health->checks_changed == health->context->table->changed) {
         return;
     }

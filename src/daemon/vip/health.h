@@ -18,7 +18,7 @@ void health_free(struct health_checks *health);
 /* Stops all checks, and abandons those that are running. */
 void health_close(struct health_checks *health);
 
-/* Starts and stops checks if the table has changed since the last call. */
+/* Starts, stops and reschedules checks if the table has changed since the last call. */
 void health_poll(struct health_checks *health);
 
 /* Returns the last result of each check, as an array of CHECKS_MAX elements that is indexed by slot. */
