@@ -173,7 +173,8 @@ static const struct option_spec export_options[] = {
 
 static const struct option_spec maintenance_options[] = {
     { "nodes", 'N', "A,B", "maintain only these nodes, in this order (default: all nodes, sorted by name)" },
-    { "restart", 'R', NULL, "COMMAND restarts the host or vipd: wait until that restart has happened" },
+    { "reboot", 0, NULL, "COMMAND reboots the host: forgive a lost connection, and wait until the host has booted again" },
+    { "restart", 'R', NULL, "COMMAND restarts vipd: ignore its exit code, and wait until that restart has happened" },
     { "settle", 0, "TIME", "how long a node must stay healthy before it is undrained (default: 3s)" },
     { "drain-timeout", 0, "TIME", "stop if a node is not drained within this time (default: 1m)" },
     COMMAND_TIMEOUT,
@@ -644,14 +645,14 @@ static const struct command table[] = {
         "drained.\n"
         "COMMAND runs on this host as your user, with empty standard input. {node} and {address} in COMMAND\n"
         "are replaced by the node's name and address, which are also in the variables VIPD_NODE and\n"
-        "VIPD_ADDRESS. With --restart, the exit code of COMMAND is ignored, and the node must restart and\n"
-        "come back instead.\n"
+        "VIPD_ADDRESS. With --reboot, COMMAND may also end with 255 or by a signal, and the host must boot\n"
+        "again. With --restart, any exit code is accepted, and vipd must restart on the node.\n"
         "The maintenance stops at the first node that fails, and that node stays drained. It is refused (exit\n"
         "code 3) if a node is down, if a VIP would be left without a node, or if the quorum would be lost,\n"
         "unless you give --force. The maintenance continues if the leader fails or this terminal closes. If\n"
         "this host fails, it pauses until you run maintenance resume on any node. Ctrl-C pauses it too.",
         "  vipctl maintenance run -- ssh {address} sudo apt-get -y upgrade\n"
-        "  vipctl maintenance run --restart --settle 30s -- ssh {address} sudo reboot\n"
+        "  vipctl maintenance run --reboot -- ssh {address} sudo reboot\n"
         "  vipctl maintenance run --nodes b,c --dry-run -- ./patch.sh\n",
         maintenance_options, 1, CLI_WORDS_MAX, true, run_maintenance_run,
     },

@@ -19,6 +19,7 @@
 #define BAR 20
 #define NODES_SHOWN 64
 #define EARLY_MAX 65536
+#define QUIET_WAIT_MS 5000 /* Plain output does not explain a shorter wait for a node. */
 
 struct progress
 {
@@ -32,6 +33,7 @@ struct progress
     char told[128];         /* plain: the last node whose command was told to begin ... */
     char *early;            /* ... and output of a later one, which waits for that */
     size_t early_len;
+    char wait[LINE_SIZE]; /* plain: the last reason for a wait that was printed */
     bool said_away;
     char state[16];
     unsigned turns;
@@ -390,6 +392,22 @@ static void tell_node(struct progress *p, const struct vipd_value *row, const st
     *shown = now;
 }
 
+/* Prints why the current node is not healthy yet, once the wait is unusually long and whenever the reason changes. */
+static void print_wait(struct progress *p, const struct vipd_value *row, const struct vipd_value *node)
+{
+    const char *why = get_text_or(row, "waits", NULL);
+    char wait[LINE_SIZE];
+
+    if (why == NULL || !has_text(node, "state", "returning") || wall_ms() - get_int(node, "since_ms") < QUIET_WAIT_MS) {
+        return;
+    }
+    TEXT_PRINT(wait, "waiting up to %s for %s: %s", TOOK(get_int(row, "return_ms")), get_text(node, "name"), why);
+    if (!streq(wait, p->wait)) {
+        note(p, "maintenance", wait);
+        TEXT_COPY(p->wait, wait);
+    }
+}
+
 static void tell(struct progress *p, const struct vipd_value *row)
 {
     const char *state = get_text(row, "state");
@@ -397,6 +415,7 @@ static void tell(struct progress *p, const struct vipd_value *row)
 
     for (const struct vipd_value *node = vipd_first(vipd_get(row, "nodes")); node != NULL && i < NODES_SHOWN; node = vipd_next(node)) {
         tell_node(p, row, node, &p->shown[i++]);
+        print_wait(p, row, node);
     }
     if (!streq(state, p->state) && (streq(state, "paused") || streq(p->state, "paused"))) {
         note(p, "maintenance", streq(state, "paused") ? "paused" : "resumed");

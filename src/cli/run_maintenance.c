@@ -125,7 +125,10 @@ static void warn_of_own_node(struct cli *cli, const struct vipd_value *plan)
     const char *last = NULL;
     bool among = false;
 
-    if (!has_option(cli, "restart") || cli_call(cli, "version", NULL, &reply) != 0) {
+    if (!has_option(cli, "restart") && !has_option(cli, "reboot")) {
+        return;
+    }
+    if (cli_call(cli, "version", NULL, &reply) != 0) {
         return;
     }
     const char *own = get_text(vipd_reply_result(reply), "node");
@@ -178,6 +181,7 @@ static int maintenance_plan(struct cli *cli)
 #define SETTLE_MS 3000u
 #define DRAIN_MS 60000u
 #define RETURN_MS 600000u
+#define REBOOT_FORMAT 7u /* the first data format with --reboot */
 
 /* ------------------------------------------------------------------------------------------------------------- options */
 
@@ -257,6 +261,31 @@ static int runner_of(struct cli *cli, struct runner *ret)
     return 0;
 }
 
+/* Returns 0 if --reboot is absent or can be used, or else the exit code. An older leader would ignore the option. */
+static int validate_reboot_option(struct cli *cli)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+
+    if (!has_option(cli, "reboot")) {
+        return 0;
+    }
+    if (has_option(cli, "restart")) {
+        return complain(cli, ERROR_CONFLICTING_OPTIONS, "use --reboot if the command reboots the host, and --restart if it only restarts vipd",
+                        "--reboot and --restart cannot be used together");
+    }
+    int err = cli_call(cli, "version", NULL, &reply);
+    if (err != 0) {
+        return err;
+    }
+    /* A node that has not reached its cluster yet reports format 0. The plan then fails with the right reason. */
+    uint64_t format = get_uint(vipd_reply_result(reply), "format");
+    if (format != 0 && format < REBOOT_FORMAT) {
+        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "vipctl version shows the version of each node; until all are upgraded, use --restart",
+                        "--reboot needs vipd 0.7 or later on every node");
+    }
+    return 0;
+}
+
 int run_maintenance_run(struct cli *cli)
 {
     struct runner runner = { 0 };
@@ -278,6 +307,10 @@ int run_maintenance_run(struct cli *cli)
     if (r != 0) {
         return r;
     }
+    r = validate_reboot_option(cli);
+    if (r != 0) {
+        return r;
+    }
     r = maintenance_plan(cli);
     if (r != 0 || cli->options.dry_run) {
         return r;
@@ -291,6 +324,7 @@ int run_maintenance_run(struct cli *cli)
     put_nodes(cli, args);
     args_put_texts(args, "command", runner.words, runner.n_words);
     args_bool(args, "restart", has_option(cli, "restart"));
+    args_bool(args, "reboot", has_option(cli, "reboot"));
     args_int(args, "settle_ms", settle_ms);
     args_int(args, "drain_ms", drain_ms);
     args_int(args, "return_ms", return_ms);

@@ -31,6 +31,8 @@ struct running
     struct vipd_client *client;
     uint64_t beat_at_ms, heard_at_ms; /* the next sign of life; the last answer */
     bool unsure; /* a claim was not answered */
+    bool ignores_status; /* The maintenance has the option --restart. */
+    bool expects_reboot; /* The maintenance has the option --reboot. */
     char node[128], address[128];
     char line[LINE_SIZE];
     size_t line_len;
@@ -281,12 +283,13 @@ static const char *tail_of(struct running *r)
 }
 
 /* Until it is answered. */
-static void report(struct running *r, int status, const char *why)
+static void report(struct running *r, int status, bool timed_out, const char *why)
 {
     for (;;) {
         struct vipd_args *args = arguments(r, true);
 
         args_int(args, "status", status);
+        args_bool(args, "timed_out", timed_out);
         args_text(args, "why", why);
         args_text(args, "tail", tail_of(r));
         struct vipd_reply *reply = ask(r, "maintenance.end", args);
@@ -297,6 +300,17 @@ static void report(struct running *r, int status, const char *why)
         }
         (void)poll(NULL, 0, LOOK_MS);
     }
+}
+
+/* Prints a failure after which the maintenance may go on. Nothing else would show it. */
+static void print_failure(struct running *r, const char *why)
+{
+    if (!r->ignores_status && !r->expects_reboot) {
+        return;
+    }
+    TEXT_PRINT(r->line, "vipctl: %s%s", why, r->ignores_status ? ", which --restart ignores" : "");
+    r->line_len = strlen(r->line);
+    put_line(r);
 }
 
 static void run_command(struct running *r)
@@ -312,7 +326,7 @@ static void run_command(struct running *r)
     }
     if (pid < 0) {
         TEXT_PRINT(why, "the command could not be started: %s", strerror(-(int)pid));
-        report(r, 126, why);
+        report(r, 126, false, why);
         return;
     }
     int ended = await(r, pid, fd, &late);
@@ -325,7 +339,10 @@ static void run_command(struct running *r)
         TEXT_PRINT(why, status > 0 ? "the command exited with status %d" : "the command was killed by signal %d",
                  status > 0 ? status : -status);
     }
-    report(r, status, why);
+    if (status != 0) {
+        print_failure(r, why);
+    }
+    report(r, status, late, why);
 }
 
 /* -------------------------------------------------------------------------------------------------------------- turns */
@@ -334,6 +351,8 @@ static void take_turn(struct running *r, const struct vipd_value *row)
 {
     TEXT_COPY(r->node, get_text(row, "node"));
     TEXT_COPY(r->address, get_text(row, "address"));
+    r->ignores_status = get_bool(row, "restart");
+    r->expects_reboot = get_bool(row, "reboot");
     if (has_text(row, "step", "running")) {
         run_command(r); /* the claim was not answered, but it was taken */
         return;

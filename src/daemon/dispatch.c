@@ -5,6 +5,7 @@
 #include "daemon/core_log.h"
 #include "daemon/pair/split_brain.h"
 #include "daemon/timer.h"
+#include "io/process/host.h"
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
@@ -559,6 +560,7 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
     free(dispatcher->core);
     dispatcher->core = daemon_alloc(core_size());
     core_init(dispatcher->core, context->self, context->incarnation, context->table, daemon_now());
+    core_set_boot_id(dispatcher->core, host_get_boot_id());
     core_set_last_majority_time(dispatcher->core,
                                 store_alive_ms(storage_store(dispatcher->modules->storage)));
 }

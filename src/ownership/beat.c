@@ -111,6 +111,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     struct heartbeat beat = {
         .from = core->self,
         .run = core->run,
+        .boot_id = core->boot_id,
         .gen = core->table->nodes[core->slot].gen,
         .applied = agent_get_reported_index(core),
         .released = core->agent.released,

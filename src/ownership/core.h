@@ -274,6 +274,7 @@ enum return_wait
 {
     RETURN_WAIT_NONE,
     RETURN_WAIT_NOT_RESTARTED,
+    RETURN_WAIT_NOT_REBOOTED,
     RETURN_WAIT_HEARTBEAT_TIMEOUT,
     RETURN_WAIT_FENCED,
     RETURN_WAIT_NOT_ADMITTED,
@@ -295,6 +296,11 @@ enum return_wait
  * message, if the node is healthy or the maintenance is not waiting for a node to return. */
 enum return_wait core_maintenance_waits(const struct core *core, time_ns now, char ret_why[192]);
 uint64_t core_node_run(const struct core *core, int node); /* of vipd there, as last heard; 0 = never */
+
+/* Sets the number that identifies this boot of this node's host. */
+void core_set_boot_id(struct core *core, uint64_t boot_id);
+/* Returns the boot id that the node has last sent, or 0 if it is unknown. */
+uint64_t core_get_node_boot_id(const struct core *core, int node);
 
 /* Whether the leader takes the last move of the VIP for settled (N2). */
 bool core_vip_settled(const struct core *core, int vip, time_ns now);

@@ -416,6 +416,8 @@ struct core
         struct plan_scratch scratch;
     } lead;
 
+    uint64_t boot_id; /* core_set_boot_id() */
+
     struct /* health.c */
     {
         struct damping checks[CHECKS_MAX];

@@ -192,6 +192,32 @@ static bool has_restarted(const struct core *core, int node)
     return before != 0 && core_node_run(core, node) != 0 && core_node_run(core, node) != before;
 }
 
+void core_set_boot_id(struct core *core, uint64_t boot_id)
+{
+    core->boot_id = boot_id;
+}
+
+uint64_t core_get_node_boot_id(const struct core *core, int node)
+{
+    return node == core->slot ? core->boot_id : core->hearing[node].last.boot_id;
+}
+
+static bool has_rebooted(const struct core *core, int node)
+{
+    uint64_t before = core->table->maintenance.node_boot_id;
+    uint64_t current = core_get_node_boot_id(core, node);
+
+    return before != 0 && current != 0 && current != before;
+}
+
+/* Returns whether the command was to restart the node's daemon or host, and has done so. */
+static bool has_restarted_as_expected(const struct core *core, int node)
+{
+    const struct maintenance *m = &core->table->maintenance;
+
+    return (m->restart && has_restarted(core, node)) || (m->reboot && has_rebooted(core, node));
+}
+
 /* Returns whether the node runs the check, and runs that began after the command have not shown yet that it passes. */
 static bool is_check_unconfirmed(const struct core *core, int node, int slot, time_ns now)
 {
@@ -326,6 +352,9 @@ static enum return_wait find_daemon_wait(const struct core *core, int node, time
     }
     if (m->restart && !has_restarted(core, node)) {
         return describe_wait(RETURN_WAIT_NOT_RESTARTED, "vipd has not been restarted on the node yet", ret_why);
+    }
+    if (m->reboot && !has_rebooted(core, node)) {
+        return describe_wait(RETURN_WAIT_NOT_REBOOTED, "the node's host has not been rebooted yet", ret_why);
     }
     if (n->status == NODE_FENCED) {
         return describe_wait(RETURN_WAIT_FENCED, "the node is fenced", ret_why);
@@ -554,7 +583,7 @@ static bool lead_step(struct core *core, int at, time_ns now, struct actions *ac
     case STEP_DRAINING:
         return lead_draining(core, at, now, actions);
     case STEP_RUNNING: /* with nobody left to say that the command has ended, the node itself may show it */
-        if (m->lost && m->restart && has_restarted(core, m->steps[at].node)) {
+        if (m->lost && has_restarted_as_expected(core, m->steps[at].node)) {
             return enter(core, at, STEP_RETURNING, "", actions);
         }
         return false;

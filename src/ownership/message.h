@@ -105,6 +105,7 @@ struct heartbeat
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
     /* Since format 7: */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
+    uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
 };
 
 #define ANSWER_REPORTS_MAX 64

@@ -10,6 +10,7 @@
 #include "table/detail.h"
 
 #define BIT(state) (1u << (state))
+#define SSH_CONNECTION_LOST_STATUS 255
 
 /* From (row) to (bits). */
 static const uint8_t NEXT[] = {
@@ -273,6 +274,7 @@ static void begin(const struct apply *apply, const struct maintenance_command *c
     memcpy(m->who, apply->command->who, sizeof m->who);
     m->runner = c->runner;
     m->restart = c->restart;
+    m->reboot = c->reboot;
     m->force = c->force;
     m->settle_ms = c->settle_ms;
     m->drain_ms = c->drain_ms;
@@ -390,13 +392,24 @@ static void claim(const struct apply *apply, const struct maintenance_command *c
     m->status = 0;
     memset(m->tail, 0, sizeof m->tail);
     m->node_run = c->node_run;
+    m->node_boot_id = c->node_boot_id;
     enter(apply, c->step, STEP_RUNNING);
+}
+
+/* Returns whether the maintenance goes on after a command that has ended in this way. */
+static bool is_acceptable_end(const struct maintenance *m, const struct maintenance_command *c)
+{
+    if (c->status == 0 || m->restart) {
+        return true;
+    }
+    bool has_lost_connection = c->status == SSH_CONNECTION_LOST_STATUS || c->status < 0;
+    return m->reboot && has_lost_connection && !c->timed_out;
 }
 
 static void end(const struct apply *apply, const struct maintenance_command *c)
 {
     struct maintenance *m = of(apply);
-    bool well = c->status == 0 || m->restart;
+    bool well = is_acceptable_end(m, c);
 
     if (!is_runner(apply, c) || !is_turn(apply, c, STEP_RUNNING)) {
         return;

@@ -79,6 +79,7 @@ struct maintenance
     bool lost;       /* it is not heard: what became of a command that it runs is not known */
     bool held;       /* paused by a person: it does not go on by itself */
     bool restart;    /* COMMAND restarts the node, or vipd there: it counts only when it has been seen to */
+    bool reboot;     /* Since format 7: COMMAND reboots the host, which must return with a new boot id. */
     bool force;      /* unsafe steps are taken all the same */
     uint32_t settle_ms;            /* a node that returns is to be healthy for so long without a break */
     uint32_t drain_ms, return_ms;  /* longest times of these stages */
@@ -88,6 +89,7 @@ struct maintenance
     int8_t at; /* the step whose node is under maintenance, or SLOT_NONE */
     struct maintenance_step steps[NODES_MAX];
     uint64_t node_run; /* of vipd on its node when the command was begun; 0 = not known */
+    uint64_t node_boot_id; /* with `reboot`: that of the node's host when the command was begun */
     int32_t status;    /* what the last command ended with: exit code, or the signal below zero */
     char why[MAINTENANCE_WHY_SIZE];   /* it is stopped, or "" */
     char tail[MAINTENANCE_TAIL_SIZE]; /* the end of that command's output */
@@ -130,12 +132,14 @@ struct maintenance_command
     enum step_state from, to; /* STEP */
     uint64_t runner; /* BEGIN, CLAIM, BEAT, END, RESUME; LOST: its last beat */
     uint64_t node_run; /* STEP, CLAIM */
+    uint64_t node_boot_id; /* CLAIM, with `reboot` */
     int32_t status;  /* END */
+    bool timed_out;  /* END, with `reboot`: the runner has terminated the command */
     enum maintenance_again again; /* RESUME */
     char why[MAINTENANCE_WHY_SIZE];   /* STEP to failed, STOP, END */
     char tail[MAINTENANCE_TAIL_SIZE]; /* END */
     /* BEGIN */
-    bool restart, force;
+    bool restart, reboot, force;
     uint32_t settle_ms, drain_ms, return_ms;
     uint16_t words_size;
     char words[MAINTENANCE_WORDS_MAX];
@@ -144,6 +148,7 @@ struct maintenance_command
     uint64_t ids[NODES_MAX];
 };
 
+#define MAINTENANCE_REBOOT_FORMAT 7u
 #define MAINTENANCE_TIME_MAX_MS 86400000u /* of settle, drain and return */
 #define MAINTENANCE_LOST_MS 20000u        /* a runner is lost after so long without a sign of life; cli/runner.c gives four in that time */
 

@@ -268,7 +268,10 @@ static FIELDS(MAINTENANCE_FIELDS,
     UINT(maintenance_command, drain_ms),
     UINT(maintenance_command, return_ms),
     BYTES(maintenance_command, words, words_size),
-    ITEM_OTHER(maintenance_nodes));
+    ITEM_OTHER(maintenance_nodes),
+    BOOL(maintenance_command, reboot, .since = 7),
+    UINT(maintenance_command, node_boot_id, .since = 7),
+    BOOL(maintenance_command, timed_out, .since = 7));
 
 static FIELDS(MAINTENANCE, PART(command, maintenance, MAINTENANCE_FIELDS));
 

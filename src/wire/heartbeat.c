@@ -91,6 +91,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, takeover_number, .since = 6),
     BOOL(heartbeat, starts_units, .since = 6),
     UINT(heartbeat, unconfirmed, .since = 7),
+    UINT(heartbeat, boot_id, .since = 7),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

@@ -204,5 +204,7 @@ FIELDS(SNAPSHOT_MAINTENANCE,
     TEXT(maintenance, tail),
     BOOL(maintenance, before.had_fence_fault, .since = 6),
     BOOL(maintenance, before.had_services_fault, .since = 6),
-    UINT(maintenance, before.unknown, .since = 7));
+    UINT(maintenance, before.unknown, .since = 7),
+    BOOL(maintenance, reboot, .since = 7),
+    UINT(maintenance, node_boot_id, .since = 7));
 /* clang-format on */

@@ -230,6 +230,9 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
     if (m->before.had_fence_fault || m->before.had_services_fault) { /* since format 6 */
         hash = digest_number(digest_number(hash, m->before.had_fence_fault), m->before.had_services_fault);
     }
+    if (m->reboot || m->before.unknown != 0) { /* since format 7 */
+        hash = digest_number(digest_number(digest_number(hash, m->reboot), m->node_boot_id), m->before.unknown);
+    }
     hash = digest_number(digest_number(hash, m->node_run), (uint64_t)m->status);
     return digest_text(digest_text(hash, m->why), m->tail);
 }

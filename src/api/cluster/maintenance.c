@@ -197,6 +197,7 @@ static struct value *words_of(const struct api_call *call, const struct maintena
 
 static const char *const RETURN_WAIT_WORDS[] = {
     [RETURN_WAIT_NOT_RESTARTED] = "not-restarted",
+    [RETURN_WAIT_NOT_REBOOTED] = "not-rebooted",
     [RETURN_WAIT_HEARTBEAT_TIMEOUT] = "heartbeat-timeout",
     [RETURN_WAIT_FENCED] = "fenced",
     [RETURN_WAIT_NOT_ADMITTED] = "not-admitted",
@@ -279,9 +280,9 @@ struct value *api_show_maintenance(const struct api_call *call)
         return row;
     }
     value_fill(call->arena, row,
-               "run %ju, who %s, begun_ms %jd, ended_ms %jd?, command %p, restart %d, settle_ms %u, drain_ms %u, return_ms %u, runner %ju, "
+               "run %ju, who %s, begun_ms %jd, ended_ms %jd?, command %p, restart %d, reboot %d, settle_ms %u, drain_ms %u, return_ms %u, runner %ju, "
                "lost %d, held %d, why %s?",
-               m->run, m->who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
+               m->run, m->who, m->begun_ms, m->ended_ms, words_of(call, m), m->restart, m->reboot, m->settle_ms, m->drain_ms, m->return_ms, m->runner,
                m->lost, m->held, m->why);
     put_stop_cause(call, row, m);
     if (maintenance_is_open(m) && m->at != SLOT_NONE) {
@@ -353,6 +354,26 @@ static bool read_time(const struct api_call *call, const char *key, uint64_t lea
     return true;
 }
 
+/* Returns whether the cluster can detect the reboot of each node. Otherwise it rejects the request. */
+static bool validate_reboot(const struct api_call *call, const struct maintenance_command *c, const struct turns *turns)
+{
+    if (c->restart) {
+        api_reject(call, ERROR_CONFLICTING_OPTIONS, NULL, "reboot and restart cannot be used together");
+        return false;
+    }
+    if (!api_require_format(call, MAINTENANCE_REBOOT_FORMAT, "--reboot")) {
+        return false;
+    }
+    FOR_FIRST(node, turns->nodes, turns->n) {
+        if (core_node_run(call->core, *node) != 0 && core_get_node_boot_id(call->core, *node) == 0) {
+            api_reject(call, ERROR_UNSAFE, "let vipd read /proc/sys/kernel/random/boot_id there, or use --restart",
+                       "node %s does not know its boot id, so its reboot could not be detected", call->table->nodes[*node].name);
+            return false;
+        }
+    }
+    return true;
+}
+
 bool api_begin_maintenance(const struct api_call *call, struct command *command)
 {
     struct maintenance_command *c = &command->maintenance;
@@ -363,6 +384,7 @@ bool api_begin_maintenance(const struct api_call *call, struct command *command)
     c->run = call->table->maintenance.run;
     c->runner = value_as_uint(api_get_arg(call, "runner"), 0);
     c->restart = value_as_bool(api_get_arg(call, "restart"), false);
+    c->reboot = value_as_bool(api_get_arg(call, "reboot"), false);
     c->force = call->request->force;
     if (!read_words(call, c)) {
         return false;
@@ -387,6 +409,9 @@ bool api_begin_maintenance(const struct api_call *call, struct command *command)
         api_reject(call, ERROR_INVALID_ARGUMENT, NULL, "the request has no runner id");
         return false;
     }
+    if (c->reboot && !validate_reboot(call, c, &turns)) {
+        return false;
+    }
     c->n_nodes = (uint8_t)turns.n;
     for (int i = 0; i < turns.n; i++) {
         c->nodes[i] = (int8_t)turns.nodes[i];
@@ -398,7 +423,10 @@ bool api_begin_maintenance(const struct api_call *call, struct command *command)
 static bool claim(const struct api_call *call, const struct maintenance *m, struct maintenance_command *c)
 {
     c->node_run = core_node_run(call->core, m->steps[m->at].node);
-    if (m->restart && c->node_run == 0) {
+    if (m->reboot) {
+        c->node_boot_id = core_get_node_boot_id(call->core, m->steps[m->at].node);
+    }
+    if ((m->restart || m->reboot) && c->node_run == 0) {
         /* This node has only just become the leader, and could not detect a restart of the node. */
         api_reject(call, ERROR_CONFLICT, "try again in a moment", "no heartbeat has been received from %s yet", m->steps[m->at].name);
         return false;
@@ -411,6 +439,7 @@ static bool end(const struct api_call *call, struct maintenance_command *c)
     int64_t status = value_as_int(api_get_arg(call, "status"), INT64_MAX);
 
     c->status = (int32_t)status;
+    c->timed_out = call->table->maintenance.reboot && value_as_bool(api_get_arg(call, "timed_out"), false);
     TEXT_COPY(c->why, value_as_string(api_get_arg(call, "why"), ""));
     TEXT_COPY(c->tail, value_as_string(api_get_arg(call, "tail"), ""));
     if (c->status != status) {
