@@ -36,7 +36,8 @@ enum worker_role
     WORKER_KERNEL,    /* makes slow requests to the kernel */
     WORKER_RENEWALS,  /* renews the lifetimes of addresses */
     WORKER_FENCE,     /* attaches eBPF programs to interfaces, and detaches them */
-    WORKER_DOCUMENTS, /* parses YAML documents */
+    WORKER_DOCUMENTS, /* parses the YAML documents of administrators */
+    WORKER_PREVIEWS,  /* parses the YAML documents of read-only users */
     WORKER_RESETS,    /* resets the TCP connections of VIPs that move away */
     WORKER_TABLES,    /* scans the flow tables of services; the only one without real-time priority */
     WORKERS_N,

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <yaml.h>
 
 #include "base/file.h"
@@ -20,6 +21,16 @@
 #include "wire/value.h"
 
 #define NAME_SHOWN_MAX 255 /* bytes of the file's name in a message: its end, the rest is for the message */
+
+/* The limits of document.h apply to events, but libyaml can take quadratic time before it produces one: with many directives, or with many words
+ * after a long run of blanks. So once it has read QUIET_BYTES without an event, it gets its input in small pieces, and each byte earns it some
+ * processor time. In a valid document only comments and blanks are that long, and they take less than a tenth of what they earn. */
+#define QUIET_BYTES 32768
+#define QUIET_PIECE_BYTES 512
+#define QUIET_CPU_PER_BYTE_NS 250
+#define QUIET_CPU_SAVED_MAX_NS 300000000
+
+#define DEFAULT_TAG_DIRECTIVES_N 2 /* libyaml defines "!" and "!!" by itself. */
 
 struct document
 {
@@ -59,7 +70,8 @@ struct reader
     int n_anchors;
     size_t aliased; /* bytes of text that aliases stand for */
     bool end;
-    void (*between)(void); /* may be NULL */
+    bool (*may_go_on)(void *ud); /* may be NULL */
+    void *ud;
     void *keys; /* likewise, of all maps so far: to compare all of them, a map of thousands would take seconds */
 };
 
@@ -380,6 +392,11 @@ static int add_scalar(struct reader *reader, const yaml_event_t *event)
     return add_anchor(reader, node, mark, (const char *)event->data.scalar.anchor, &anchor);
 }
 
+static int refuse_tag_directive(struct reader *reader, const yaml_mark_t *mark)
+{
+    return fault_at(reader, -EINVAL, mark, "YAML tags (%%TAG) are not supported: remove the directive");
+}
+
 static int start_document(struct reader *reader, const yaml_event_t *event)
 {
     reader->n_documents++;
@@ -387,7 +404,7 @@ static int start_document(struct reader *reader, const yaml_event_t *event)
         return fault_at(reader, -EINVAL, &event->start_mark, "a second YAML document begins here: a file must contain only one");
     }
     if (event->data.document_start.tag_directives.start != event->data.document_start.tag_directives.end) {
-        return fault_at(reader, -EINVAL, &event->start_mark, "YAML tags (%%TAG) are not supported: remove the directive");
+        return refuse_tag_directive(reader, &event->start_mark);
     }
     return 0;
 }
@@ -467,26 +484,99 @@ static int not_yaml(struct reader *reader, const yaml_parser_t *parser, const ch
 #define BOM "\xef\xbb\xbf"
 #define BOM_SIZE (sizeof(BOM) - 1)
 
+/* The text that libyaml reads. */
+struct input
+{
+    struct reader *reader;
+    const yaml_parser_t *parser;
+    const char *rest;
+    size_t rest_bytes;
+    yaml_mark_t last_event_end;
+    size_t quiet_bytes;         /* bytes that were read since the last event */
+    uint64_t quiet_deadline_ns; /* in the thread's processor time */
+    int err;                    /* the reason why the input was ended early, or 0 */
+};
+
+static uint64_t get_thread_cpu_ns(void)
+{
+    struct timespec used = {0};
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
+}
+
+static int yield_to_caller(struct reader *reader)
+{
+    if (reader->may_go_on != NULL && !reader->may_go_on(reader->ud)) {
+        return fault_at(reader, -ECANCELED, &(yaml_mark_t){0}, "the parsing was cancelled");
+    }
+    return 0;
+}
+
+/* Returns 0 if libyaml may have more input. */
+static int check_parser_progress(struct input *input)
+{
+    if (input->parser->tag_directives.top - input->parser->tag_directives.start > DEFAULT_TAG_DIRECTIVES_N) {
+        return refuse_tag_directive(input->reader, &input->last_event_end);
+    }
+    uint64_t used_ns = get_thread_cpu_ns();
+    if (input->quiet_bytes < QUIET_BYTES || input->quiet_deadline_ns > used_ns + QUIET_CPU_SAVED_MAX_NS) {
+        input->quiet_deadline_ns = used_ns + QUIET_CPU_SAVED_MAX_NS;
+    } else if (used_ns > input->quiet_deadline_ns) {
+        return fault_at(input->reader, -EFBIG, &input->last_event_end, "the text that follows takes too long to parse: a key or value may have at most %d bytes",
+                        DOCUMENT_TEXT_MAX);
+    }
+    return yield_to_caller(input->reader);
+}
+
+/* This is libyaml's read handler. It returns 1, or 0 to make the parser fail. */
+static int read_input(void *ud, unsigned char *ret, size_t capacity, size_t *ret_len)
+{
+    struct input *input = ud;
+    size_t len = MIN(capacity, input->rest_bytes);
+
+    input->err = check_parser_progress(input);
+    if (input->err != 0) {
+        return 0;
+    }
+    if (input->quiet_bytes >= QUIET_BYTES) {
+        len = MIN(len, QUIET_PIECE_BYTES);
+    }
+    memcpy(ret, input->rest, len);
+    input->rest += len;
+    input->rest_bytes -= len;
+    input->quiet_bytes += len;
+    input->quiet_deadline_ns += (uint64_t)len * QUIET_CPU_PER_BYTE_NS;
+    *ret_len = len;
+    return 1;
+}
+
 static int read_events(struct reader *reader, const char *bytes, size_t size)
 {
     yaml_parser_t parser;
     yaml_event_t event;
+    struct input input = {.reader = reader, .parser = &parser, .rest = bytes, .rest_bytes = size};
     int rv = 0;
 
     if (!yaml_parser_initialize(&parser)) {
         return no_memory(reader);
     }
     yaml_parser_set_encoding(&parser, YAML_UTF8_ENCODING);
-    yaml_parser_set_input_string(&parser, (const unsigned char *)bytes, size);
+    yaml_parser_set_input(&parser, read_input, &input);
     while (rv == 0 && !reader->end) {
         if (!yaml_parser_parse(&parser, &event)) {
-            rv = not_yaml(reader, &parser, bytes, size);
+            rv = input.err;
+            if (rv == 0) {
+                rv = not_yaml(reader, &parser, bytes, size);
+            }
             break;
         }
+        input.quiet_bytes = 0;
+        input.last_event_end = event.end_mark;
         rv = take_event(reader, &event);
         yaml_event_delete(&event);
-        if (reader->between != NULL) {
-            reader->between();
+        if (rv == 0) {
+            rv = yield_to_caller(reader);
         }
     }
     yaml_parser_delete(&parser);
@@ -532,14 +622,14 @@ static int decode_and_parse(struct reader *reader, const char *bytes, size_t siz
 int document_parse(const char *name, const void *bytes, size_t size, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE])
 {
-    return document_parse_slowly(name, bytes, size, NULL, ret, error);
+    return document_parse_slowly(name, bytes, size, NULL, NULL, ret, error);
 }
 
-int document_parse_slowly(const char *name, const void *bytes, size_t size, void (*between)(void), struct document **ret,
+int document_parse_slowly(const char *name, const void *bytes, size_t size, bool (*may_go_on)(void *ud), void *ud, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE])
 {
     struct document *document = calloc(1, sizeof(*document));
-    struct reader reader = {.document = document, .error = error, .between = between};
+    struct reader reader = {.document = document, .error = error, .may_go_on = may_go_on, .ud = ud};
 
     if (document == NULL) {
         snprintf(error, DOCUMENT_ERROR_SIZE, "out of memory");

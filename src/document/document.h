@@ -46,8 +46,8 @@ struct document; /* opaque */
 NODISCARD int document_load(const char *path, struct document **ret, char error[DOCUMENT_ERROR_SIZE]);
 NODISCARD int document_parse(const char *name, const void *bytes, size_t size, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE]);
-/* The same, with calls of between() after each few bytes, which may take its time. */
-NODISCARD int document_parse_slowly(const char *name, const void *bytes, size_t size, void (*between)(void), struct document **ret,
+/* The same, with a call of may_go_on(ud) after every few bytes. That function may sleep. If it returns false, the result is -ECANCELED. */
+NODISCARD int document_parse_slowly(const char *name, const void *bytes, size_t size, bool (*may_go_on)(void *ud), void *ud, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE]);
 void document_free(struct document *document);
 

@@ -14,7 +14,7 @@ import pytest
 
 import cluster as clusters
 import control
-from cluster import CALM, FAILED, PATIENCE_S, Cluster, run, wait_until
+from cluster import CALM, FAILED, PATIENCE_S, USAGE, Cluster, run, wait_until
 from witness import spawn
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "web"))
@@ -349,6 +349,81 @@ def test_readers_documents_keep_no_administrator_out(cluster):
         for args in (["diff", "-f", small], ["apply", "-f", small, "--dry-run"], ["apply", "-f", small]) * 3:
             done = vipctl_as(node, [CONTROL, ADMIN], *args, uid=USER + 1)
             assert done.returncode == 0, done
+
+
+@contextlib.contextmanager
+def readers_send_document(node, path, uids):
+    """Each of these read-only users runs `vipctl diff` once. Yields the processes."""
+    diff = [node.cluster.folder / "vipctl", "-s", node.control, "diff", "-f", path, "--timeout", "60s"]
+    with contextlib.ExitStack() as stack:
+        readers = []
+        for uid in uids:
+            readers.append(stack.enter_context(spawn([*as_user(uid, uid, [CONTROL]), *diff], stderr=subprocess.DEVNULL)))
+            stack.callback(readers[-1].kill)
+        yield readers
+
+
+@pytest.mark.alone
+def test_document_of_an_administrator_overtakes_those_of_readers(cluster):
+    """The administrator is on a third node, and has the same uid as one of the readers."""
+    leader = cluster.leader()
+    theirs, ours = [node for node in cluster if node is not leader]
+    slow, small = cluster.folder / "slow.yaml", cluster.folder / "small.yaml"
+    slow.write_text("".join(f"k{i}:\n" for i in range(150000)) + "k0:\n")
+    small.write_text("settings: {rebalance: never}\n")
+    with readers_send_document(theirs, slow, range(USER, USER + 10)) as readers:
+        wait_until(lambda: any(reader.poll() is not None for reader in readers), PATIENCE_S, "the first document is parsed")
+        done = vipctl_as(ours, [CONTROL, ADMIN], "apply", "-f", small, "--timeout", "60s", uid=USER + 9, timeout=90)
+        assert done.returncode == 0, done
+        assert sum(reader.poll() is None for reader in readers) >= 2
+        assert {reader.wait() for reader in readers} == {USAGE}
+
+
+DIRECTIVES = "".join(f"%TAG !t{i}! x\n" for i in range(200000))
+BLANKS_THEN_WORDS = "a" + " " * 2000000 + "b " * 1000000
+SLOW_DOCUMENTS = {
+    "directives": DIRECTIVES + "---\n",
+    "directives of a second document": "vips: {}\n...\n" + DIRECTIVES.replace("\n", "\r") + "---\n",
+    "words after blanks": f"cluster: {BLANKS_THEN_WORDS}\n",
+    "quoted lines after empty lines": 'cluster: "a' + "\n" * 2000000 + "b\n" * 1000000 + '"\n',
+}
+
+
+@pytest.mark.alone
+@pytest.mark.parametrize("name", SLOW_DOCUMENTS)
+def test_document_that_would_take_minutes_to_parse_is_refused(cluster, name):
+    path = cluster.folder / "slow.yaml"
+    for encoding in ("utf-8", "utf-16"):
+        path.write_bytes(SLOW_DOCUMENTS[name].encode(encoding))
+        assert run("prlimit", "--cpu=5", clusters.VIPD, "-c", path, "--check", check=False).returncode == USAGE
+        done = vipctl_as(cluster["a"], [CONTROL], "diff", "-f", path, "--timeout", "20s", timeout=PATIENCE_S)
+        assert done.returncode == USAGE, done
+
+
+def test_longest_comment_is_not_taken_for_a_slow_document(cluster):
+    path = cluster.folder / "comments.yaml"
+    path.write_text("%YAML 1.1\n---\n" + "# %TAG !t! x\n" * 640000 + "settings: {}\n")
+    done = vipctl_as(cluster["a"], [CONTROL], "diff", "-f", path, "--timeout", "20s", timeout=PATIENCE_S)
+    assert done.returncode == 0, done
+
+
+@pytest.mark.alone
+def test_readers_do_not_fill_the_connection_to_the_leader(cluster):
+    """The link needs about half a second for each document."""
+    node = next(node for node in cluster if node is not cluster.leader())
+    path = cluster.folder / "comments.yaml"
+    path.write_text("# a comment\n" * 250000 + "settings: {}\n")
+    shaped = node.exec("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "50mbit", "burst", "128k", "latency", "20ms", check=False)
+    if shaped.returncode != 0:
+        pytest.skip("this kernel has no token bucket filter")
+    try:
+        with readers_send_document(node, path, range(USER, USER + 20)) as readers:
+            wait_until(lambda: any(reader.poll() is not None for reader in readers), PATIENCE_S, "the first document has arrived")
+            node.vipctl("settings", "set", "announce.count=6", "--timeout", "60s")
+            assert sum(reader.poll() is None for reader in readers) >= 3
+            assert {reader.wait() for reader in readers} == {0}
+    finally:
+        node.exec("tc", "qdisc", "del", "dev", "eth0", "root")
 
 
 FOLLOWERS = """

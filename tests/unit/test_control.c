@@ -526,6 +526,35 @@ static void test_root_always_has_a_place(void **state)
     UNTIL(bench, control_stats(bench->control).clients == 0);
 }
 
+static void test_unread_replies_of_readers_leave_room_for_root(void **state)
+{
+    struct bench *bench = *state;
+    int fds[8];
+    size_t len = CONTROL_QUEUED_MAX / LENGTH(fds);
+    char back[5];
+
+    need_root();
+    unsigned char *frame = calloc(1, len);
+    assert_int_equal(chmod(bench->dir, 0755) | chmod(bench->path, 0666), 0);
+    for (unsigned i = 0; i < LENGTH(fds); i++) {
+        assert_int_equal(seteuid(65533 + i % 2), 0);
+        fds[i] = dial(bench);
+        assert_int_equal(seteuid(0), 0);
+        say_frame(bench, fds[i], "x", 1);
+        UNTIL(bench, bench->n_calls == i + 1);
+        control_reply(bench->calls[i], frame, len);
+    }
+    free(frame);
+    bench->echo = true;
+    int root = dial(bench);
+    say_frame(bench, root, "x", 1);
+    assert_int_equal(hear(bench, root, back, 5), 5);
+    close(root);
+    FOR_ALL(fd, fds) {
+        close(*fd);
+    }
+}
+
 /* Two readers have all places, at work; root has connected, and not asked yet. */
 static void test_root_makes_room_for_nobody(void **state)
 {
@@ -697,6 +726,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_connections_are_taken_in_portions, setup, teardown),
         cmocka_unit_test_setup_teardown(test_too_many_clients_at_work, setup, teardown),
         cmocka_unit_test_setup_teardown(test_root_always_has_a_place, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unread_replies_of_readers_leave_room_for_root, setup, teardown),
         cmocka_unit_test_setup_teardown(test_root_makes_room_for_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(test_administrators_have_places_too, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_call_outlives_its_client, setup, teardown),

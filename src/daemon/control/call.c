@@ -12,9 +12,10 @@
 /* ----------------------------------------------------------------
  * The calls that there are, and their requests: decoded while somebody needs their words. */
 
-#define CALLS_MAX 512
-#define CALLS_RESERVED 128 /* further ones, for this node's own clients and for administrators elsewhere */
+#define CALLS_MAX 512      /* of administrators, and as many of read-only users */
+#define CALLS_RESERVED 128 /* further ones, for this node's own clients and for joining hosts */
 #define CROWDED_MS 50
+#define READERS_BACKLOG_MAX_BYTES (256u << 10) /* With more unsent bytes for a node, read-only users add none. */
 #define SMALL_BYTES (16u << 10)           /* a request that is read whatever others take */
 #define OPEN_BYTES_MAX ((size_t)48 << 20) /* of the trees of one user's requests together, before another large one is read */
 
@@ -26,7 +27,7 @@ struct calls
     const struct calls_ops *ops;
     void *ud;
     struct call *newest;
-    unsigned n;
+    unsigned n[2]; /* the numbers of calls, indexed by call.favoured */
     uint64_t tokens;
 };
 
@@ -68,7 +69,7 @@ void calls_free_done(struct calls *calls, void (*release)(void *ud, struct call 
             continue;
         }
         *at = call->next;
-        calls->n--;
+        calls->n[call->favoured]--;
         value_arena_close(&call->arena);
         value_arena_close(&call->note_arena);
         release(ud, call);
@@ -87,9 +88,9 @@ struct call *call_find(struct calls *calls, uint64_t token)
     return NULL;
 }
 
-struct call *call_new(struct calls *calls, bool favoured, const void *bytes, size_t len)
+struct call *call_new(struct calls *calls, bool favoured, bool is_forwarded, const void *bytes, size_t len)
 {
-    if (calls->n >= CALLS_MAX + (favoured ? CALLS_RESERVED : 0)) {
+    if (calls->n[favoured] >= CALLS_MAX + (is_forwarded ? 0 : CALLS_RESERVED)) {
         return NULL;
     }
     struct call *call = calloc(1, sizeof *call);
@@ -102,6 +103,7 @@ struct call *call_new(struct calls *calls, bool favoured, const void *bytes, siz
         return NULL;
     }
     call->calls = calls;
+    call->favoured = favoured;
     memcpy(call->bytes, bytes, len);
     call->len = len;
     call->arena.limit = call->note_arena.limit = CONTROL_REQUEST_ARENA_MAX;
@@ -117,7 +119,7 @@ void call_enlist(struct call *call)
     call->until_ms = call->begun_ms + CALL_TIMEOUT_MS;
     call->next = calls->newest;
     calls->newest = call;
-    calls->n++;
+    calls->n[call->favoured]++;
 }
 
 bool call_open(struct call *call, const char **ret_why)
@@ -130,7 +132,7 @@ bool call_open(struct call *call, const char **ret_why)
         return true;
     }
     FOR_CALLS(other, call->calls) {
-        taken += other->uid == call->uid ? other->arena.used + other->note_arena.used : 0;
+        taken += call_has_same_user(other, call) ? other->arena.used + other->note_arena.used : 0;
     }
     if (call->len > SMALL_BYTES && taken > OPEN_BYTES_MAX) {
         return false;
@@ -213,12 +215,27 @@ struct api_view call_view(struct call *call, bool local)
 /* While the cluster is of format 1 its leader may be of a version that ends the connection when a longer message comes. */
 #define FORWARD_MAX_1 ((size_t)1 << 20)
 
+bool call_wait_for_connection(struct call *call, uint64_t node)
+{
+    const struct peers *peers = members_peers(call->calls->members);
+    struct peer_info peer;
+
+    if (call->favoured || !peers || peers_info(peers, node, &peer) != 0 || peer.queued <= READERS_BACKLOG_MAX_BYTES) {
+        return false;
+    }
+    call_let_others(call);
+    return true;
+}
+
 bool call_forward(struct call *call, uint64_t to, const struct control_request *instead)
 {
     uint64_t number = call->token | (call->favoured ? CALL_FAVOURED : 0);
     bool fits = call->calls->context->table->format >= 2 || FORWARD_REQUEST_HEADER_SIZE + call->len <= FORWARD_MAX_1;
     bool is_sent = false;
 
+    if (!instead && call_wait_for_connection(call, to)) {
+        return true;
+    }
     if (instead) {
         is_sent = forward_send_request(call->calls->members, to, number, call->uid, instead);
     } else if (fits) {

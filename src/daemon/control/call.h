@@ -57,7 +57,7 @@ struct call
     uint64_t round;       /* CALL_CONFIRMING: of the read index; 0 = not begun */
     bool confirmed;       /* this node's table is no older than the request, once it has applied `needed` */
     uint64_t needed;
-    bool crowded;         /* it waits because documents of other requests are being parsed */
+    bool crowded;         /* it waits because other requests use the parser, the child process or the connection that it needs */
     struct outcome trial; /* of a change with --dry-run: the outcome that it would have */
     struct document *document; /* of an operation that has one */
     char document_error[DOCUMENT_ERROR_SIZE];
@@ -83,6 +83,12 @@ static inline bool call_is(const struct call *call, const char *op)
     return streq(call->request.op, op);
 }
 
+/* Returns whether two calls count against the same limits. One uid can be an administrator on one node, and a read-only user on another. */
+static inline bool call_has_same_user(const struct call *a, const struct call *b)
+{
+    return a->uid == b->uid && a->favoured == b->favoured;
+}
+
 /* ---------------------------------------------------------------- the list */
 
 struct calls *calls_new(const struct context *context, const struct members *members, struct view_source *view, const struct calls_ops *ops, void *ud);
@@ -97,8 +103,8 @@ void calls_free_done(struct calls *calls, void (*release)(void *ud, struct call 
 
 /* The call with that number, or NULL. */
 struct call *call_find(struct calls *calls, uint64_t token);
-/* A call with a copy of the request; NULL: too many, or no memory. `favoured`: it has the places that are kept for such. */
-struct call *call_new(struct calls *calls, bool favoured, const void *bytes, size_t len);
+/* A call with a copy of the request; NULL: too many, or no memory. Administrators (`favoured`) have places of their own. */
+struct call *call_new(struct calls *calls, bool favoured, bool is_forwarded, const void *bytes, size_t len);
 /* Gives a new call its number and its default timeout, and enters it in the list. */
 void call_enlist(struct call *call);
 /* Decodes the request, unless that was done; false: others take the room, or it is none (*ret_why, which may be NULL, says so). */
@@ -108,7 +114,7 @@ bool call_open(struct call *call, const char **ret_why);
 void call_again(struct call *call, uint64_t after_ms);
 /* ... whenever something happens, as often as a look at every VIP can be afforded, and at that time. */
 void call_watch(struct call *call, uint64_t until_ms);
-/* ... as soon as the documents of other requests have been parsed. */
+/* ... soon, because other requests use what it needs. */
 void call_let_others(struct call *call);
 /* Whether this node has shown that it led when the call came; else that is under way, and the call dispatched anew. */
 bool call_confirm(struct call *call);
@@ -124,7 +130,10 @@ struct api_view call_view(struct call *call, bool local);
 
 #define CALL_FAVOURED (1ull << 63) /* in the number: an administrator's. It comes back with the answer */
 
-/* Passes it on to a node, or asks that node something else in its place (`instead`, or NULL); false: it cannot be reached. */
+/* Defers a read-only user's call while the connection to that node has a backlog, because Raft's messages and those of administrators would have
+ * to wait behind its request or reply. Returns whether the call was deferred. */
+bool call_wait_for_connection(struct call *call, uint64_t node);
+/* Passes it on to a node (or defers it as above), or asks that node something else in its place (`instead`, or NULL); false: it cannot be reached. */
 bool call_forward(struct call *call, uint64_t to, const struct control_request *instead);
 /* Does the same with the leader. */
 bool call_forward_to_leader(struct call *call, const struct control_request *instead);

@@ -13,7 +13,7 @@ struct document_parser *document_parser_new(const struct context *context, struc
                                             struct view_source *view);
 void document_parser_free(struct document_parser *parser);
 
-/* Waits until the worker thread has finished with all queued documents. */
+/* Cancels the parsing of all queued documents, and waits for the worker threads. */
 void document_parser_close(struct document_parser *parser);
 
 /*
@@ -25,7 +25,7 @@ void document_parser_close(struct document_parser *parser);
  */
 bool call_read_document(struct document_parser *parser, struct call *call);
 
-/* Frees a parsed document on the worker thread, so as not to delay the loop. `document` may be NULL. */
-void call_free_document(struct document_parser *parser, struct document *document);
+/* Frees the call's parsed document, if it has one, on the worker thread, so as not to delay the loop. */
+void call_free_document(struct document_parser *parser, struct call *call);
 
 #endif

@@ -205,7 +205,7 @@ static bool begin_to_follow(struct call_node *handler, struct call *call)
     FOR_CALLS(other, call->calls) {
         bool follows = other->kind == API_EVENTS && other->state == CALL_WAITS && other->wait_until_ms;
         n += follows;
-        own += follows && other->uid == call->uid;
+        own += follows && call_has_same_user(other, call);
     }
     if (n >= most || (!call->favoured && own >= FOLLOWERS_USER_MAX)) {
         call_refuse(call, ERROR_BUSY, "use another node, or try again later", "%u clients%s are already following the events of this node",

@@ -302,7 +302,7 @@ static struct call *make_node_add_call(const struct invites *invites, const stru
     if (control_request_encode(&request, &frame, &len) != 0) {
         return NULL;
     }
-    return call_new(invites->deps.calls, false, (const uint8_t *)frame + CONTROL_FRAME_SIZE,
+    return call_new(invites->deps.calls, false, false, (const uint8_t *)frame + CONTROL_FRAME_SIZE,
                     len - CONTROL_FRAME_SIZE);
 }
 

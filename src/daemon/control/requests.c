@@ -103,6 +103,9 @@ static void receive_report(struct requests *r, struct call *call)
 static void dispatch(struct requests *r, struct call *call)
 {
     call->crowded = false;
+    if (call->from && call_wait_for_connection(call, call->from)) {
+        return;
+    }
     switch (call->kind) {
     case API_OWN:
     case API_UNKNOWN:
@@ -139,7 +142,7 @@ static void dispatch(struct requests *r, struct call *call)
 static void give_up(struct requests *r, struct call *call, uint64_t now)
 {
     if (call->crowded) {
-        struct control_reply reply = control_make_error(ERROR_OVERLOADED, "the daemon is busy with other documents", "try again");
+        struct control_reply reply = control_make_error(ERROR_OVERLOADED, "the daemon is busy with other large requests", "try again");
 
         reply.retry = true;
         call_finish(call, &reply);
@@ -224,7 +227,6 @@ static void judge(struct requests *r, struct call *call)
     call->judged = true;
     call->until_ms = call->begun_ms + (call->request.timeout_ms ? call->request.timeout_ms : CALL_TIMEOUT_MS);
     call->kind = api_kind(call->request.op);
-    call->favoured = call->local ? !refusal(r, call, true, &hint) : call->favoured;
     const char *why = refusal(r, call, needs_admin(call), &hint);
     if (why) {
         call_refuse(call, ERROR_NOT_ALLOWED, hint, "%s", why);
@@ -270,7 +272,9 @@ static void call_begin(struct requests *r, struct call *call)
 static void on_request(void *ud, struct control_call *local, const void *bytes, size_t len, uid_t uid)
 {
     struct requests *r = ud;
-    struct call *call = call_new(r->calls, true, bytes, len);
+    const char *hint;
+    bool is_admin = access_refusal(&r->access, uid, in_group, local, true, &hint) == NULL;
+    struct call *call = call_new(r->calls, is_admin, false, bytes, len);
 
     if (!call) {
         control_reply(local, NULL, 0);
@@ -290,12 +294,11 @@ void requests_handle_forwarded(struct requests *r, uint64_t from, const void *da
     uint64_t number = big_endian_get(data, 8);
     uint32_t uid = (uint32_t)big_endian_get((const uint8_t *)data + 8, 4);
     bool favoured = uid == 0 || (number & CALL_FAVOURED);
-    struct call *call = call_new(r->calls, favoured, (const uint8_t *)data + FORWARD_REQUEST_HEADER_SIZE, len - FORWARD_REQUEST_HEADER_SIZE);
+    struct call *call = call_new(r->calls, favoured, true, (const uint8_t *)data + FORWARD_REQUEST_HEADER_SIZE, len - FORWARD_REQUEST_HEADER_SIZE);
     if (call) {
         call->from = from;
         call->corr = number;
         call->uid = uid;
-        call->favoured = favoured;
         call_begin(r, call);
     }
 }
@@ -385,7 +388,7 @@ static void release_call(void *ud, struct call *call)
 {
     struct requests *r = ud;
 
-    call_free_document(r->parser, call->document);
+    call_free_document(r->parser, call);
     timer_start_unless_due_sooner(&r->rest, on_rest, REST_MS); /* not for each answer: its pages would have to be made anew for the next */
 }
 

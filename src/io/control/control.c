@@ -37,9 +37,6 @@ static void release_client(void *self)
             break;
         }
     }
-    if (client->reply != NULL) {
-        control->queued -= client->reply_len;
-    }
     free(client->reply);
     if (client->call != NULL) {
         client->call->client = NULL;
@@ -62,7 +59,6 @@ static void on_written(uv_write_t *write, int status)
     if (client->handles.closed) {
         return; /* release_client() frees the reply */
     }
-    client->control->queued -= client->reply_len;
     free(client->reply);
     client->reply = NULL;
     if (status < 0 || client->last) {
@@ -75,16 +71,13 @@ static void on_written(uv_write_t *write, int status)
 /* Takes ownership of frame, on failure too. */
 static void client_write(struct client *client, void *frame, size_t len)
 {
-    struct control *control = client->control;
-
-    if (len > CONTROL_QUEUED_MAX - control->queued) {
+    if (!client_may_queue_reply(client, len)) {
         free(frame);
         handles_close(client);
         return;
     }
     client->reply = frame;
     client->reply_len = len;
-    control->queued += len;
     set_deadline(client, client->control->stall_ms);
     client->write.data = client;
     uv_buf_t buf = uv_buf_init(frame, (unsigned)len);
@@ -141,7 +134,7 @@ static void on_length(struct client *client)
                       "split it: vip add and vip del take up to 1024 VIPs at once");
         return;
     }
-    if (client->body_len > CONTROL_LARGE_BYTES && control_sum_large_request_bytes(client->control, client->uid) + client->body_len > CONTROL_LARGE_MAX) {
+    if (client->body_len > CONTROL_LARGE_BYTES && client_sum_large_request_bytes(client) + client->body_len > CONTROL_LARGE_MAX) {
         uv_read_stop((uv_stream_t *)&client->pipe);
         client_refuse(client, ERROR_BUSY, "other large requests of this user are in progress", "try again");
         return;

@@ -12,7 +12,8 @@
 #define CONTROL_CLIENTS_MAX 64
 #define CONTROL_RESERVED 16 /* further ones, for root and administrators */
 #define CONTROL_USER_MAX 48 /* of one other user */
-#define CONTROL_QUEUED_MAX ((size_t)64 << 20) /* bytes of replies that all clients together have not taken yet */
+#define CONTROL_QUEUED_MAX ((size_t)64 << 20) /* bytes of replies that administrators have not taken yet, and as many of the other users */
+#define CONTROL_USER_QUEUED_MAX ((size_t)48 << 20) /* of one other user */
 #define CONTROL_LARGE_BYTES (256u << 10) /* requests above this share ... */
 #define CONTROL_LARGE_MAX (20u << 20)    /* ... so many bytes with others of the same user */
 #define CONTROL_PROGRAM ((uid_t)-2) /* whose clients are programs that this process has started, where root is its user */

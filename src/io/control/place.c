@@ -64,17 +64,35 @@ bool client_is_in_group(const struct client *client, gid_t group)
     return in;
 }
 
-size_t control_sum_large_request_bytes(const struct control *control, uid_t uid)
+size_t client_sum_large_request_bytes(const struct client *client)
 {
     size_t bytes = 0;
 
-    for (const struct client *client = control->clients; client != NULL; client = client->next) {
-        bool has = client->body != NULL || client->call != NULL;
-        if (has && !client->handles.closed && client->uid == uid && client->body_len > CONTROL_LARGE_BYTES) {
-            bytes += client->body_len;
+    for (const struct client *other = client->control->clients; other != NULL; other = other->next) {
+        bool has = other->body != NULL || other->call != NULL;
+        bool is_same_user = other->uid == client->uid && other->favoured == client->favoured;
+        if (has && !other->handles.closed && is_same_user && other->body_len > CONTROL_LARGE_BYTES) {
+            bytes += other->body_len;
         }
     }
     return bytes;
+}
+
+bool client_may_queue_reply(const struct client *client, size_t len)
+{
+    size_t class_bytes = len;
+    size_t user_bytes = len;
+
+    for (const struct client *other = client->control->clients; other != NULL; other = other->next) {
+        if (other->reply == NULL || other->favoured != client->favoured) {
+            continue;
+        }
+        class_bytes += other->reply_len;
+        if (other->uid == client->uid) {
+            user_bytes += other->reply_len;
+        }
+    }
+    return class_bytes <= CONTROL_QUEUED_MAX && (client->favoured || user_bytes <= CONTROL_USER_QUEUED_MAX);
 }
 
 static unsigned count(const struct control *control, const uid_t *uid)

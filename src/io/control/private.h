@@ -50,7 +50,6 @@ struct control
     const struct control_ops *ops;
     void *ud;
     struct client *clients; /* a list of all clients, including those that are being closed */
-    size_t queued;          /* total bytes of the replies that are being written */
     struct control_stats stats;
     struct control_socket at; /* the path and the inode of the socket's file */
     gid_t group;              /* the group of the socket's file */
@@ -70,10 +69,13 @@ NODISCARD int client_read_credentials(struct client *client);
 bool client_is_in_group(const struct client *client, gid_t group);
 
 /*
- * Returns the total size of one Unix user's large requests (those above CONTROL_LARGE_BYTES) that are being
- * read or processed.
+ * Returns the total size of the large requests (those above CONTROL_LARGE_BYTES) of the client's user that
+ * are being read or processed.
  */
-size_t control_sum_large_request_bytes(const struct control *control, uid_t uid);
+size_t client_sum_large_request_bytes(const struct client *client);
+
+/* Returns whether the limits on unread replies permit a reply of `len` bytes to the client. */
+bool client_may_queue_reply(const struct client *client, size_t len);
 
 /*
  * Applies the connection limits to a new client, and sets newcomer->favoured if the client is root or a
