@@ -17,6 +17,7 @@
 
 #include "base/buffer.h"
 #include "base/unit_message.h"
+#include "units/peer.h"
 #include "units/systemd.h"
 
 /* Each unit that was started has a file here, so that vipd-units.service can stop it if this process dies. */
@@ -28,6 +29,9 @@
 /* the polling interval while a unit starts or stops, and after an error */
 #define RETRY_NS (100 * NS_PER_MS)
 #define WATCHDOG_INTERVAL_NS (1000 * NS_PER_MS)
+/* After refusing a connection, the process logs no other refusal and keeps running for this time. systemd
+ * would close the socket for good if connections started the process too often. */
+#define REFUSAL_PAUSE_NS (1000 * NS_PER_MS)
 
 /* Units that the daemon no longer lists stay in the table until they have stopped. */
 #define TABLE_SIZE (2 * UNITS_MAX)
@@ -52,6 +56,7 @@ struct server
     struct sd_bus *bus;
     uint64_t generation;  /* the generation number in the daemon's last message */
     uint64_t watchdog_ns; /* when systemd's watchdog is notified next */
+    uint64_t refusal_pause_end_ns;
     struct unit_message last_reply;
     unsigned n_units;
     struct unit units[TABLE_SIZE];
@@ -183,17 +188,31 @@ static void receive_daemon_messages(struct server *server)
     }
 }
 
-/* Reads the daemon's messages. A new connection is that of a restarted daemon, and replaces the old one. */
+static void refuse_connection(struct server *server, int client)
+{
+    close(client);
+    if (get_now_ns() >= server->refusal_pause_end_ns) {
+        fprintf(stderr, "refused a connection from a process that is not the daemon\n");
+        server->refusal_pause_end_ns = get_now_ns() + REFUSAL_PAUSE_NS;
+    }
+}
+
+/* Reads the daemon's messages. The connection of a restarted daemon replaces the old one. */
 static void accept_daemon_and_receive_requests(struct server *server)
 {
     receive_daemon_messages(server);
 
     int client = accept4(SD_LISTEN_FDS_START, NULL, NULL, SOCK_CLOEXEC);
-    if (client >= 0) {
-        close_daemon_connection(server);
-        server->client = client;
-        receive_daemon_messages(server);
+    if (client < 0) {
+        return;
     }
+    if (!peer_is_daemon(client)) {
+        refuse_connection(server, client);
+        return;
+    }
+    close_daemon_connection(server);
+    server->client = client;
+    receive_daemon_messages(server);
 }
 
 static void send_unit_states_if_changed(struct server *server)
@@ -422,7 +441,7 @@ int main(void)
         notify_watchdog_if_due(&server);
         send_unit_states_if_changed(&server);
         forget_finished_units(&server);
-        if (server.client < 0 && server.n_units == 0) {
+        if (server.client < 0 && server.n_units == 0 && get_now_ns() >= server.refusal_pause_end_ns) {
             return 0;
         }
         wait_for_message_or_deadline(&server);
