@@ -601,6 +601,9 @@ static int run_server_loop(struct http_server *server)
     }
 }
 
+/* RFC 8996 forbids TLS 1.0 and 1.1, which GnuTLS enables by default. */
+#define TLS_PRIORITIES "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"
+
 static struct MHD_Daemon *start_libmicrohttpd(struct http_server *server)
 {
     const struct server_resources *resources = server->resources;
@@ -612,6 +615,7 @@ static struct MHD_Daemon *start_libmicrohttpd(struct http_server *server)
     struct MHD_OptionItem tls_options[] = {
         {MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)resources->certificate_pem},
         {MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)resources->key_pem},
+        {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
     struct MHD_OptionItem no_options[] = {{MHD_OPTION_END, 0, NULL}};

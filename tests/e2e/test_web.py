@@ -178,6 +178,10 @@ def test_web_server_requires_tls_and_passwords_beyond_loopback(cluster, tmp_path
         for password, status in (("secret", 200), ("wrong", 401)):
             login = {"Authorization": "Basic " + base64.b64encode(f"ops:{password}".encode()).decode()}
             assert web.get("/api/vips", headers=login, context=trust)[0] == status
+        connect = ["openssl", "s_client", "-connect", web.url.split("/")[2], "-cipher", "DEFAULT@SECLEVEL=0"]
+        versions = ("-tls1", "-tls1_1", "-tls1_2", "-tls1_3")
+        accepted = [version for version in versions if run(*connect, version, input="", check=False).returncode == 0]
+        assert accepted == ["-tls1_2", "-tls1_3"]
 
 
 # The following tests use Chromium.
