@@ -150,3 +150,30 @@ def test_printing_secrets_to_a_world_readable_file_warns(cluster):
             assert done.returncode == DONE and ("other users can read this file" in done.stderr) == loose, (command, done)
     node.vipctl("notify", "del", "file")
     assert run(VIPCTL, "-s", node.control, "export").stderr == ""
+
+
+def test_doctor_finds_secrets_in_the_forms_that_settings_files_have():
+    forms = {
+        "etcd.conf": "export ETCDCTL_USER='vipd:sesame'\n",
+        "url.conf": "url=https://vipd:sesame@10.77.0.250/\n",
+        "client.key": "-----BEGIN EC PRIVATE KEY-----\n",
+    }
+    with Cluster(1, profile=CALM) as cluster:
+        node = cluster["a"]
+        folder = node.extra["hooks-dir"] = cluster.folder / "hooks"
+        folder.mkdir(mode=0o755)
+        harmless = "ETCDCTL_USER=vipd\nETCDCTL_KEY=/etc/vipd/etcd.key\nuser=www:www\nurl=http://a:80/@b\n# https://name:password@host\n"
+        for name, text in {**forms, "harmless.conf": harmless}.items():
+            (folder / name).write_text(text)
+            (folder / name).chmod(0o644)
+        cluster.start().wait_formed()
+
+        def find_reported_file():
+            findings = node.vipctl_raw("doctor", "-o", "json").stdout
+            return next((name for name in forms if name in findings), None)
+
+        while forms:
+            name = wait_until(find_reported_file, WAIT_S, f"doctor names one of {list(forms)}", every=0.2)
+            (folder / name).chmod(0o600)
+            del forms[name]
+        wait_until(lambda: str(folder) not in node.vipctl_raw("doctor", "-o", "json").stdout, WAIT_S, "doctor names no file", every=0.2)

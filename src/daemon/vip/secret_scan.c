@@ -23,8 +23,15 @@
 #define ANY_EXECUTE_BIT (S_IXUSR | S_IXGRP | S_IXOTH)
 #define EXIT_FOUND 3
 
+#define SETTING(name_end) "^[[:alnum:]_. \t-]*(" name_end ")[ \t]*[=:][ \t]*"
 /* This matches a line like `token=...` or `DB_PASSWORD: ...`. */
-#define SECRET_LINE "^[[:alnum:]_. \t-]*(token|secret|secret_access_key|password)[ \t]*[=:][ \t]*[^[:space:]]"
+#define SECRET_SETTING                                                                                       \
+    SETTING("token|secret|(secret|secret_access|api)[_-]?key|password|passwd|passphrase") "[^[:space:]]"
+/* This matches `ETCDCTL_USER=name:password`. In other settings, such a value may be a user and a group. */
+#define ETCD_LOGIN SETTING("etcdctl_user") "[^[:space:]:]+:[^[:space:]]"
+#define URL_WITH_PASSWORD "^[^#]*://[^[:space:]:/@]*:[^[:space:]/@$]+@"
+#define PRIVATE_KEY "^-----BEGIN [[:alnum:] ]*PRIVATE KEY-----"
+#define SECRET_LINE SECRET_SETTING "|" ETCD_LOGIN "|" URL_WITH_PASSWORD "|" PRIVATE_KEY
 
 /* The child process reads this struct from its standard input. */
 struct scan_request
