@@ -407,21 +407,36 @@ def test_longest_comment_is_not_taken_for_a_slow_document(cluster):
     assert done.returncode == 0, done
 
 
+# This program sends 40 large requests. When its input ends, it prints how many have no reply yet, and waits for the replies.
+LARGE_REQUESTS = """
+import msgpack, select, socket, struct, sys
+body = msgpack.packb({"v": 1, "id": 0, "op": "diff", "args": {"text": ["settings: {} ", *["#" * 25000] * 10]}, "timeout_ms": 60000})
+asked = [socket.socket(socket.AF_UNIX) for _ in range(40)]
+for one in asked:
+    one.connect(sys.argv[1])
+    one.sendall(struct.pack(">I", len(body)) + body)
+select.select(asked, [], [])
+print(flush=True)
+sys.stdin.read()
+print(len(asked) - len(select.select(asked, [], [], 0)[0]))
+assert all(msgpack.unpackb(one.recv(65536)[4:])["code"] == 0 for one in asked)
+"""
+
+
 @pytest.mark.alone
 def test_readers_do_not_fill_the_connection_to_the_leader(cluster):
-    """The link needs about half a second for each document."""
+    """The link needs eight seconds for the reader's requests."""
     node = next(node for node in cluster if node is not cluster.leader())
-    path = cluster.folder / "comments.yaml"
-    path.write_text("# a comment\n" * 250000 + "settings: {}\n")
-    shaped = node.exec("tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "50mbit", "burst", "128k", "latency", "20ms", check=False)
+    shaped = node.exec("tc", *"qdisc add dev eth0 root tbf rate 10mbit burst 128k latency 20ms".split(), check=False)
     if shaped.returncode != 0:
         pytest.skip("this kernel has no token bucket filter")
+    command = [*as_user(USER, USER, [CONTROL]), "/usr/bin/python3", "-c", LARGE_REQUESTS, node.control]
     try:
-        with readers_send_document(node, path, range(USER, USER + 20)) as readers:
-            wait_until(lambda: any(reader.poll() is not None for reader in readers), PATIENCE_S, "the first document has arrived")
+        with spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as reader:
+            reader.stdout.readline()
             node.vipctl("settings", "set", "announce.count=6", "--timeout", "60s")
-            assert sum(reader.poll() is None for reader in readers) >= 3
-            assert {reader.wait() for reader in readers} == {0}
+            unanswered = int(reader.communicate()[0])
+            assert unanswered >= 5 and reader.returncode == 0
     finally:
         node.exec("tc", "qdisc", "del", "dev", "eth0", "root")
 
