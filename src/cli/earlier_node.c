@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -17,8 +18,9 @@
 /* The data directory belongs to the user vipd, so root follows no symbolic link in it. */
 #define SUBDIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
-/* This table lists everything that vipd creates in its data directory, in the order of deletion. The database
- * is deleted before its write-ahead log, because without the log it would open with an older state. */
+/* This table lists everything with a fixed name that vipd creates in its data directory, in the order of
+ * deletion. The database is deleted before its write-ahead log, because without the log it would open with an
+ * older state. */
 static const struct earlier_file DATA_FILES[] = {
     {"vipd.db", false},    {"vipd.db-wal", false}, {"vipd.db-shm", false},
     {"alive", false},      {"credential", false},  {"voters", false},
@@ -108,8 +110,27 @@ int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, s
     return 0;
 }
 
+static int is_saved_document(const struct dirent *entry)
+{
+    return fnmatch("split-brain-+([0-9]).yaml", entry->d_name, FNM_EXTMATCH) == 0;
+}
+
+void earlier_node_list_saved_documents(struct earlier_node *node)
+{
+    /* After an error the number is -1, and the caller reports the files that are left. */
+    node->n_saved_documents =
+        scandirat(node->data_fd, ".", &node->saved_documents, is_saved_document, alphasort);
+    for (int i = 0; i < node->n_saved_documents && node->n_files < EARLIER_NODE_FILES_MAX; i++) {
+        add_file_to_list_if_present(node, &(struct earlier_file){.name = node->saved_documents[i]->d_name});
+    }
+}
+
 void earlier_node_unlock_data_directory(struct earlier_node *node)
 {
+    for (int i = 0; i < node->n_saved_documents; i++) {
+        free(node->saved_documents[i]);
+    }
+    free(node->saved_documents);
     fd_close(&node->lock_fd);
     fd_close(&node->data_fd);
 }

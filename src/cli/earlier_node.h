@@ -9,7 +9,7 @@
 
 #include "cli/host.h"
 
-#define EARLIER_NODE_FILES_MAX 16
+#define EARLIER_NODE_FILES_MAX 256
 
 /* A file or directory that is left from the time when this host was a node. */
 struct earlier_file
@@ -25,12 +25,19 @@ struct earlier_node
     int lock_fd; /* holds the lock of the data directory, so that no vipd starts with it; or -1 */
     struct earlier_file files[EARLIER_NODE_FILES_MAX]; /* in the order in which they are deleted */
     unsigned n_files;
+    struct dirent **saved_documents; /* the result of scandirat(), to which `files` points */
+    int n_saved_documents;
 };
 
 /* Lists the files and locks the data directory. Returns 0, or an exit code if vipd is running. In both cases
  * the caller calls earlier_node_unlock_data_directory(). */
 int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, struct earlier_node *ret);
 
+/* Also lists the cluster configurations that the node saved after a split brain. They contain secrets. `join
+ * --replace` keeps them, because it is how such a node returns, and the user has yet to review them. */
+void earlier_node_list_saved_documents(struct earlier_node *node);
+
+/* Releases the lock and the list. */
 void earlier_node_unlock_data_directory(struct earlier_node *node);
 
 /* Writes the absolute path of one of the listed files to `ret`, and returns `ret`. */

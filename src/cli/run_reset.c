@@ -92,6 +92,7 @@ int run_reset(struct cli *cli)
     }
     err = earlier_node_lock_and_list_files(cli, &host, &node);
     if (err == 0) {
+        earlier_node_list_saved_documents(&node);
         err = is_json(cli) ? reset_with_json_output(cli, &node) : reset_with_confirmation(cli, &node);
     }
     earlier_node_unlock_data_directory(&node);

@@ -104,7 +104,10 @@ def test_reset_deletes_the_files_of_vipd_and_no_others(tmp_path):
         assert half.returncode == USAGE and "give both" in half.stderr
 
         files = read_node_files(a)
+        saved = a.data / "split-brain-1700000000.yaml"
+        saved.touch()
         listed = reset(a, "--dry-run")
+        assert str(saved) in listed["files"]
         assert str(a.config) in listed["files"] and not listed["changed"]
         assert read_node_files(a) == files
 
