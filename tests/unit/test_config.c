@@ -303,6 +303,7 @@ static int remove_folder(void **state)
 
 static void write_key(const char *text, mode_t mode)
 {
+    (void)unlink(key_path); /* The previous key may be read-only. */
     FILE *file = fopen(key_path, "we");
 
     assert_non_null(file);

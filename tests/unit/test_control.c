@@ -382,6 +382,14 @@ static void test_a_client_that_does_not_read(void **state)
     free(frame);
 }
 
+static void need_root(void)
+{
+    if (geteuid() != 0) {
+        print_message("skipped: the reserved places, and becoming another user, need root\n");
+        skip();
+    }
+}
+
 #define PLACES (CONTROL_CLIENTS_MAX + CONTROL_RESERVED) /* for root, which runs this */
 
 /* All places taken by clients that are idle: a hundred more are served none the less, each after the one that was idle
@@ -392,6 +400,7 @@ static void test_idle_clients_make_room(void **state)
     int idle[CONTROL_CLIENTS_MAX];
     char back[5];
 
+    need_root();
     bench->echo = true;
     for (int i = 0; i < CONTROL_CLIENTS_MAX; i++) {
         idle[i] = dial(bench);
@@ -459,6 +468,7 @@ static void test_too_many_clients_at_work(void **state)
     int fds[PLACES + 2];
     char back[5];
 
+    need_root();
     for (int i = 0; i < PLACES; i++) {
         fds[i] = dial(bench);
         say_frame(bench, fds[i], "x", 1);
@@ -477,14 +487,6 @@ static void test_too_many_clients_at_work(void **state)
         close(fds[i]);
     }
     UNTIL(bench, control_stats(bench->control).clients == 0);
-}
-
-static void need_root(void)
-{
-    if (geteuid() != 0) {
-        print_message("skipped: becoming another user needs root\n");
-        skip();
-    }
 }
 
 /* A user who may only read has every place that it can get, with requests that are never whole: root is served at once. */

@@ -676,15 +676,33 @@ static void who_never_answers_is_called_seldom(void **state)
     close(fd);
 }
 
-/* From now on the kernel drops what comes in there, as a cut cable would. */
-static void deafen(struct conn *conn)
+static int drop_input(int fd)
 {
     struct sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
     struct sock_fprog program = {.len = 1, .filter = &nothing};
+
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0 ? 0 : -errno;
+}
+
+static void need_tcp_filters(void)
+{
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int err = drop_input(fd);
+
+    close(fd);
+    if (err == -EPERM) {
+        print_message("skipped: a filter on a TCP socket needs root here\n");
+        skip();
+    }
+}
+
+/* From now on the kernel drops what comes in there, as a cut cable would. */
+static void deafen(struct conn *conn)
+{
     uv_os_fd_t fd;
 
     assert_int_equal(uv_fileno((uv_handle_t *)&conn->stream.tcp, &fd), 0);
-    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program), 0);
+    assert_int_equal(drop_input(fd), 0);
 }
 
 /* On a lossy network Raft's entries would come later than a leader waits for them with the timing `fast`. */
@@ -716,6 +734,7 @@ static void a_hint_makes_a_stalled_connection_anew(void **state)
     struct node a, b;
     struct peers_config patient = quick();
 
+    need_tcp_filters();
     patient.user_timeout_ms = patient.dead_ms = 10 * DEADLINE_MS;
     start_as(&a, 1, patient);
     start_as(&b, 2, patient);

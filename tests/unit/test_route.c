@@ -89,6 +89,9 @@ static void test_route_in_missing_vrf_is_not_added(void **state)
      * a VRF.
      */
     assert_string_equal(gateway.route.vrf, "blue");
+    if (!netns_available()) {
+        skip();
+    }
     close(netns_new());
     sh("ip link add blue type veth peer name red");
     assert_int_equal(route_find_vrf_table("blue", &table), -ENODEV);
