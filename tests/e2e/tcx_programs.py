@@ -9,7 +9,7 @@ import kernel
 
 INGRESS, EGRESS = 46, 47
 SIDES = INGRESS, EGRESS
-BPF_PROG_LOAD, BPF_PROG_ATTACH, BPF_PROG_QUERY = 5, 8, 16
+BPF_PROG_LOAD, BPF_PROG_ATTACH, BPF_PROG_DETACH, BPF_PROG_QUERY = 5, 8, 9, 16
 SCHED_CLS, BEFORE, IDS_MAX = 3, 1 << 3, 64
 SYS_BPF = 321 if os.uname().machine == "x86_64" else 280
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -86,6 +86,15 @@ def list_program_ids(node, dev="eth0", side=INGRESS):
         return list(ids[: struct.unpack_from("=I", told, 24)[0]])
 
     return kernel.inside(node.netns, query_program_ids)
+
+
+def detach_programs(node, dev):
+    """Detaches as many programs as the interface has, each time the last one."""
+    index = kernel.links(node.netns)[dev].index
+    for side in SIDES:
+        attributes = struct.pack("=IIIIIIQ", index, 0, side, 0, 0, 0, 0)
+        for _ in list_program_ids(node, dev, side):
+            kernel.inside(node.netns, lambda attributes=attributes: _call_bpf_syscall(BPF_PROG_DETACH, attributes))
 
 
 def kernel_supports_tcx():

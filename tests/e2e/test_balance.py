@@ -5,6 +5,7 @@ import subprocess
 import sys
 import time
 
+import attached
 from cluster import CALM, Cluster, Timeout, ip, ip_batch, wait_until
 from witness import spawn
 
@@ -204,6 +205,7 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         assert service_answers()
 
         # Add third-party tc filters that consume every packet, first after vipd's program and then before it.
+        owner.exec("tc", "qdisc", "replace", "dev", "eth0", "clsact")
         for priority in ("100", "1"):
             everything = ["bpf", "bytecode", "1,6 0 0 4294967295", "flowid", "1:1"]
             owner.exec("tc", "filter", "add", "dev", "eth0", "ingress", "prio", priority, *everything)
@@ -222,6 +224,6 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         # Closed connections must drop out of the backend's connection count, or a drain would wait for them
         # forever.
         a.vipctl("service", "drain", "shop", f"{SERVERS[0]}:8080", "--wait")
-        owner.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")  # This removes all tc programs of the interface.
+        attached.detach_all(owner)
         wait_until(service_answers, 10, "they are back")
         assert cluster.owner("web") is owner

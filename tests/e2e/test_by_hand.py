@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import attached
 from cluster import CALM, CONFLICT, PATIENCE_S, Cluster, ip, run, wait_until
 
 
@@ -26,11 +27,6 @@ def write_over(node, bare):
     """The address loses its mark and its lifetime, and is there once more with another prefix length."""
     ip("-n", node.netns, "addr", "replace", f"{bare}/32", "dev", "eth0")
     ip("-n", node.netns, "addr", "add", f"{bare}/16", "dev", "eth0")
-
-
-def fenced(node, dev):
-    shown = [node.exec("tc", "filter", "show", "dev", dev, side).stdout for side in ("ingress", "egress")]
-    return "vipd_in" in shown[0] and "vipd_out" in shown[1]
 
 
 def add_link(node, dev):
@@ -85,10 +81,11 @@ def test_an_interface_that_is_none_of_the_configured_ones_is_fenced(cluster):
     """A Linux host answers for its addresses on all of them."""
     node = cluster.nodes[0]
     add_link(node, "late0")
-    wait_until(lambda: fenced(node, "late0") and fenced(node, "late0p"), 20, "a new interface is fenced")
+    wait_until(lambda: attached.has_fence(node, "late0"), 20, "a new interface is fenced")
     ip("-n", node.netns, "link", "set", "late0p", "name", "later0")
-    node.exec("tc", "qdisc", "del", "dev", "late0", "clsact")
-    wait_until(lambda: fenced(node, "late0") and fenced(node, "later0"), 30, "the fence is put back")
+    ip("-n", node.netns, "link", "set", "later0", "up")
+    attached.detach_all(node, "late0")
+    wait_until(lambda: attached.has_fence(node, "late0") and attached.has_fence(node, "later0"), 30, "the fence is put back")
 
 
 def test_nothing_is_taken_over_where_an_interface_has_no_fence():
@@ -113,14 +110,17 @@ def test_nothing_is_taken_over_where_an_interface_has_no_fence():
         cluster.wait_held(cluster.vip4(0))
 
 
-def test_a_fence_that_was_taken_off_is_put_back_at_once(cluster):
+def test_a_filter_that_was_taken_off_is_put_back_at_once(cluster):
     """Until then nothing would end the lease of a daemon that hangs. By its look a second alone it would not be mended twice in one."""
     node = cluster.nodes[0]
+    node.terminate()
+    node.start(before=attached.without_tcx())  # The kernel reports the removal of a filter, but not that of a tcx program.
+    wait_until(lambda: attached.has_fence(node), 20, "the fence is attached")
     mended = []
 
     def often():
         node.exec("tc", "qdisc", "del", "dev", "eth0", "clsact")
-        wait_until(lambda: fenced(node, "eth0"), 20, "the fence is put back")
+        wait_until(lambda: "vipd_out" in node.exec("tc", "filter", "show", "dev", "eth0", "egress").stdout, 20, "the fence is put back")
         mended.append(time.monotonic())
         return len(mended) > 2 and mended[-1] - mended[-3] < 1
 

@@ -1,5 +1,6 @@
 """A node that was away while the log was compacted gets the table as a snapshot; what a dead daemon left can be cleaned."""
 
+import attached
 from cluster import BIN, CALM, Cluster, wait_until
 from compacted import column, compact, wait_snapshot
 
@@ -32,8 +33,8 @@ def test_what_a_dead_daemon_left_is_cleaned():
         owner.stop()
         owner.make_eternal(vip)  # on a busy machine its lifetime could end before somebody looks
         owner.kill()
-        assert owner.has(vip) and "vipd_in" in owner.exec("tc", "filter", "show", "dev", "eth0", "ingress").stdout
+        assert owner.has(vip) and attached.has_fence(owner)
         done = owner.exec(BIN / "vipd", "--clean")
         assert vip.split("/")[0] in done.stdout
         assert not owner.has(vip)
-        assert "vipd" not in owner.exec("tc", "filter", "show", "dev", "eth0", "ingress").stdout
+        assert attached.list_kinds(owner) == []

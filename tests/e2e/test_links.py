@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import attached
 from cluster import CALM, NO_QUORUM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
 
 SOON = 30
@@ -66,8 +67,7 @@ def test_an_interface_that_vanishes(cluster):
     asked.vipctl("vip", "move", "side", "--to", owner.name, "--wait")
     assert owner.has("10.99.0.50") and cluster.owner("side", at=asked) is owner
     assert "ok  the packet fence is active" in owner.vipctl_raw("doctor").stdout
-    filters = owner.exec("tc", "filter", "show", "dev", DEV, "ingress").stdout
-    assert "bpf" in filters, filters
+    assert attached.has_fence(owner, DEV)
 
 
 def test_everywhere_at_once(cluster):

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import attached
 from cluster import CALM, TOP, Cluster, wait_until
 from test_restart_lease import LONG_LEASE, client_can_ping, restart_without_acks
 from witness import compiled, spawn
@@ -136,7 +137,7 @@ def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
         node.start(before=("env", f"LD_PRELOAD={library}"))
 
     def count_load_balancers():
-        return sum("vipd_balance" in node.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout for node in cluster)
+        return sum(attached.has_balancer(node, "lo") for node in cluster)
 
     def add_service(node):
         node.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")

@@ -6,7 +6,6 @@ import socket
 import pytest
 
 import kernel
-import tcx_programs
 from cluster import CALM, UNSAFE, Cluster, ip_batch, wait_until
 
 LIMIT = 256
@@ -88,17 +87,6 @@ def wait_served(cluster, vips, vlans, candidates):
     return owner
 
 
-def wait_attached_to_tcx(routers, last_dev):
-    """Waits until the routers have attached their packet fences to the tcx hook of their last interface. The kernel holds the rtnl
-    lock for some milliseconds for each hook. Unlike real hosts, the routers share that lock, so one would delay the other's restart."""
-
-    def is_attached(node):
-        return all(tcx_programs.list_program_ids(node, last_dev, side) for side in tcx_programs.SIDES)
-
-    if tcx_programs.kernel_supports_tcx():
-        wait_until(lambda: all(map(is_attached, routers)), WAIT_S, "the packet fence is at every tcx hook", every=0.1)
-
-
 def assert_error_states_interface_limit(done):
     message = " ".join(done.stderr.split())
     assert done.returncode == UNSAFE, done
@@ -136,7 +124,6 @@ def test_256_interfaces_carry_vips_and_fail_over(own_addresses):
         assert len(vips) == LIMIT and "can carry VIPs" not in get_doctor_output(first)
         assert get_gateway_address(vlans[-1]) in first.addresses(f"v{vlans[-1]}")
 
-        wait_attached_to_tcx(routers, f"v{vlans[-1]}")
         first.signal(signal.SIGUSR2)  # A restart must be short enough to move no VIP.
         assert first.process.wait(WAIT_S) == 0
         first.start()

@@ -9,6 +9,7 @@ import socket
 
 import pytest
 
+import attached
 import tcx_programs
 import witness as witnesses
 from cluster import CALM, PATIENCE_S, TOP, VIPD, Cluster, wait_until
@@ -186,7 +187,7 @@ def test_a_node_whose_fence_stops_working_ends_and_then_only_votes():
 def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
     def describe_host():
         commands = ("ip -br link", "ip -br address", "ip route show table all", "ip rule", "ip -6 rule", "nft list ruleset", "tc qdisc",
-                    "tc filter show dev eth0 ingress", "tc filter show dev eth0 egress", "tc filter show dev lo ingress")
+                    "tc filter show dev eth0 ingress", "tc filter show dev eth0 egress", "tc filter show dev lo ingress", "ip link show lo")
         return [node.exec(*command.split()).stdout for command in commands] + list_tcx_programs(node)
 
     with Cluster(1, profile=CALM) as cluster:
@@ -198,7 +199,7 @@ def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
         cluster.add_vip(cluster.vip4(1), "--vmac", "7")
         if fence == "kernel":
             node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.250:8080")
-            wait_until(lambda: "vipd_balance" in node.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout, WAIT_S, "services")
+            wait_until(lambda: attached.has_balancer(node, "lo"), WAIT_S, "services")
             wait_until(lambda: all(len(ids) == 2 for ids in list_tcx_programs(node)), WAIT_S, "two programs at each tcx hook")
         node.kill()
         assert describe_host() != before

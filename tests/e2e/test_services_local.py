@@ -5,6 +5,7 @@ import contextlib
 import time
 
 import pytest
+import attached
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
 from test_balance import CLIENT, SERVER, read_next_client_round, run_script, start_script
 
@@ -153,14 +154,15 @@ def test_local_clients_keep_connections_when_the_vip_moves(say, family, translat
         scene.cluster.wait_held("web", but=("a",))
         # Connections in mode "nodes" are not checked, because some had their backend on the owner that died.
         scene.wait_all_connections_work("the owner has died", but=("nodes",))
-        assert "vipd_balance" in scene.b.exec("tc", "filter", "show", "dev", "lo", "ingress").stdout
+        assert attached.has_balancer(scene.b, "lo")
         for mode in PORTS:
             scene.b.vipctl("service", "del", mode)
         scene.b.stop()  # After this pause all the daemon's timers expire together, and stay aligned.
         until = time.monotonic() + 1.1
         wait_until(lambda: time.monotonic() > until, 10, "the time is over")
         scene.b.cont()
-        wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, 10, "nothing is left on lo")
+        wait_until(lambda: not attached.list_kinds(scene.b, "lo"), 10, "no program is left on lo")
+        wait_until(lambda: "clsact" not in scene.b.exec("tc", "qdisc", "show", "dev", "lo").stdout, 10, "no qdisc is left on lo")
 
 
 # This client sends fragmented datagrams back to back, and prints how many are answered.

@@ -5,8 +5,18 @@
 
 #include "fuzz.h"
 #include "io/fence/nft_name.h"
+#include "io/fence/tcx_name.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
+
+static void parse_tcx_name(const char *name)
+{
+    struct tcx_record record;
+
+    if (tcx_name_parse(name, &record)) {
+        FUZZ_CHECK(record.kind < TCX_KINDS_N && strlen(name) < TCX_NAME_SIZE);
+    }
+}
 
 static void parse_link(const struct nlmsghdr *message)
 {
@@ -20,6 +30,7 @@ static void parse_link(const struct nlmsghdr *message)
     FUZZ_CHECK(link.n_altnames <= NLPARSE_ALTNAMES_MAX);
     for (int i = 0; i < link.n_altnames; i++) {
         FUZZ_CHECK(strlen(link.altnames[i]) < message->nlmsg_len);
+        parse_tcx_name(link.altnames[i]);
     }
 }
 

@@ -296,6 +296,7 @@ static void test_foreign_tc_filters_cannot_intercept_service_packets(void **stat
     bed_enter(bed_hosts[NODE]);
     ASSERT_BALANCE_OK(balance_detach_all());
     assert_done(fence_detach(fence, "eth0"));
+    fence_allow_downgrade(fence, true); /* The programs are then tc filters on every kernel. */
     assert_int_equal(fence_attach_lightly(fence, "eth0"), in_force);
     ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
     for (unsigned i = 0; i < COUNT(PRIORITIES); i++) {

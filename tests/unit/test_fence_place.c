@@ -15,17 +15,20 @@
 #include "fence_bed.h"
 #include "io/fence/fence.h"
 #include "io/fence/tcx.h"
+#include "io/fence/tcx_name.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 /* The one that the test has open; closed and removed behind every test, failed ones too. */
 static struct fence *fence;
 
+/* The fence allows a downgrade, so that it uses tc filters on every kernel. */
 static void open_with_vips(void)
 {
     static const struct addr vip = {.family = 4, .bytes = {10, 0, 0, 50}};
     assert_done(fence_open(&fence));
     assert_done(fence_vips_replace(fence, &vip, 1));
+    fence_allow_downgrade(fence, true);
 }
 
 static int close_fence(bool remove)
@@ -276,6 +279,37 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     (void)close(later);
 }
 
+static void filters_go_when_no_downgrade_is_possible(void **state)
+{
+    open_with_vips();
+    assert_int_equal(bed_run("tc qdisc add dev dev1 clsact"), 0);
+    assert_done(fence_attach(fence, "dev0"));
+    assert_done(fence_attach(fence, "dev1"));
+    fence_allow_downgrade(fence, false);
+    assert_int_equal(fence_check(fence, "dev0"), has_tcx() ? FENCE_FILTER : 0);
+    assert_done(fence_attach(fence, "dev0"));
+    assert_done(fence_attach(fence, "dev1"));
+    assert_int_equal(qdisc("dev0"), has_tcx() ? FENCE_QDISC_NONE : FENCE_QDISC_CLSACT);
+    assert_int_equal(qdisc("dev1"), FENCE_QDISC_CLSACT);
+    assert_int_equal(hook("dev1", FENCE_IN).n_ours, has_tcx() ? 0 : 1);
+    assert_done(close_fence(false));
+    assert_done(fence_check_any("dev0"));
+    assert_done(fence_remove_all());
+}
+
+static void only_exact_names_are_records(void **state)
+{
+    static const char *const OTHERS[] = {"loop", "lo-vipd-fence-", "lo-vipd-fence-07", "lo-vipd-fence-7x", "lo-vipd-fence-4294967303", "lo-vipd-7"};
+    struct tcx_record record;
+
+    for (size_t i = 0; i < COUNT(OTHERS); i++) {
+        assert_false(tcx_name_parse(OTHERS[i], &record));
+    }
+    assert_true(tcx_name_parse("lo-vipd-balance-4294967295", &record));
+    assert_int_equal(record.kind, TCX_SERVICES);
+    assert_int_equal(record.id, UINT32_MAX);
+}
+
 static void what_is_missing_is_seen_and_put_back(void **state)
 {
     open_with_vips();
@@ -336,6 +370,8 @@ int main(void)
         LINK_TEST(a_qdisc_of_ours_that_others_use_is_kept),
         LINK_TEST(another_kind_of_filter_is_overtaken_where_the_kernel_can),
         LINK_TEST(others_tcx_programs_stay_and_come_later),
+        LINK_TEST(filters_go_when_no_downgrade_is_possible),
+        FENCE_TEST(only_exact_names_are_records),
         LINK_TEST(what_is_missing_is_seen_and_put_back),
         LINK_TEST(a_strangers_filter_with_our_handle_is_not_ours),
     };

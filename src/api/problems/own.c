@@ -275,7 +275,7 @@ static void diagnose_packet_fence(const struct api_call *call)
         api_add_problem(call, "fence", PROBLEM_PACKET_FENCE,
                         "if vipd hangs, its VIPs stay up until their address lifetime (valid_lft) expires; "
                         "remove `fence: addresses` from the node configuration file, or find the program "
-                        "that removed the tc filter",
+                        "that detached the packet fence",
                         "the packet fence is not active%s%s", why != NULL ? ": " : "",
                         why != NULL ? why : "");
     }

@@ -14,9 +14,11 @@
 #include <string.h>
 
 #include "io/fence/tcx.h"
+#include "io/fence/tcx_record.h"
 #include "io/net/interfaces.h"
 #include "io/process/manager.h"
 
+#define FORMAT_WITH_TCX_ALONE 7 /* Versions that read only older formats need tc filters to take over. */
 #define OVERTAKEN_MAX 3 /* then somebody does it each time, and the fence is in force for half of the time */
 #define CALM_ROUNDS 10 /* until it counts again */
 #define PROGRAMS_KEPT 8
@@ -28,6 +30,7 @@ struct place
     char dev[DEV_SIZE];
     unsigned ifindex;
     bool in_force;
+    bool is_exempt; /* The interface needs no fence at present, so each round looks at it as at a new one. */
     unsigned overtaken; /* how often others came before the fence of late */
     char why[160]; /* "": all was well */
 };
@@ -45,6 +48,7 @@ struct attachment_round
     unsigned wanted[LINKS_MAX]; /* ifindexes of those that carry VIPs: one may get another name during the round */
     unsigned n_wanted;
     bool begins; /* The node takes no VIP until this first round has ended, so the round leaves slow steps to the next one. */
+    bool allows_downgrade;
     bool look; /* at some of the others, too */
     _Atomic bool is_aborted; /* The daemon is exiting. The loop sets this flag while the round runs. */
 
@@ -99,6 +103,11 @@ static bool is_in_force(int outcome)
     return outcome == 0 || outcome == FENCE_FILTER;
 }
 
+static bool has_needless_filters(const struct attachment_round *round, int outcome)
+{
+    return outcome == FENCE_FILTER && !round->allows_downgrade;
+}
+
 static const struct place *find_before(const struct place *links, unsigned n_links, unsigned ifindex)
 {
     FOR_FIRST(link, links, n_links) {
@@ -113,12 +122,17 @@ static struct place visit(const struct attachment_round *round, const struct if_
 {
     struct place place = {0};
     TEXT_COPY(place.dev, at->if_name);
+    if (fence_try_exempt(round->fence, place.dev, round->begins)) {
+        place.ifindex = at->if_index;
+        place.is_exempt = true;
+        return place;
+    }
     int r = known ? fence_check(round->fence, place.dev) : FENCE_ABSENT;
     bool is_behind = r == FENCE_BEHIND;
     if (known && !is_in_force(r) && r != -ENODEV) {
         TEXT_COPY(place.why, fence_error());
     }
-    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted)) {
+    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted) || has_needless_filters(round, r)) {
         if (wanted && !round->begins) {
             r = fence_attach(round->fence, place.dev);
         } else {
@@ -132,7 +146,7 @@ static struct place visit(const struct attachment_round *round, const struct if_
         if (balance_attach(round->balance, place.dev) < 0 && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
-        if (fence_check(round->fence, place.dev) == FENCE_BEHIND) {
+        if (has_needless_filters(round, r) || fence_check(round->fence, place.dev) == FENCE_BEHIND) {
             r = fence_attach_lightly(round->fence, place.dev);
         }
     }
@@ -196,7 +210,7 @@ static void visit_all(struct attachment_round *round, const struct if_nameindex 
             continue;
         }
         struct place place = visit_by_name(round, &all[i], known, wanted);
-        visited[i] = place.ifindex; /* 0: it has gone, or is not quite there yet */
+        visited[i] = place.is_exempt ? 0 : place.ifindex; /* 0: it has gone, or is not quite there yet */
         if (wanted && round->n_seen < LINKS_MAX) {
             round->seen[round->n_seen++] = place;
         } else if (place.why[0] && (place.in_force || !known) && round->n_others < OTHERS_PER_ROUND) {
@@ -226,6 +240,9 @@ static void go_round(void *data)
     if (all) {
         if_freenameindex(all);
     }
+    if ((round->look || round->begins) && !round->is_aborted) {
+        tcx_record_prune();
+    }
 }
 
 static void run_earlier_fence_check(void *data)
@@ -246,16 +263,20 @@ static void prepare(struct attachment *attachment)
     round->begins = !attachment->has_attached_fence;
     round->links = attachment->links;
     round->n_links = attachment->n_links;
-    if (attachment->anew) {
+    const struct table *table = attachment->context->table;
+    bool allows_downgrade = table->cluster_id != 0 && table->format < FORMAT_WITH_TCX_ALONE;
+    if (attachment->anew || allows_downgrade != round->allows_downgrade) {
         round->n_visited = 0;
     }
+    round->allows_downgrade = allows_downgrade;
+    fence_allow_downgrade(round->fence, allows_downgrade);
     attachment->anew = false;
     round->n_wanted = interfaces_list_indexes(attachment->context->netlink, round->wanted);
 }
 
 static const char *const KEPT[PROGRAMS_KEPT] = {"program0", "program1", "program2", "program3", "program4", "program5", "program6", "program7"};
 
-/* Who has a descriptor of a program at the tcx hook can replace it in one step, and nobody else can take it away. */
+/* With the descriptor of a program at the tcx hook, the next process can replace it without waiting for the kernel. */
 static void keep_programs(struct attachment *attachment)
 {
     int fds[PROGRAMS_KEPT];

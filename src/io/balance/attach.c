@@ -8,14 +8,12 @@
 #include <string.h>
 
 #include "io/balance/private.h"
-
-/* The daemon recognises the filters of its previous run by this name and handle. Do not change them. */
-#define PROGRAM_PREFIX "vipd_balance"
-#define FILTER_HANDLE_BASE 0x76697100u
+#include "io/fence/tcx_record.h"
 
 int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side, struct fence_hook *ret)
 {
-    static const struct fence_hook_kind ours = {.handle_base = FILTER_HANDLE_BASE, .prefix = PROGRAM_PREFIX};
+    static const struct fence_hook_kind ours = {.handle_base = BALANCE_HANDLE_BASE,
+                                                .prefix = BALANCE_PROGRAM_PREFIX};
     int err = fence_hook_read_kind((int)ifindex, side, &ours, ret);
     return fence_set_error_if_failed(err, "%s: cannot read its tc filters", dev);
 }
@@ -23,16 +21,36 @@ int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side
 /*
  * The eBPF program at the ingress of `lo` handles the packets that this host's own processes send to a VIP
  * on this host. `lo` has no packet fence, because these packets do not leave the host; they pass the fence
- * of the VIP's interface afterwards. The program is a tc filter. If other software has programs at the tcx
- * hook, which runs before tc filters, it is also attached there, ahead of them.
+ * of the VIP's interface afterwards. The program is first at the tcx hook. If the packet fence uses tc
+ * filters, the program is a filter too, and is at the tcx hook only if other software has programs there.
  */
 #define LO_FILTER_PRIORITY 1
 #define LO_NAME "lo"
 
-static bool is_other_tcx_program_first_on_lo(const struct balance *balance)
+/* Returns the id of the first tcx program at the ingress of `lo`, or 0 if there is none. */
+static uint32_t read_first_tcx_id_on_lo(void)
 {
     struct tcx_list list;
-    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) == 0 && list.n > 0 && list.ids[0] != balance->lo_id;
+
+    if (tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) != 0 || list.n == 0) {
+        return 0;
+    }
+    return list.ids[0];
+}
+
+static bool is_other_tcx_program_first_on_lo(const struct balance *balance)
+{
+    uint32_t id = read_first_tcx_id_on_lo();
+    return id != 0 && id != balance->lo_id;
+}
+
+static bool is_lo_program_in_place(const struct balance *balance, const struct fence_hook *hook)
+{
+    if (!fence_uses_filters(balance->fence)) {
+        return hook->n_ours == 0 && read_first_tcx_id_on_lo() == balance->lo_id;
+    }
+    return hook->n_ours == 1 && hook->ours[0].prog_id == balance->lo_id &&
+           !is_other_tcx_program_first_on_lo(balance);
 }
 
 static int check_lo_program_attached(const struct balance *balance)
@@ -42,8 +60,7 @@ static int check_lo_program_attached(const struct balance *balance)
     if (err) {
         return err;
     }
-    if (hook.n_ours != 1 || hook.ours[0].prog_id != balance->lo_id ||
-        is_other_tcx_program_first_on_lo(balance)) {
+    if (!is_lo_program_in_place(balance, &hook)) {
         return fence_set_error(FENCE_ABSENT, "%s: the load balancer is not attached", LO_NAME);
     }
     return 0;
@@ -55,7 +72,7 @@ static int install_lo_filter(const struct balance *balance, const struct fence_h
     if (hook->n_ours > 0) {
         return fence_filter_add(LO_IFINDEX, FENCE_IN, &hook->ours[0], balance->lo_fd);
     }
-    struct fence_filter filter = {.handle = FILTER_HANDLE_BASE, .priority = LO_FILTER_PRIORITY};
+    struct fence_filter filter = {.handle = BALANCE_HANDLE_BASE, .priority = LO_FILTER_PRIORITY};
     int err = fence_qdisc_create(LO_IFINDEX);
     if (err == 0) {
         filter.handle |= FENCE_HANDLE_MADE;
@@ -65,7 +82,7 @@ static int install_lo_filter(const struct balance *balance, const struct fence_h
     return fence_filter_add(LO_IFINDEX, FENCE_IN, &filter, balance->lo_fd);
 }
 
-static int attach_lo_program(const struct balance *balance)
+static int attach_lo_filter(const struct balance *balance)
 {
     struct fence_hook hook;
     int err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_IN, &hook);
@@ -80,10 +97,10 @@ static int attach_lo_program(const struct balance *balance)
 }
 
 /*
- * Detaches the load balancer's eBPF programs from `lo`. Also removes the qdisc of `lo`, if vipd has created
+ * Removes the load balancer's tc filters from `lo`. Also removes the qdisc of `lo`, if vipd has created
  * it and no filter of other software uses it.
  */
-static int remove_lo_programs(void)
+static int remove_lo_filters(void)
 {
     struct fence_hook ingress, egress;
 
@@ -92,10 +109,6 @@ static int remove_lo_programs(void)
         return err;
     }
     err = balance_read_filters(LO_NAME, LO_IFINDEX, FENCE_OUT, &egress);
-    if (err) {
-        return err;
-    }
-    err = tcx_detach_programs(LO_IFINDEX, FENCE_IN, TCX_SERVICES);
     if (err) {
         return err;
     }
@@ -113,6 +126,28 @@ static int remove_lo_programs(void)
         return fence_qdisc_remove(LO_IFINDEX);
     }
     return 0;
+}
+
+static int attach_lo_program(const struct balance *balance)
+{
+    if (fence_uses_filters(balance->fence)) {
+        return attach_lo_filter(balance);
+    }
+    int err = tcx_attach_program(LO_IFINDEX, FENCE_IN, balance->lo_fd, 0);
+    if (err) {
+        return fence_set_error_if_failed(err, LO_NAME ": cannot attach the load balancer");
+    }
+    return fence_set_error_if_failed(remove_lo_filters(),
+                                     LO_NAME ": cannot remove the load balancer's filter");
+}
+
+static int remove_lo_programs(void)
+{
+    int err = tcx_detach_programs(LO_IFINDEX, FENCE_IN, TCX_SERVICES);
+    if (err) {
+        return err;
+    }
+    return remove_lo_filters();
 }
 
 static int remove_tc_filter(const char *dev, unsigned ifindex, enum fence_side side,
@@ -209,7 +244,7 @@ static int attach_as_tc_filter(const struct balance *balance, const char *dev, u
          */
         hook.priorities_taken = 0;
     }
-    err = fence_filter_choose(dev, &hook, FILTER_HANDLE_BASE, priority, &filter);
+    err = fence_filter_choose(dev, &hook, BALANCE_HANDLE_BASE, priority, &filter);
     if (err) {
         return err;
     }
@@ -281,21 +316,6 @@ int balance_attach(struct balance *balance, const char *dev)
     return 0;
 }
 
-static bool has_balancer_at_tcx(unsigned ifindex, enum fence_side side)
-{
-    struct tcx_list list;
-
-    if (tcx_list_programs((int)ifindex, side, &list) != 0) {
-        return false;
-    }
-    for (unsigned i = 0; i < list.n; i++) {
-        if (tcx_is_registered(list.ids[i], TCX_SERVICES)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A port of a bridge or bond must have no program of the load balancer. */
 static int check_no_balancer_on_bridge_or_bond_port(const char *dev, unsigned ifindex, enum fence_side side)
 {
@@ -305,7 +325,7 @@ static int check_no_balancer_on_bridge_or_bond_port(const char *dev, unsigned if
     if (err) {
         return err;
     }
-    if (has_balancer_at_tcx(ifindex, side) || hook.n_ours > 0) {
+    if (tcx_has_program((int)ifindex, side, TCX_SERVICES) || hook.n_ours > 0) {
         return fence_set_error(FENCE_ABSENT,
                                "%s: the load balancer is attached to a port of another interface", dev);
     }
@@ -393,5 +413,7 @@ static int detach_from_link(const char *dev, unsigned ifindex, void *ud)
 
 int balance_detach_all(void)
 {
-    return fence_each_link(detach_from_link, NULL);
+    int err = fence_each_link(detach_from_link, NULL);
+    tcx_record_prune();
+    return err;
 }

@@ -16,6 +16,7 @@
 #include <sys/utsname.h>
 
 #include "fence.skel.h"
+#include "io/fence/tcx_record.h"
 #include "io/process/clock.h"
 #include "io/process/privilege.h"
 
@@ -104,12 +105,6 @@ static void list_first(const struct fence_bpf *skeleton, struct bpf_program *ret
     struct bpf_program *const all[PROGRAMS_N] = {skeleton->progs.vipd_first_in, skeleton->progs.vipd_first_out, skeleton->progs.vipd_first_in_b,
                                                      skeleton->progs.vipd_first_out_b};
     memcpy(ret, all, sizeof all);
-}
-
-static bool has_tcx(void)
-{
-    struct tcx_list list;
-    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
 }
 
 static int note_programs(struct fence *fence)
@@ -207,7 +202,10 @@ static int lock_and_load(struct fence *fence)
     if (err) {
         return err;
     }
-    bool tcx = has_tcx();
+    /* With the lock taken, no other process can be between recording a program and attaching it. */
+    tcx_record_prune();
+    tcx_register_attached_programs();
+    bool tcx = tcx_is_supported();
     fence_capture_libbpf_warnings();
     fence->skeleton = load(tcx);
     for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
@@ -224,6 +222,7 @@ static int lock_and_load(struct fence *fence)
     if (err) {
         return err;
     }
+    fence_allow_downgrade(fence, false);
     err = note_programs(fence);
     if (err) {
         return err;
@@ -256,7 +255,7 @@ int fence_close(struct fence *fence, bool remove)
     if (remove) {
         r = fence_place_remove_everywhere();
     }
-    if (!remove && fence->lease && fence_is_alone()) { /* the filters are as good until the next run */
+    if (!remove && fence->allows_downgrade && fence_filters_suffice()) { /* the filters are as good until the next run */
         __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], 0, __ATOMIC_RELEASE);
     }
     if (fence->lease) {
@@ -296,11 +295,24 @@ void fence_set_lease(struct fence *fence, uint64_t end_boottime_ns)
     __atomic_store_n(&fence->lease[FENCE_LEASE_END], fence->sealed ? 0 : end_boottime_ns, __ATOMIC_RELEASE);
 }
 
+/* The tcx programs of a daemon that has ended yield to the tc filters only for an older version, which may be unable to detach them. */
+static void store_yield_time(struct fence *fence)
+{
+    uint64_t lifetime_end = __atomic_load_n(fence->lifetime, __ATOMIC_ACQUIRE);
+    __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], fence->allows_downgrade ? lifetime_end : UINT64_MAX, __ATOMIC_RELEASE);
+}
+
+void fence_allow_downgrade(struct fence *fence, bool allows)
+{
+    fence->allows_downgrade = allows;
+    store_yield_time(fence);
+}
+
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns)
 {
     if (end_boottime_ns > __atomic_load_n(fence->lifetime, __ATOMIC_ACQUIRE)) {
         __atomic_store_n(fence->lifetime, end_boottime_ns, __ATOMIC_RELEASE);
-        __atomic_store_n(&fence->lease[FENCE_LEASE_YIELDS], end_boottime_ns, __ATOMIC_RELEASE);
+        store_yield_time(fence);
     }
 }
 

@@ -30,7 +30,7 @@ enum fence_outcome
 {
     FENCE_ABSENT = 1, /* not in force on the interface: detached by hand, or the interface is a new one of that name */
     FENCE_BEHIND,     /* not in force: another's program is asked first, and what that accepts passes by the fence */
-    FENCE_FILTER,     /* in force as a tc filter alone: a program that somebody puts at the tcx hook would be asked first */
+    FENCE_FILTER,     /* in force, but not yet moved from its tc filters to the tcx hook: fence_attach() does that */
 };
 
 /* What the last call of the fence or of io/balance that did not return 0 has to say, for people: one or two lines, valid until the next call of this
@@ -47,13 +47,25 @@ NODISCARD int fence_open(struct fence **ret);
  * failed, -errno. Without: all stays in force with the last lease stored; 0. NULL is fine. */
 int fence_close(struct fence *fence, bool remove);
 
+/* Sets whether vipd 0.6 or earlier must be able to take over from this fence, which it is not at first. Those versions need tc filters on every
+ * interface, even if the kernel has tcx. Call it while no other thread attaches or checks, and then attach the fence to each interface again. */
+void fence_allow_downgrade(struct fence *fence, bool allows);
+
+/* Returns whether the fence uses tc filters, and thus a qdisc: the kernel has no tcx hook, or a downgrade is allowed. */
+bool fence_uses_filters(const struct fence *fence);
+
+/* Tries to leave an interface without the fence, and removes the filters from one that has become a guest's port (link_need.h). Returns true if the
+ * interface neither needs nor has a fence or, with `is_starting`, if it can wait. Otherwise the caller must attach the fence. */
+bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting);
+
 /* Puts the programs on both sides of dev. Cheap when they are there already: call it on every link event. Takes the
- * place of an earlier run's programs without a gap; filters of others stay as they are. Makes a clsact qdisc where
- * there is none. The VIPs must have been set once before (-EINVAL). 0, FENCE_BEHIND; -ENODEV, -EBUSY (an `ingress`
+ * place of an earlier run's programs without a gap; filters of others stay as they are. If fence_uses_filters(), it makes a clsact qdisc where
+ * there is none. Otherwise it removes vipd's filters and qdisc, or returns FENCE_FILTER while the load balancer still has a filter there.
+ * The VIPs must have been set once before (-EINVAL). 0, FENCE_BEHIND; -ENODEV, -EBUSY (an `ingress`
  * qdisc of another is in the way, before Linux 6.6), -EOPNOTSUPP (a link type that is neither Ethernet nor plain IP, loopback, a shared
  * tc block), -ENOSPC (no priority left), -ERANGE (no room at the tcx hook), -errno. */
 NODISCARD int fence_attach(struct fence *fence, const char *dev);
-/* The same, but it goes to the tcx hook only where others' programs are there already: for hundreds of interfaces. And FENCE_FILTER. */
+/* The same, but a fence that uses filters goes to the tcx hook only where others' programs are there already: for hundreds of interfaces. And FENCE_FILTER. */
 NODISCARD int fence_attach_lightly(struct fence *fence, const char *dev);
 
 /* Takes ours off dev, whichever run put them there, and the qdisc if we made it and nobody else uses it. 0 also when
@@ -67,7 +79,7 @@ NODISCARD int fence_check(const struct fence *fence, const char *dev);
  * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
 NODISCARD int fence_check_any(const char *dev);
 
-/* Returns whether fence_check_any() succeeds for every interface that can have a fence. */
+/* Returns whether fence_check_any() succeeds for every interface that can have a fence and needs one. */
 bool fence_is_attached_everywhere(void);
 
 /* Tests whether a fence of either kind understands the interface's link type. Returns 0, -EOPNOTSUPP, -ENODEV or another negative errno. */

@@ -1,14 +1,19 @@
-/* Where the fence stands: at the tc hooks of interfaces, as filters that stay whatever becomes of the daemon, and where the kernel has it first at the
- * tcx hook, which comes before tc. */
+/* Attaches the packet fence to interfaces: at the tcx hook where the kernel has it, and otherwise as tc filters. While a downgrade is allowed, it
+ * uses both. Either kind stays attached whatever becomes of the daemon. See docs/design/fence.md. */
 
 #include <errno.h>
 #include <string.h>
 
+#include "io/fence/link_need.h"
 #include "io/fence/private.h"
+#include "io/fence/tcx_record.h"
 
 #include <net/if_arp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+
+/* vipd 0.5 and 0.6 load their four filter programs directly before their four tcx programs, and the kernel numbers programs consecutively. */
+#define UNRECORDED_ID_DISTANCE 4
 
 struct place
 {
@@ -188,6 +193,47 @@ static int attach_filters(const struct fence *fence, const struct place *place)
     return attach_side(fence, place, FENCE_OUT, &hooks[FENCE_OUT], made);
 }
 
+/* Removes the fence's filters, and the qdisc if vipd has made it and nobody else uses it. */
+static int remove_filters(const struct place *place)
+{
+    struct fence_hook hooks[FENCE_SIDES_N];
+    int err = read_hooks(place, hooks);
+    if (err) {
+        return err;
+    }
+    if (made_by_us(hooks) && hooks[FENCE_IN].n_others == 0 && hooks[FENCE_OUT].n_others == 0) {
+        return tc_failed(fence_qdisc_remove((unsigned)place->ifindex), place, "remove its clsact qdisc");
+    }
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        FOR_FIRST(filter, hooks[side].ours, hooks[side].n_ours) {
+            err = remove_filter(place, side, filter);
+            if (err) {
+                return err;
+            }
+        }
+    }
+    return 0;
+}
+
+/* The fence's filters must outlast those of the load balancer, because only they show that vipd has made the qdisc. */
+static bool has_balancer_filter(const struct place *place)
+{
+    static const struct fence_hook_kind BALANCER = {.handle_base = BALANCE_HANDLE_BASE, .prefix = BALANCE_PROGRAM_PREFIX};
+
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        struct fence_hook hook;
+        if (fence_hook_read_kind(place->ifindex, side, &BALANCER, &hook) == 0 && hook.n_ours > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool fence_uses_filters(const struct fence *fence)
+{
+    return fence->allows_downgrade || fence->first_id[false][FENCE_IN] == 0;
+}
+
 /* ---------------------------------------------------------------- before all filters */
 
 /* To come first at a hook that is empty costs a grace period of the kernel, during which nobody can change an interface. */
@@ -199,6 +245,24 @@ static void put_first(const struct fence *fence, const struct place *place, bool
             (void)!tcx_attach_program(place->ifindex, side, fence->first_fd[place->bare][side], 0); /* judge() says what has become of it */
         }
     }
+}
+
+/* Puts the fence first at one tcx hook, where no filter backs it up. A program that has been overtaken must leave the hook before it can return at
+ * the front, so the filter's program stands in for it meanwhile. */
+static int put_first_without_gap(const struct fence *fence, const struct place *place, enum fence_side side)
+{
+    struct tcx_list list;
+    int err = tcx_list_programs(place->ifindex, side, &list);
+    if (err) {
+        return err;
+    }
+    if (tcx_find_position(&list, fence->first_id[place->bare][side]) > 0) {
+        err = tcx_attach_program(place->ifindex, side, fence->prog_fd[place->bare][side], 0);
+        if (err) {
+            return err;
+        }
+    }
+    return tcx_attach_program(place->ifindex, side, fence->first_fd[place->bare][side], 0);
 }
 
 /* Whether it stands first at tcx; fence: whose program it has to be; NULL = any run's. */
@@ -228,6 +292,12 @@ static int judge_filter(const struct fence *fence, const struct place *place, en
 {
     enum fence_qdisc qdisc = FENCE_QDISC_NONE;
     const char *name = side == FENCE_IN ? "ingress" : "egress";
+    if (first && !fence) {
+        return 0;
+    }
+    if (first && !fence_uses_filters(fence)) {
+        return hook->n_ours > 0 ? FENCE_FILTER : 0;
+    }
     if (hook->n_ours == 0 || (fence && hook->ours[0].prog_id != fence->prog_id[place->bare][side])) {
         if (first && fence_qdisc_read(place->ifindex, &qdisc) == 0 && qdisc == FENCE_QDISC_INGRESS) {
             return 0; /* there can be no filter of ours */
@@ -240,6 +310,13 @@ static int judge_filter(const struct fence *fence, const struct place *place, en
     return fence_set_error(FENCE_BEHIND, "%s: another program's tc filter runs before the packet fence (%s)", place->dev, name);
 }
 
+/* Returns whether the first tcx program belongs to a version that kept no records. Such a program is never detached on this evidence: it yields to
+ * the filters by itself, and makes its load balancer, whose id is unknown, do the same. */
+static bool is_unrecorded_fence_first(const struct tcx_list *list, const struct fence_hook *hook)
+{
+    return list->n > 0 && hook->first && list->ids[0] == hook->ours[0].prog_id + UNRECORDED_ID_DISTANCE;
+}
+
 static int judge_side(const struct fence *fence, const struct place *place, enum fence_side side, const struct fence_hook *hook)
 {
     struct tcx_list list;
@@ -247,7 +324,7 @@ static int judge_side(const struct fence *fence, const struct place *place, enum
     if (r < 0 && r != -EOPNOTSUPP) {
         return fence_set_error_if_failed(r, "%s: cannot read its tcx programs", place->dev);
     }
-    bool first = is_first(fence, place, side, &list);
+    bool first = is_first(fence, place, side, &list) || (!fence && is_unrecorded_fence_first(&list, hook));
     if (list.n > 0 && !first && !is_first(NULL, place, side, &list)) {
         return fence_set_error(FENCE_BEHIND, "%s: another program's tcx program runs before the packet fence (%s)", place->dev,
                           side == FENCE_IN ? "ingress" : "egress");
@@ -277,6 +354,26 @@ static int judge(const struct fence *fence, const struct place *place)
     return out ? out : in;
 }
 
+static int attach_by_tcx_alone(const struct fence *fence, const struct place *place)
+{
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        int err = put_first_without_gap(fence, place, side);
+        if (err) {
+            return fence_set_error_if_failed(err, "%s: cannot attach the packet fence by tcx", place->dev);
+        }
+    }
+    int err;
+    if (has_balancer_filter(place)) {
+        err = attach_filters(fence, place); /* An earlier run's filters would drop packets when its lease ends. */
+    } else {
+        err = remove_filters(place);
+    }
+    if (err) {
+        return err;
+    }
+    return judge(fence, place);
+}
+
 static int attach(const struct fence *fence, const char *dev, bool lightly)
 {
     struct place place;
@@ -287,6 +384,9 @@ static int attach(const struct fence *fence, const char *dev, bool lightly)
     int r = find_place_and_kind(dev, &place);
     if (r < 0) {
         return r;
+    }
+    if (!fence_uses_filters(fence)) {
+        return attach_by_tcx_alone(fence, &place);
     }
     r = attach_filters(fence, &place);
     put_first(fence, &place, lightly && r == 0);
@@ -311,6 +411,38 @@ int fence_attach_lightly(struct fence *fence, const char *dev)
     return attach(fence, dev, true);
 }
 
+/* Returns whether any run's fence is attached to a side of the interface, in any position. Returns true after an error. */
+static bool has_any_fence(const struct place *place)
+{
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        struct fence_hook hook;
+        if (tcx_has_program(place->ifindex, side, TCX_FENCE) || fence_hook_read(place->ifindex, side, &hook) != 0 || hook.n_ours > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting)
+{
+    struct place place;
+    if (fence->allows_downgrade || find_place(dev, &place) != 0) {
+        return false;
+    }
+    switch (link_need_read(place.ifindex)) {
+    case LINK_NEED_NOW:
+        break;
+    case LINK_NEED_SOON:
+        return is_starting && !tcx_has_program(place.ifindex, FENCE_IN, TCX_SERVICES) && !has_balancer_filter(&place);
+    case LINK_NEED_LATER:
+        return !has_any_fence(&place);
+    case LINK_NEED_NONE:
+        fence_capture_libbpf_warnings();
+        return !has_balancer_filter(&place) && remove_filters(&place) == 0;
+    }
+    return false;
+}
+
 int fence_check_link_type(const char *dev)
 {
     struct place place;
@@ -331,7 +463,10 @@ int fence_check_any(const char *dev)
 static int lacks_fence(const char *dev, unsigned ifindex, void *ud)
 {
     int result = fence_check_any(dev);
-    return result != 0 && result != -ENODEV && result != -EOPNOTSUPP; /* The interface may be gone, or of an unsupported type. */
+    if (result == 0 || result == -ENODEV || result == -EOPNOTSUPP) { /* The interface may be gone, or of an unsupported type. */
+        return false;
+    }
+    return link_need_read((int)ifindex) == LINK_NEED_NOW;
 }
 
 bool fence_is_attached_everywhere(void)
@@ -349,12 +484,16 @@ int fence_check(const struct fence *fence, const char *dev)
     return judge(fence, &place);
 }
 
-static int has_others(const char *dev, unsigned ifindex, void *ud)
+static int depends_on_tcx(const char *dev, unsigned ifindex, void *ud)
 {
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
         struct tcx_list list;
         int err = tcx_list_programs((int)ifindex, side, &list);
         if (err && err != -ENODEV && err != -EOPNOTSUPP) {
+            return true;
+        }
+        struct fence_hook hook;
+        if (list.n > 0 && ifindex != LO_IFINDEX && (fence_hook_read((int)ifindex, side, &hook) != 0 || !hook.first)) {
             return true;
         }
         FOR_FIRST(id, list.ids, list.n) {
@@ -366,35 +505,21 @@ static int has_others(const char *dev, unsigned ifindex, void *ud)
     return false;
 }
 
-bool fence_is_alone(void)
+bool fence_filters_suffice(void)
 {
-    return fence_each_link(has_others, NULL) == 0;
+    return fence_each_link(depends_on_tcx, NULL) == 0;
 }
 
 static int detach(const struct place *place)
 {
-    struct fence_hook hooks[FENCE_SIDES_N];
     fence_capture_libbpf_warnings();
-    int r = read_hooks(place, hooks);
-    if (r < 0) {
-        return r;
-    }
-    for (unsigned side = 0; side < FENCE_SIDES_N; side++) {
-        for (unsigned i = 0; i < hooks[side].n_ours; i++) {
-            r = remove_filter(place, side, &hooks[side].ours[i]);
-            if (r) {
-                return r;
-            }
-        }
-        r = tcx_detach_programs(place->ifindex, side, TCX_FENCE);
-        if (r) {
-            return r;
+    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
+        int err = tcx_detach_programs(place->ifindex, side, TCX_FENCE);
+        if (err) {
+            return fence_set_error_if_failed(err, "%s: cannot detach the packet fence", place->dev);
         }
     }
-    if (made_by_us(hooks) && hooks[FENCE_IN].n_others == 0 && hooks[FENCE_OUT].n_others == 0) {
-        return tc_failed(fence_qdisc_remove((unsigned)place->ifindex), place, "remove its clsact qdisc");
-    }
-    return 0;
+    return remove_filters(place);
 }
 
 int fence_detach(struct fence *fence, const char *dev)
@@ -414,5 +539,7 @@ static int detach_link(const char *dev, unsigned ifindex, void *ud)
 
 int fence_place_remove_everywhere(void)
 {
-    return fence_each_link(detach_link, NULL);
+    int err = fence_each_link(detach_link, NULL);
+    tcx_record_prune();
+    return err;
 }

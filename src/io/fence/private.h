@@ -15,6 +15,7 @@ struct fence
     int lock_fd;
     int vips_fd, kernel_has_fd;
     bool vips_set;
+    bool allows_downgrade;
     bool sealed; /* lease 0 for good */
     int prog_fd[2][FENCE_SIDES_N]; /* [bare][side] */
     uint32_t prog_id[2][FENCE_SIDES_N];
@@ -25,7 +26,7 @@ struct fence
 /* fence_remove_all without asking for the lock. */
 NODISCARD int fence_place_remove_everywhere(void);
 
-/* Whether nobody else has a program at a tcx hook of this network namespace. */
-bool fence_is_alone(void);
+/* Returns whether the tc filters could do without the tcx programs: each of those has a filter, and nobody else uses a tcx hook. */
+bool fence_filters_suffice(void);
 
 #endif

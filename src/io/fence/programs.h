@@ -14,6 +14,10 @@
 
 #define LO_IFINDEX 1 /* the index of `lo` in every network namespace */
 
+/* The daemon recognises the load balancer of its previous run by this name and handle. Do not change them. */
+#define BALANCE_PROGRAM_PREFIX "vipd_balance"
+#define BALANCE_HANDLE_BASE 0x76697100u
+
 /*
  * The maximum number of attempts to load an eBPF program. The kernel aborts the loading if the thread is
  * interrupted by the freezer, a debugger or a suspend.

@@ -5,13 +5,16 @@
 
 #include "io/fence/programs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* These constants and the arguments of BPF_PROG_ATTACH are from Linux 6.6, which is newer than the headers
+#include "io/fence/tcx_record.h"
+
+/* These constants and the arguments of bpf() are from Linux 6.6, which is newer than the headers
  * that vipd is built with. */
 #define TCX_INGRESS 46
 #define TCX_EGRESS 47
@@ -26,13 +29,20 @@ struct tcx_attach_args
     uint64_t revision;
 };
 
+struct tcx_query_args
+{
+    uint32_t ifindex, type, query_flags, attach_flags;
+    uint64_t ids;
+    uint32_t count, padding;
+    uint64_t program_flags, link_ids, link_flags, revision;
+};
+
 #define REGISTRY_SIZE 64
-#define ATTACH_TRIES_MAX 8 /* Attaching is retried, as other processes may change the hook. */
-#define PREFIX_SERVICES "vipd_balance"
+#define ATTACH_TRIES_MAX 8 /* A change is retried, as other processes may change the hook. */
 
 struct registered_program
 {
-    int fd;
+    int fd; /* -1 if the program is known only from its record */
     uint32_t id;
     enum tcx_kind kind;
     bool own; /* whether this run of the daemon has attached it */
@@ -62,6 +72,21 @@ bool tcx_is_registered(uint32_t id, enum tcx_kind kind)
     return find_registered_program(id, kind) != NULL;
 }
 
+static bool is_registered_as_any_kind(uint32_t id)
+{
+    return tcx_is_registered(id, TCX_FENCE) || tcx_is_registered(id, TCX_SERVICES);
+}
+
+static void append_to_registry(const struct registered_program *program)
+{
+    if (n_registered == REGISTRY_SIZE) {
+        fd_close(&registry[0].fd);
+        n_registered--;
+        memmove(registry, registry + 1, n_registered * sizeof *registry);
+    }
+    registry[n_registered++] = *program;
+}
+
 /* Adds a program to the registry, unless it is there already, and copies its entry to `ret`. Returns 0,
  * -EINVAL if the program is not vipd's, or another negative errno. */
 static int register_program(int fd, bool is_own, struct registered_program *ret)
@@ -78,7 +103,8 @@ static int register_program(int fd, bool is_own, struct registered_program *ret)
     *ret = (struct registered_program){
         .id = info.id,
         .own = is_own,
-        .kind = strncmp(info.name, PREFIX_SERVICES, strlen(PREFIX_SERVICES)) == 0 ? TCX_SERVICES : TCX_FENCE};
+        .kind = strncmp(info.name, BALANCE_PROGRAM_PREFIX, strlen(BALANCE_PROGRAM_PREFIX)) == 0 ? TCX_SERVICES
+                                                                                                : TCX_FENCE};
     const struct registered_program *existing = find_registered_program(info.id, ret->kind);
     if (existing) {
         *ret = *existing;
@@ -88,12 +114,7 @@ static int register_program(int fd, bool is_own, struct registered_program *ret)
     if (ret->fd < 0) {
         return -errno;
     }
-    if (n_registered == REGISTRY_SIZE) {
-        (void)close(registry[0].fd);
-        n_registered--;
-        memmove(registry, registry + 1, n_registered * sizeof *registry);
-    }
-    registry[n_registered++] = *ret;
+    append_to_registry(ret);
     return 0;
 }
 
@@ -116,16 +137,30 @@ unsigned tcx_get_own_programs(int *ret_fds, unsigned max)
 
 int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret)
 {
-    uint32_t n = TCX_MAX;
-    int err = bpf_prog_query(ifindex, get_tcx_attach_type(side), 0, NULL, ret->ids, &n);
-    ret->n = err == 0 ? n : 0;
-    if (err == -ENOENT) {
-        return 0;
+    struct tcx_query_args query = {.ifindex = (uint32_t)ifindex,
+                                   .type = get_tcx_attach_type(side),
+                                   .ids = (uintptr_t)ret->ids,
+                                   .count = TCX_MAX};
+
+    *ret = (struct tcx_list){0};
+    if (syscall(SYS_bpf, BPF_PROG_QUERY, &query, sizeof query) < 0) {
+        if (errno == ENOENT) {
+            return 0;
+        }
+        return errno == EINVAL ? -EOPNOTSUPP : -errno;
     }
-    return err == -EINVAL ? -EOPNOTSUPP : err;
+    ret->n = query.count;
+    ret->revision = query.revision;
+    return 0;
 }
 
-static int find_program_position(const struct tcx_list *list, uint32_t id)
+bool tcx_is_supported(void)
+{
+    struct tcx_list list;
+    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
+}
+
+int tcx_find_position(const struct tcx_list *list, uint32_t id)
 {
     for (unsigned i = 0; i < list->n; i++) {
         if (list->ids[i] == id) {
@@ -142,7 +177,7 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
                                          .fd = (uint32_t)fd,
                                          .type = get_tcx_attach_type(side),
                                          .flags = TCX_FLAG_BEFORE};
-    if (replaced) {
+    if (replaced && replaced->fd >= 0) {
         attachment.flags = TCX_FLAG_REPLACE;
         attachment.replaced_fd = (uint32_t)replaced->fd;
     } else if (after) {
@@ -155,26 +190,67 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
     return 0;
 }
 
-/*
- * Detaches vipd's registered eBPF programs of one kind (packet fence or load balancer), except the one with
- * the id `kept_id`. Continues after an error, and returns the first error.
- */
-static int detach_programs_of_kind(int ifindex, enum fence_side side, const struct tcx_list *list,
-                                   enum tcx_kind kind, uint32_t kept_id)
+/* Detaches the program at a position of `list`, which needs no descriptor. Returns 0, -ESTALE or -ENOENT if
+ * the hook has changed since it was listed, or another negative errno. */
+static int detach_at_position(int ifindex, enum fence_side side, const struct tcx_list *list, int position)
 {
-    int first_err = 0;
+    struct tcx_attach_args detachment = {.ifindex = (uint32_t)ifindex,
+                                         .type = get_tcx_attach_type(side),
+                                         .flags = TCX_FLAG_BEFORE,
+                                         .revision = list->revision};
 
+    assert(position >= 0 && (unsigned)position < list->n);
+    if (position > 0) {
+        detachment.flags = TCX_FLAG_AFTER | TCX_FLAG_ID;
+        detachment.relative = list->ids[position - 1];
+    }
+    if (syscall(SYS_bpf, BPF_PROG_DETACH, &detachment, sizeof detachment) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+/* Returns whether an error means that another process has changed the hook since it was listed. */
+static bool is_concurrent_change(int err)
+{
+    return err == -ESTALE || err == -ENOENT || err == -EEXIST;
+}
+
+static int find_position_of_kind(const struct tcx_list *list, enum tcx_kind kind, uint32_t ignored_id)
+{
     for (unsigned i = 0; i < list->n; i++) {
-        const struct registered_program *program = find_registered_program(list->ids[i], kind);
-        if (!program || list->ids[i] == kept_id) {
-            continue;
-        }
-        int err = bpf_prog_detach2(program->fd, ifindex, get_tcx_attach_type(side));
-        if (!first_err && err != -ENOENT) {
-            first_err = err;
+        if (list->ids[i] != ignored_id && tcx_is_registered(list->ids[i], kind)) {
+            return (int)i;
         }
     }
-    return first_err;
+    return -1;
+}
+
+bool tcx_has_program(int ifindex, enum fence_side side, enum tcx_kind kind)
+{
+    struct tcx_list list;
+    return tcx_list_programs(ifindex, side, &list) == 0 && find_position_of_kind(&list, kind, 0) >= 0;
+}
+
+/* Detaches vipd's registered eBPF programs of one kind, except the one with the id `kept_id`. */
+static int detach_programs_of_kind(int ifindex, enum fence_side side, enum tcx_kind kind, uint32_t kept_id)
+{
+    for (unsigned i = 0; i < TCX_MAX + ATTACH_TRIES_MAX; i++) {
+        struct tcx_list list;
+        int err = tcx_list_programs(ifindex, side, &list);
+        if (err) {
+            return err;
+        }
+        int position = find_position_of_kind(&list, kind, kept_id);
+        if (position < 0) {
+            return 0;
+        }
+        err = detach_at_position(ifindex, side, &list, position);
+        if (err && !is_concurrent_change(err)) {
+            return err;
+        }
+    }
+    return -EAGAIN;
 }
 
 int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after)
@@ -182,6 +258,11 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
     struct registered_program own;
 
     int err = register_program(fd, true, &own);
+    if (err) {
+        return err;
+    }
+    /* The record comes first, so that a crash leaves no program that the next process does not know. */
+    err = tcx_record_add(&(struct tcx_record){.kind = own.kind, .id = own.id});
     if (err) {
         return err;
     }
@@ -197,20 +278,20 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
         }
         int desired_position = 0;
         if (after) {
-            int after_position = find_program_position(&list, after);
+            int after_position = tcx_find_position(&list, after);
             if (after_position < 0) {
                 return -ENOENT;
             }
             desired_position = after_position + 1;
         }
 
-        int position = find_program_position(&list, own.id);
+        int position = tcx_find_position(&list, own.id);
         if (position == desired_position) {
-            return detach_programs_of_kind(ifindex, side, &list, own.kind, own.id);
+            return detach_programs_of_kind(ifindex, side, own.kind, own.id);
         }
         if (position >= 0) {
             /* A program cannot be attached twice, so it has to leave the wrong position first. */
-            err = bpf_prog_detach2(own.fd, ifindex, get_tcx_attach_type(side));
+            err = detach_at_position(ifindex, side, &list, position);
         } else {
             const struct registered_program *replaced = NULL;
             if ((unsigned)desired_position < list.n) {
@@ -218,8 +299,7 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
             }
             err = attach_tcx_program(ifindex, side, own.fd, after, replaced);
         }
-        /* ENOENT and EEXIST mean that another process has changed the hook since it was read. */
-        if (err && err != -ENOENT && err != -EEXIST) {
+        if (err && !is_concurrent_change(err)) {
             return err;
         }
     }
@@ -238,7 +318,7 @@ int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind)
     if (err) {
         return err;
     }
-    return detach_programs_of_kind(ifindex, side, &list, kind, 0);
+    return detach_programs_of_kind(ifindex, side, kind, 0);
 }
 
 static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud)
@@ -249,7 +329,7 @@ static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud
             return 0;
         }
         FOR_FIRST(id, list.ids, list.n) {
-            if (tcx_is_registered(*id, TCX_FENCE) || tcx_is_registered(*id, TCX_SERVICES)) {
+            if (is_registered_as_any_kind(*id)) {
                 continue;
             }
             AUTO_CLOSE int fd = bpf_prog_get_fd_by_id(*id);
@@ -261,8 +341,24 @@ static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud
     return 0;
 }
 
+static void register_recorded_programs(void)
+{
+    struct tcx_records records;
+
+    if (tcx_record_read_all(&records) != 0) {
+        return;
+    }
+    FOR_FIRST(record, records.items, records.n) {
+        if (!is_registered_as_any_kind(record->id)) {
+            append_to_registry(
+                &(struct registered_program){.fd = -1, .id = record->id, .kind = record->kind});
+        }
+    }
+}
+
 void tcx_register_attached_programs(void)
 {
     /* An error is ignored: it only means that no programs of an earlier daemon process are found. */
     (void)fence_each_link(register_programs_of_link, NULL);
+    register_recorded_programs();
 }

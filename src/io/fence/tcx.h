@@ -5,9 +5,10 @@
  * before all tc filters, until one returns a verdict; the remaining programs and all filters are then
  * skipped.
  *
- * A program that is attached without a BPF link stays when its process ends. Detaching it needs its
- * descriptor, so this module keeps a registry of vipd's programs, including those of previous runs of the
- * daemon.
+ * A program that is attached without a BPF link stays when its process ends. So this module keeps a
+ * registry of vipd's programs, including those of previous runs of the daemon. A program whose descriptor
+ * the registry has is replaced in one quick step. Every other change of a hook waits for an RCU grace period,
+ * which is several milliseconds, and holds the kernel's rtnl lock meanwhile.
  *
  * All functions act on the network namespace of the calling thread. Only one thread may use them at a time.
  */
@@ -25,19 +26,30 @@ enum tcx_kind
     TCX_FENCE = 0,
     TCX_SERVICES,
 };
+#define TCX_KINDS_N (TCX_SERVICES + 1)
 
 struct tcx_list
 {
     uint32_t ids[TCX_MAX]; /* program ids in the order of execution */
     unsigned n;
+    uint64_t revision; /* The kernel increments this number with every change of the hook. */
 };
+
+/* Returns whether the kernel has the tcx hook. */
+bool tcx_is_supported(void);
 
 /* Lists the programs on one side of an interface. Returns 0, -EOPNOTSUPP if the kernel has no tcx hook, or
  * another negative errno. */
 NODISCARD int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret);
 
+/* Returns the position of a program in a list, or -1 if it is not there. */
+int tcx_find_position(const struct tcx_list *list, uint32_t id);
+
+/* Returns whether a registered program of a kind is attached to one side of an interface. */
+bool tcx_has_program(int ifindex, enum fence_side side, enum tcx_kind kind);
+
 /* Attaches the program `fd` directly after the program with the id `after`, or first if `after` is 0. A
- * registered program of the same kind in that position is replaced atomically, and others of that kind are
+ * registered program of the same kind in that position is replaced without a gap, and others of that kind are
  * detached. Returns 0, -ENOENT if `after` is not attached, -ERANGE if the hook is full, or another negative
  * errno. */
 NODISCARD int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after);
@@ -52,7 +64,7 @@ NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_ki
 void tcx_register_program(int fd);
 
 /* Registers all of vipd's programs at the tcx hooks of this network namespace. Without CAP_SYS_ADMIN it finds
- * none. */
+ * only those that are recorded (tcx_record.h), and gets no descriptors. */
 void tcx_register_attached_programs(void);
 
 /*

@@ -22,7 +22,7 @@
 /* IFA_PROTO, which exists since Linux 5.18 and is missing from older headers. */
 #define NLPARSE_IFA_PROTO 11
 
-#define NLPARSE_ALTNAMES_MAX 16 /* The parser ignores further alternative names of an interface. */
+#define NLPARSE_ALTNAMES_MAX 64 /* The parser ignores further alternative names of an interface. */
 #define NLPARSE_HOPS_MAX 64     /* The parser ignores further next hops of a route. */
 
 /* Parses an NLMSG_ERROR or NLMSG_DONE message. Returns 0 or the kernel's -errno, and always
