@@ -37,10 +37,12 @@ class SystemdHost:
         path.write_text(text)
         path.chmod(mode)
 
-    def power_on(self):
+    def power_on(self, before=()):
+        """Boots the host. `before` is a command that executes its arguments, like unshare."""
         self.node.link("up")
         with open(self.node.log, "ab") as log:
-            self.process = spawn([CONTAINER, "boot", self.root, self.node.netns], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            command = [*before, CONTAINER, "boot", self.root, self.node.netns]
+            self.process = spawn(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def wait_booted(self):
         def runs_vipd():
