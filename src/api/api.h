@@ -126,6 +126,7 @@ struct api_daemon
     const struct api_notices *notices;   /* api/events/notices.h; NULL = none */
     uint64_t heard;        /* nodes, by slot, that anything was heard of lately */
     const char *dead_link; /* the interface with the address at which it listens, if that is down; else NULL */
+    bool lacks_carrier;    /* That interface is administratively up. */
     const char *data;      /* its data directory, and the room on that disk; NULL = not known */
     uint64_t free_bytes, disk_bytes;
     struct api_pair pair;

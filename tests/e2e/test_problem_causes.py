@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, Cluster, ip, wait_until
 
 
 @pytest.fixture
@@ -65,6 +65,14 @@ def test_a_firewall_that_drops_udp_is_named_on_both_sides():
         cluster.start()
         wait_until(lambda: "udp-blocked" in find_causes(a), 30, "the cause on the blocked node")
         wait_until(lambda: "node-cannot-receive" in find_causes(b, c), 30, "the cause on the other nodes")
+
+
+def test_only_a_disabled_interface_gets_the_command_to_enable_it(cluster):
+    a = cluster["a"]
+    ip("-n", cluster.bridge, "link", "set", "p-a", "down")
+    assert wait_for_cause(a, "cluster-link-down")["command"] == "ip link show eth0"
+    a.link("down")
+    assert wait_for_cause(a, "cluster-link-down")["command"] == "ip link set eth0 up"
 
 
 def drop_udp(node, *hooks):

@@ -138,6 +138,25 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
                     &finding);
 }
 
+static void add_cluster_link_problem(const struct api_call *call)
+{
+    const struct api_daemon *daemon = call->daemon;
+    const char *message = api_format(call, "interface %s of %s is down", daemon->dead_link, daemon->node);
+    struct finding finding = {
+        .check = "interfaces",
+        .cause = PROBLEM_CLUSTER_LINK_DOWN,
+        .effect = "this node needs the interface to reach the other nodes",
+        .command = api_format(call, "ip link set %s up", daemon->dead_link),
+    };
+
+    if (daemon->lacks_carrier) {
+        message = api_format(call, "%s: it has no carrier", message);
+        finding.command = api_format(call, "ip link show %s", daemon->dead_link);
+        finding.advice = "check the cable, and the switch port or host at its other end";
+    }
+    api_add_finding(call, message, &finding);
+}
+
 /* Checks the address at which this node listens. If the node has no quorum, also adds problems that say why,
  * and which nodes it cannot reach. The other nodes may still hold every VIP. */
 static void diagnose_lost_quorum(const struct api_call *call)
@@ -166,13 +185,7 @@ static void diagnose_lost_quorum(const struct api_call *call)
         }
     }
     if (daemon->dead_link != NULL) {
-        api_add_finding(call, api_format(call, "interface %s of %s is down", daemon->dead_link, daemon->node),
-                        &(struct finding){
-                            .check = "interfaces",
-                            .cause = PROBLEM_CLUSTER_LINK_DOWN,
-                            .effect = "this node needs the interface to reach the other nodes",
-                            .command = api_format(call, "ip link set %s up", daemon->dead_link),
-                        });
+        add_cluster_link_problem(call);
     }
     add_no_quorum_problem(call, others, since_ms, has_wrong_address);
 }

@@ -8,6 +8,7 @@
 
 #include "base/fnv.h"
 #include "daemon/cluster/forward.h"
+#include "io/net/device.h"
 #include "io/process/pages.h"
 
 #define HEARD_MS 3000       /* who said nothing for longer is not heard; those that rest speak more often */
@@ -200,6 +201,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .interfaces_ud = r->context->netlink,
         .interfaces = interfaces,
         .dead_link = dev[0] && !netlink_is_up(r->context->netlink, dev) && !core_has_quorum(r->context->core, daemon_now()) ? dev : NULL,
+        .lacks_carrier = dev[0] && !netlink_is_up(r->context->netlink, dev) && device_is_enabled(dev),
         .data = disk->all ? r->context->config->data : NULL,
         .free_bytes = disk->free,
         .disk_bytes = disk->all,

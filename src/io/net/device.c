@@ -82,6 +82,21 @@ int device_query_address(int fd, const char *dev, struct device_address *ret)
     return 0;
 }
 
+bool device_is_enabled(const char *dev)
+{
+    AUTO_CLOSE int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct ifreq request = {0};
+
+    if (fd < 0) {
+        return false;
+    }
+    TEXT_COPY(request.ifr_name, dev);
+    if (ioctl(fd, SIOCGIFFLAGS, &request) < 0) {
+        return false;
+    }
+    return (request.ifr_flags & IFF_UP) != 0;
+}
+
 int device_send_frame(int fd, const struct device_address *device, const uint8_t *frame, size_t size)
 {
     struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_ifindex = device->ifindex};

@@ -33,6 +33,10 @@ struct device_address
  * socket. Returns 0 or -errno. */
 NODISCARD int device_query_address(int fd, const char *dev, struct device_address *ret);
 
+/* Returns whether the interface is administratively up, with or without a carrier. Returns false after an
+ * error. */
+bool device_is_enabled(const char *dev);
+
 /* Sends a complete Ethernet frame through the AF_PACKET socket `fd`, without blocking. Returns 0
  * or -errno. */
 NODISCARD int device_send_frame(int fd, const struct device_address *device, const uint8_t *frame,
