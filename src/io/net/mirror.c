@@ -117,6 +117,57 @@ bool mirror_remove_address(struct mirror *mirror, const struct mirror_address *a
     return at != NULL;
 }
 
+/* ------------------------------------------------------------------ addresses on loopback interfaces */
+
+/* Returns the address's position, or where it would be inserted. */
+static int find_loopback_position(const struct mirror *mirror, const struct addr *addr)
+{
+    int low = 0;
+    int high = mirror->n_loopback;
+
+    while (low < high) {
+        int middle = low + (high - low) / 2;
+        if (addr_compare(&mirror->loopback[middle], addr) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+bool mirror_has_loopback_address(const struct mirror *mirror, const struct addr *addr)
+{
+    int position = find_loopback_position(mirror, addr);
+
+    return position < mirror->n_loopback && addr_equal(&mirror->loopback[position], addr);
+}
+
+void mirror_set_loopback_address(struct mirror *mirror, const struct addr *addr, bool is_present)
+{
+    int position = find_loopback_position(mirror, addr);
+    struct addr *at = mirror->loopback + position;
+
+    if (is_present == mirror_has_loopback_address(mirror, addr)) {
+        return;
+    }
+    if (!is_present) {
+        mirror->n_loopback--;
+        memmove(at, at + 1, (size_t)(mirror->n_loopback - position) * sizeof *at);
+    } else if (mirror->n_loopback < MIRROR_LOOPBACK_MAX) {
+        memmove(at + 1, at, (size_t)(mirror->n_loopback - position) * sizeof *at);
+        *at = *addr;
+        mirror->n_loopback++;
+    }
+    mirror->loopback_version++;
+}
+
+void mirror_clear_loopback_addresses(struct mirror *mirror)
+{
+    mirror->n_loopback = 0;
+    mirror->loopback_version++;
+}
+
 /* ------------------------------------------------------------------ interfaces */
 
 /* Its position, or where it would be inserted. */

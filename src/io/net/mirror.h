@@ -10,6 +10,7 @@
 
 #define MIRROR_ADDRESSES_MAX 131072 /* eight times VIPS_MAX: beyond it the host is no host for VIPs */
 #define MIRROR_LINKS_MAX 16384
+#define MIRROR_LOOPBACK_MAX 16384
 #define MIRROR_ALTNAMES_MAX 4 /* of one interface, of those that are as short as a name */
 #define MIRROR_NAMES_MAX (1 + MIRROR_ALTNAMES_MAX)
 
@@ -23,6 +24,7 @@ struct mirror_link
     bool no_arp; /* it is told to answer nobody who looks for its addresses */
     bool port;        /* of a bridge, bond or the like, which takes what comes for its addresses */
     uint64_t port_ms; /* from when on that counts; for the owner of the mirror, too */
+    int bridge; /* the index of the bridge whose port it is, or 0 */
     int parent; /* ifindex of the interface that it is on, as of VLANs and macvlans; 0 = none */
     uint8_t mac[6]; /* zero where it has none of six bytes */
     bool mac_changed; /* for the owner of the mirror; no part of "just so" */
@@ -55,9 +57,12 @@ struct mirror
 {
     int n_links, end;
     uint64_t last_position;
+    int n_loopback;
+    uint64_t loopback_version; /* grows whenever `loopback` changes */
     struct mirror_address *free, *hashed[8192];
     struct mirror_link links[MIRROR_LINKS_MAX];            /* by ifindex */
     struct mirror_address addresses[MIRROR_ADDRESSES_MAX]; /* up to `end`; of family 0: free */
+    struct addr loopback[MIRROR_LOOPBACK_MAX];             /* the addresses on loopback interfaces, sorted */
 };
 
 /* Loops, which declare the pointer: over all interfaces; over all addresses, of which some may be removed meanwhile; over the entries of one. */
@@ -76,6 +81,11 @@ NODISCARD int mirror_put_address(struct mirror *mirror, const struct mirror_addr
 /* False: there was none. */
 bool mirror_remove_link(struct mirror *mirror, int ifindex);
 bool mirror_remove_address(struct mirror *mirror, const struct mirror_address *address);
+
+/* Records whether a loopback interface has the address. Addresses beyond MIRROR_LOOPBACK_MAX are ignored. */
+void mirror_set_loopback_address(struct mirror *mirror, const struct addr *addr, bool is_present);
+void mirror_clear_loopback_addresses(struct mirror *mirror);
+bool mirror_has_loopback_address(const struct mirror *mirror, const struct addr *addr);
 
 /* NULL: there is none. */
 const struct mirror_link *mirror_link(const struct mirror *mirror, int ifindex);

@@ -69,7 +69,11 @@ void netlink_take_address(struct netlink *nl, const struct mirror_address *addre
     const struct mirror_link *link = mirror_link(&nl->mirror, address->ifindex); /* which is always told before its addresses */
     const struct mirror_address told = *address;
 
-    if (!link || link->loopback) {
+    if (!link) {
+        return;
+    }
+    if (link->loopback) {
+        mirror_set_loopback_address(&nl->mirror, &told.addr, !gone);
         return;
     }
     bool changed;
@@ -214,6 +218,7 @@ static int take_dump(struct netlink *nl, const struct dump *dump, int err)
     FOR_ADDRESSES(at, &nl->mirror) {
         at->seen = false;
     }
+    mirror_clear_loopback_addresses(&nl->mirror);
     FOR_FIRST(news, entries, dump->n) {
         take(nl, news);
     }

@@ -189,6 +189,7 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
     static const struct nla_policy POLICY[] = {
         [IFLA_IFNAME] = {.type = NLA_STRING, .maxlen = INTERFACE_NAME_SIZE},
         [IFLA_LINK] = {.type = NLA_U32},
+        [IFLA_MASTER] = {.type = NLA_U32},
         [IFLA_OPERSTATE] = {.type = NLA_U8},
         [IFLA_LINKINFO] = {.type = NLA_NESTED},
         [IFLA_PROP_LIST] = {.type = NLA_NESTED},
@@ -211,6 +212,7 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
     }
     link.name = get_string_attribute(attrs[IFLA_IFNAME]);
     link.parent_ifindex = (int)get_u32_attribute(attrs[IFLA_LINK], 0);
+    link.master_ifindex = (int)get_u32_attribute(attrs[IFLA_MASTER], 0);
     link.operstate = get_u8_attribute(attrs[IFLA_OPERSTATE], 0);
     get_mac_attribute(attrs[IFLA_ADDRESS], link.mac);
     *ret = link;

@@ -39,6 +39,7 @@ struct parsed_link
     const char *master_kind; /* the link type of the interface's master, such as "bridge" */
     uint32_t vrf_table_id;   /* the routing table of a VRF, or 0 for other link types */
     int parent_ifindex;      /* the lower interface of a VLAN or macvlan */
+    int master_ifindex;      /* the interface's master, or 0 */
     uint8_t operstate;       /* the operational state of RFC 2863 */
     uint8_t mac[6];          /* the MAC address, or zeros if the hardware address is not 6 bytes long */
 };

@@ -106,6 +106,7 @@ static bool read_link(const struct nlmsghdr *message, struct rtsock_news *ret)
         .loopback = (info->ifi_flags & IFF_LOOPBACK) != 0,
         .no_arp = (info->ifi_flags & IFF_NOARP) != 0,
         .port = nlparse_link_is_port(&parsed),
+        .bridge = streq(parsed.master_kind, "bridge") ? parsed.master_ifindex : 0,
         .parent = parsed.parent_ifindex,
     };
     TEXT_COPY(ret->link.name, parsed.name);
