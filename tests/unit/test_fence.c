@@ -332,6 +332,37 @@ static void the_largest_table_fits_and_one_more_is_refused(void **state)
     assert_done(close_fence(false));
 }
 
+/* The kernel's test facility delivers frames on `lo`. The second round needs the space of the first. */
+static void test_packets_for_absent_vips_are_dropped_only_on_their_interfaces(void **state)
+{
+    static struct addr vips[VIPS_MAX];
+    static struct fence_vip_links links[VIPS_MAX];
+    static const struct frame_spec TO_VIP = SPEC(FRAME_IP4, HOST4, VIP4);
+    const struct fence_vip_links elsewhere = {{2, 3}};
+    struct frame frame = frame_make(&TO_VIP);
+    bool is_dropped = false;
+    uint32_t ns;
+
+    memset(frame.bytes, 0, 6); /* This is the MAC address of `lo`. */
+    assert_done(fence_open(&fence));
+    fence_set_lease(fence, UINT64_MAX);
+    for (unsigned round = 1; round <= 2; round++) {
+        for (unsigned i = 0; i < VIPS_MAX; i++) {
+            vips[i] = nth_address(round * VIPS_MAX + i);
+            links[i] = (struct fence_vip_links){{2, 1}};
+        }
+        vips[VIPS_MAX - 1] = address(VIP4);
+        assert_done(fence_vips_replace(fence, vips, VIPS_MAX));
+        assert_done(fence_vips_kernel(fence, vips, VIPS_MAX, FENCE_KERNEL_HAS_NOT));
+        assert_done(fence_set_vip_links(fence, vips, links, VIPS_MAX));
+        assert_done(fence_try(fence, FENCE_IN, false, frame.bytes, frame.len, 1, &is_dropped, &ns));
+        assert_true(is_dropped);
+    }
+    assert_done(fence_set_vip_links(fence, &vips[VIPS_MAX - 1], &elsewhere, 1));
+    assert_done(fence_try(fence, FENCE_IN, false, frame.bytes, frame.len, 1, &is_dropped, &ns));
+    assert_false(is_dropped);
+}
+
 static void replacing_keeps_what_is_in_both(void **state)
 {
     assert_done(fence_open(&fence));
@@ -492,6 +523,7 @@ int main(int argc, char **argv)
         FENCE_TEST(what_is_sealed_stays_shut),
         FENCE_TEST(drops_are_counted_by_reason),
         FENCE_TEST(the_largest_table_fits_and_one_more_is_refused),
+        FENCE_TEST(test_packets_for_absent_vips_are_dropped_only_on_their_interfaces),
         FENCE_TEST(replacing_keeps_what_is_in_both),
         FENCE_TEST(a_missing_capability_is_named),
         FENCE_TEST(only_one_is_open_in_a_namespace),

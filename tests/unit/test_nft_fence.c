@@ -465,8 +465,11 @@ static void test_nat_for_a_vip_ends_with_the_lease_and_other_forwarding_does_not
 static void test_fence_has_space_for_all_vips(void **state)
 {
     static struct addr vips[FENCE_VIPS_MAX];
+    static struct fence_vip_links links[FENCE_VIPS_MAX];
+    const uint32_t ifindex = if_nametoindex("node0");
 
     for (size_t i = 0; i < LENGTH(vips); i++) {
+        links[i] = (struct fence_vip_links){{ifindex, ifindex + 1}};
         vips[i] = (struct addr){.family = 4, .bytes = {10, 1, (uint8_t)(i >> 8), (uint8_t)i}};
     }
     vips[LENGTH(vips) - 2] = parse_address(VIP4);
@@ -474,6 +477,7 @@ static void test_fence_has_space_for_all_vips(void **state)
     open_inactive_fence(false, -1);
     assert_done(nft_fence_replace_vips(fence, vips, LENGTH(vips)));
     assert_done(nft_fence_set_here(fence, vips, LENGTH(vips), FENCE_HERE));
+    assert_done(nft_fence_set_vip_links(fence, vips, links, LENGTH(vips)));
     uint64_t begin_ns = bed_now();
     assert_done(nft_fence_activate(fence));
     print_message("%d VIPs are written in %ju ms\n", FENCE_VIPS_MAX,

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/fence/vip_links.h"
 #include "daemon/timer.h"
 #include "io/balance/balance.h"
 #include "io/process/pages.h"
@@ -32,6 +33,7 @@ struct fence_map
     struct own_report *own_report;
     struct fence *fence; /* NULL if this node has no eBPF fence */
     struct nftables *nftables;
+    struct vip_links *vip_links; /* NULL on a witness, and without a fence */
     char ebpf_error[NODE_FAULT_TEXT_SIZE]; /* why the kernel has refused the eBPF fence, or "" */
     int fence_lock;      /* the descriptor of the namespace's lock, which a node without the eBPF fence takes itself */
     bool fence_locked;
@@ -137,6 +139,21 @@ static enum fence_here may_speak(const struct fence_map *map, int self, int slot
     return vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE;
 }
 
+static void update_vip_links(struct fence_map *map)
+{
+    if (map->vip_links) {
+        check(map, vip_links_update(map->vip_links, map->fenced, map->addresses_version));
+    }
+}
+
+void fence_map_poll_interfaces(struct fence_map *map)
+{
+    update_vip_links(map);
+    if (map->vip_links) {
+        check(map, vip_links_poll_interfaces(map->vip_links));
+    }
+}
+
 void fence_map_update_senders(struct fence_map *map)
 {
     int self = context_own_slot(map->context);
@@ -159,6 +176,7 @@ void fence_map_update_senders(struct fence_map *map)
             give_back_told(map, n);
         }
     }
+    update_vip_links(map);
 }
 
 static enum fence_kernel kernel_has(const struct fence_map *map, const struct addr *addr)
@@ -376,6 +394,7 @@ struct fence_map *fence_map_new(const struct context *context, struct own_report
 
 void fence_map_free(struct fence_map *map)
 {
+    vip_links_free(map->vip_links);
     nftables_free(map->nftables);
     free(map);
 }
@@ -529,6 +548,9 @@ int fence_map_open(struct fence_map *map, bool is_member)
     }
     int err = open_configured_fence(map);
     if (err == 0) {
+        if (fence_map_has_fence(map) && !is_witness) {
+            map->vip_links = vip_links_new(map->context, map->own_report, map->fence, nftables_fence(map->nftables));
+        }
         return 0;
     }
     if (map->ebpf_error[0] != '\0' && map->fence_locked) { /* Both fences have failed. */
@@ -568,6 +590,8 @@ static void run_close_job(void *data)
 
 void fence_map_close(struct fence_map *map, bool has_addresses_left)
 {
+    vip_links_free(map->vip_links);
+    map->vip_links = NULL;
     nftables_close(map->nftables, has_addresses_left);
     if (map->fence_locked) {
         (void)close(map->fence_lock);

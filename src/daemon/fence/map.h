@@ -94,6 +94,9 @@ bool fence_map_table_changed(struct fence_map *map);
  */
 void fence_map_update_senders(struct fence_map *map);
 
+/* Follows the host's forwarding sysctls, bridge ports and loopback addresses. Call it every second. */
+void fence_map_poll_interfaces(struct fence_map *map);
+
 /* Updates the map after the interface of a link-local VIP has appeared, disappeared or been replaced. */
 void fence_map_follow_interfaces(struct fence_map *map);
 

@@ -216,7 +216,12 @@ static struct balance *stop_using_programs(struct services *services)
 
 static void start_unloading_programs(struct services *services)
 {
+    const struct fence *fence = fence_map_fence(services->deps.fence_map);
+
     services->unload.balance = stop_using_programs(services);
+    if (fence) {
+        fence_set_has_balancer(fence, false);
+    }
     worker_queue(services->context->workers[WORKER_FENCE], &services->unload.job);
 }
 

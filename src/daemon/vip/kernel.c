@@ -280,6 +280,7 @@ static void on_check(void *ud)
 
     check_earlier_fence_if_used(kernel);
     fence_map_prune_strays(kernel->deps.map);
+    fence_map_poll_interfaces(kernel->deps.map);
     attachment_start_round(kernel->deps.attachment, true);
     host_refresh_routes(kernel->deps.host);
 }

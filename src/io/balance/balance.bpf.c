@@ -36,6 +36,7 @@
 #include "io/balance/map.h"
 #include "io/fence/map.h"
 #include "io/fence/lease.bpf.h"
+#include "io/fence/relay.bpf.h"
 #include "placement/slot_hash.h"
 
 #include "io/balance/maps.bpf.h"
@@ -285,8 +286,7 @@ static __always_inline bool strip_priority_tag(struct __sk_buff *skb)
     return !(skb->vlan_tci & 0xfff) && bpf_skb_vlan_pop(skb) == 0;
 }
 
-SEC("tc")
-int vipd_balance_in(struct __sk_buff *skb)
+static __always_inline int handle_incoming_frame(struct __sk_buff *skb)
 {
     __u32 zero = 0;
     __u32 changes = FENCE_LEASE_CHANGES;
@@ -351,6 +351,23 @@ int vipd_balance_in(struct __sk_buff *skb)
     /* If until_s is set, the VIP has left, but its connections are still being reset. */
     bool here = place->until_s || place->state == PLACE_CO_FORWARDING || is_vip_on_this_host(work);
     return handle_packet_for_vip(skb, work, place, has_lease && place->state != PLACE_IN_TRANSITION && here);
+}
+
+/* This function is not inlined, so that it shares no stack memory with the rest of the program. */
+static __noinline int finish_deferred_frame(struct __sk_buff *skb)
+{
+    struct relay relay = {0};
+    return relay_finish_deferred_frame(skb, &relay);
+}
+
+SEC("tc")
+int vipd_balance_in(struct __sk_buff *skb)
+{
+    int action = handle_incoming_frame(skb);
+    if (action == TC_ACT_UNSPEC && skb->tc_index == DEFERRED_MARK) {
+        return finish_deferred_frame(skb);
+    }
+    return action;
 }
 
 /* Returns whether an outgoing packet is for a VIP that this node holds. Linux lets an IPv6 socket keep its

@@ -283,6 +283,7 @@ int balance_open(struct balance **ret, const struct fence *fence, const struct b
         return err;
     }
     create_shadow_maps(balance);
+    fence_set_has_balancer(fence, true);
     if (earlier) {
         local_attach_programs(balance, earlier->cgroups);
     } else {

@@ -12,6 +12,9 @@
  * Always pass: announcements of others (a node must see who took over), packets from a VIP's new owner, packets to it; also where this host
  * only passes them on, for containers, machines behind its bridges and the like.
  *
+ * With or without a lease, the host's stack gets no packet that arrives on a VIP's interface while this kernel does not have the VIP. If the
+ * host forwards packets, the fence routes that packet itself, so that netfilter cannot translate it (relay.bpf.h).
+ *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
 
@@ -31,12 +34,18 @@
 
 #include "io/fence/map.h"
 #include "io/fence/lease.bpf.h"
+#include "io/fence/relay.bpf.h"
 
 /* VLAN tags inside the frame; the outermost one is usually in the skb's metadata and needs no parsing. Linux strips any
  * number of priority tags (VLAN 0), so a frame with more of them than this is dropped instead of guessed at. */
 #define TAGS_MAX 4
 /* RFC 8200, 4.1: each at most once, destination options twice. */
 #define EXTENSIONS_MAX 8
+
+#define PACKET_HOST 0 /* These two are values of skb->pkt_type. */
+#define PACKET_OTHERHOST 3
+#define VLAN_ID_MASK 0xfff
+#define VMAC_PREFIX 0x00005e00
 
 #define ARP_REQUEST 1 /* RFC 826; <linux/if_arp.h> drags libc in */
 #define ND_SOLICITATION 135 /* RFC 4861, 4.3 and 4.4; in both the target follows 8 bytes of ICMPv6 */
@@ -66,6 +75,28 @@ struct
     __type(key, struct fence_key);
     __type(value, __u8);
 } kernel_has SEC(".maps");
+
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_VIPS_MAX);
+    __type(key, struct fence_key);
+    __type(value, struct fence_vip_links);
+} vip_links SEC(".maps");
+
+/* The key is the interface's index. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_LINKS_MAX);
+    __type(key, __u64);
+    __type(value, struct fence_link);
+} interfaces SEC(".maps");
+
+/* The loader clears this before Linux 5.10. The verifier then skips the call of the missing helper. */
+const volatile bool has_redirect_neigh = true;
 
 /* When the last of the addresses that go by themselves is gone, as lease_end. */
 struct
@@ -133,6 +164,9 @@ struct work
 {
     __u64 leased;
     struct fence_key key;
+    struct relay relay;
+    __u64 ifindex;
+    __u64 destination_mac;
     struct ip6 ip6;
     __u64 target[2];
     struct arp_ipv4 arp;
@@ -180,15 +214,6 @@ static __always_inline bool yields(struct __sk_buff *skb, __u32 filter)
     }
     return true;
 }
-
-/* A word whose first four bytes in memory are those of `half`; BACK() sets the last four. */
-#if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
-#define FRONT(half) ((__u64)(half))
-#define BACK(half) ((__u64)(half) << 32)
-#else
-#define FRONT(half) ((__u64)(half) << 32)
-#define BACK(half) ((__u64)(half))
-#endif
 
 static __always_inline __u8 *vip4(struct work *work, __be32 addr)
 {
@@ -399,6 +424,127 @@ static __always_inline int network(struct __sk_buff *skb, struct work *work, __u
     return TC_ACT_UNSPEC;
 }
 
+/* Returns whether the packet is for a VIP that this kernel does not have. The VIP is then in work->key. */
+static __always_inline bool is_for_absent_vip(struct __sk_buff *skb, struct work *work, __u32 offset)
+{
+    work->key.family = relay_read_destination(skb, &work->relay, offset);
+    if (work->key.family == 0) {
+        return false;
+    }
+    work->key.addr[0] = work->relay.destination.words[0];
+    work->key.addr[1] = work->relay.destination.words[1];
+    if (!work->leased) {
+        return !is_local(work);
+    }
+    /* The lifetime is ignored, because it does not cover adopted addresses until their first renewal. */
+    const __u8 *state = bpf_map_lookup_elem(&kernel_has, &work->key);
+    return state && *state == FENCE_KERNEL_HAS_NOT;
+}
+
+static __always_inline bool is_interface_of_vip(const struct work *work, __u32 ifindex)
+{
+    _Static_assert(FENCE_LINKS_PER_VIP == 2, "every interface is compared");
+    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key);
+    return links && (links->ifindexes[0] == ifindex || links->ifindexes[1] == ifindex);
+}
+
+static __always_inline const struct fence_link *lookup_interface(const struct __sk_buff *skb, struct work *work)
+{
+    work->ifindex = skb->ifindex;
+    return bpf_map_lookup_elem(&interfaces, &work->ifindex);
+}
+
+static __always_inline bool is_forwarding_on(const struct __sk_buff *skb, struct work *work)
+{
+    const volatile struct fence_link *link = lookup_interface(skb, work);
+    if (!link) {
+        return false;
+    }
+    /* Both are read, because the verifier rejects a computed offset from a process without CAP_PERFMON. */
+    __u16 ipv4 = link->forwards_ipv4;
+    __u16 ipv6 = link->forwards_ipv6;
+    return work->key.family == 4 ? ipv4 : ipv6;
+}
+
+static __always_inline bool has_balancer(void)
+{
+    const __u32 key = FENCE_LEASE_HAS_BALANCER;
+    volatile __u64 *value = bpf_map_lookup_elem(&lease, &key);
+    return value && *value;
+}
+
+/* The interface of a virtual MAC address outlives the VIP's address if the daemon hangs or dies. */
+static __always_inline bool is_for_abandoned_vmac(const struct work *work)
+{
+    if (work->leased || (work->destination_mac & FRONT(0xffffffff)) != FRONT(bpf_htonl(VMAC_PREFIX))) {
+        return false;
+    }
+    const __u8 *here = bpf_map_lookup_elem(&vips, &work->key);
+    return here && *here == FENCE_HERE_VMAC;
+}
+
+/* Keeps an incoming frame from the host's stack if it is misdirected (relay.bpf.h). Returns the tc action. */
+static __always_inline int divert_misdirected_frame(struct __sk_buff *skb, struct work *work)
+{
+    if (skb->vlan_present && (skb->vlan_tci & VLAN_ID_MASK)) {
+        return TC_ACT_UNSPEC; /* The frame is seen again on the VLAN's interface. */
+    }
+    if (!is_for_absent_vip(skb, work, ETH_HLEN) || bpf_skb_load_bytes(skb, 0, &work->destination_mac, ETH_ALEN) != 0) {
+        return TC_ACT_UNSPEC;
+    }
+    if (!is_interface_of_vip(work, skb->ifindex)) {
+        /* br_netfilter translates a frame on its way from a port to the bridge's own ingress, so the frame skips that way. */
+        const struct fence_link *port = lookup_interface(skb, work);
+        if (port && port->bridge != 0 && port->bridge_mac == work->destination_mac && is_interface_of_vip(work, port->bridge)) {
+            return (int)bpf_redirect(port->bridge, BPF_F_INGRESS);
+        }
+        return TC_ACT_UNSPEC;
+    }
+    if (skb->pkt_type == PACKET_OTHERHOST && !is_for_abandoned_vmac(work)) {
+        return TC_ACT_UNSPEC;
+    }
+    if (skb->pkt_type != PACKET_HOST) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    bool forwards = is_forwarding_on(skb, work);
+    if (work->leased && has_balancer()) {
+        relay_defer_frame(skb, &work->relay, forwards);
+        return TC_ACT_UNSPEC;
+    }
+    if (!forwards || !has_redirect_neigh) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    return relay_frame(skb, &work->relay);
+}
+
+/* Does the same on an interface without a link-layer header. */
+static __always_inline int divert_misdirected_packet(struct __sk_buff *skb, struct work *work)
+{
+    if (!is_for_absent_vip(skb, work, 0) || !is_interface_of_vip(work, skb->ifindex)) {
+        return TC_ACT_UNSPEC;
+    }
+    if (!is_forwarding_on(skb, work) || !relay_decrement_ttl(skb, &work->relay, 0)) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    mark_as_others(skb);
+    return (int)bpf_redirect(skb->ifindex, 0);
+}
+
+static __always_inline bool has_relayed_mark(const struct __sk_buff *skb)
+{
+    __asm__ volatile("" : "+r"(skb)); /* Otherwise clang keeps a pointer to the field for later, which the verifier rejects. */
+    return skb->tc_index == RELAYED_MARK;
+}
+
+static __always_inline int filter_relayed_frame(struct __sk_buff *skb, struct work *work)
+{
+    if (relay_is_loop(skb, &work->relay)) {
+        return drop(FENCE_DROP_IP_IN);
+    }
+    mark_as_others(skb);
+    return TC_ACT_UNSPEC;
+}
+
 static __always_inline bool is_tag(__be16 proto)
 {
     return proto == bpf_htons(ETH_P_8021Q) || proto == bpf_htons(ETH_P_8021AD);
@@ -410,13 +556,23 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 {
     __u32 offset = sizeof(struct ethhdr);
     bool has_lease = leased();
-    if (has_lease && (direction == IN || skb->ingress_ifindex != 0)) {
+    bool is_relayed = direction == OUT && has_relayed_mark(skb);
+    if (has_lease && direction == OUT && skb->ingress_ifindex != 0 && !is_relayed) {
         return TC_ACT_UNSPEC;
     }
     if (hook == TCX && !has_lease && yields(skb, FILTER(0, direction))) {
         return TC_ACT_UNSPEC;
     }
     struct work work = {.leased = has_lease};
+    if (is_relayed) {
+        return filter_relayed_frame(skb, &work);
+    }
+    if (direction == IN) {
+        int action = divert_misdirected_frame(skb, &work);
+        if (action != TC_ACT_UNSPEC || has_lease) {
+            return action;
+        }
+    }
     if (bpf_skb_load_bytes(skb, offsetof(struct ethhdr, h_proto), &work.proto, sizeof(work.proto)) != 0) {
         return unreadable(&work);
     }
@@ -438,10 +594,17 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */
 static __always_inline int bare(struct __sk_buff *skb, enum direction direction, enum hook hook)
 {
-    if (leased() || (hook == TCX && yields(skb, FILTER(1, direction)))) {
+    bool has_lease = leased();
+    if ((has_lease && direction == OUT) || (hook == TCX && !has_lease && yields(skb, FILTER(1, direction)))) {
         return TC_ACT_UNSPEC;
     }
-    struct work work = {.leased = 0};
+    struct work work = {.leased = has_lease};
+    if (direction == IN) {
+        int action = divert_misdirected_packet(skb, &work);
+        if (action != TC_ACT_UNSPEC || has_lease) {
+            return action;
+        }
+    }
     if (bpf_skb_load_bytes(skb, 0, &work.type, sizeof(work.type)) != 0) {
         return drop(FENCE_DROP_UNREADABLE);
     }

@@ -114,6 +114,8 @@ static int note_programs(struct fence *fence)
                                                                skeleton->progs.vipd_out_bare};
     struct bpf_program *first[PROGRAMS_N];
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
+    fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
+    fence->interfaces_fd = bpf_map__fd(skeleton->maps.interfaces);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {
@@ -150,6 +152,7 @@ static struct fence_bpf *load(bool tcx)
     for (unsigned i = 0; i < PROGRAMS_N; i++) {
         (void)bpf_program__set_autoload(first[i], tcx);
     }
+    skeleton->rodata->has_redirect_neigh = libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, BPF_FUNC_redirect_neigh, NULL) != 0;
     int r = fence_bpf__load(skeleton);
     if (r < 0) {
         fence_bpf__destroy(skeleton);
@@ -314,6 +317,11 @@ void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns)
         __atomic_store_n(fence->lifetime, end_boottime_ns, __ATOMIC_RELEASE);
         store_yield_time(fence);
     }
+}
+
+void fence_set_has_balancer(const struct fence *fence, bool has_balancer)
+{
+    __atomic_store_n(&fence->lease[FENCE_LEASE_HAS_BALANCER], has_balancer, __ATOMIC_RELEASE);
 }
 
 void fence_seal(struct fence *fence)

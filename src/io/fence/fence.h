@@ -114,6 +114,17 @@ NODISCARD int fence_vips_here(struct fence *fence, const struct addr *vips, size
  * kernel has. -ENOMEM, -errno. */
 NODISCARD int fence_vips_kernel(struct fence *fence, const struct addr *vips, size_t n, enum fence_kernel state);
 
+/* Sets the interfaces of n VIPs of the set, one at least. A packet that arrives there for a VIP that this kernel does not have never reaches
+ * the host's stack. A new VIP has no interfaces. Returns 0 or -errno. */
+NODISCARD int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n);
+
+/* These functions set and delete the properties of one of at most FENCE_LINKS_MAX interfaces. They return 0 or -errno. */
+NODISCARD int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link);
+NODISCARD int fence_delete_link(struct fence *fence, uint32_t ifindex);
+
+/* Sets whether the load balancer runs after the fence, and so gets those packets first. Any thread may call this function. */
+void fence_set_has_balancer(const struct fence *fence, bool has_balancer);
+
 /* When those that expire are gone; it only grows. */
 void fence_set_lifetime(struct fence *fence, uint64_t end_boottime_ns);
 

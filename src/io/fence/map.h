@@ -28,6 +28,7 @@ enum fence_lease
 {
     FENCE_LEASE_END = 0,
     FENCE_LEASE_CHANGES,
+    FENCE_LEASE_HAS_BALANCER, /* 1 if the load balancer runs after the fence */
     FENCE_LEASE_YIELDS,  /* CLOCK_BOOTTIME in ns: from then on, without their daemon, programs at tcx leave all to the filters */
     FENCE_LEASE_YIELDED, /* they do */
     FENCE_LEASE_N
@@ -39,6 +40,23 @@ enum fence_kernel
     FENCE_KERNEL_HAS = 0, /* or it is not known */
     FENCE_KERNEL_HAS_NOT,
     FENCE_KERNEL_EXPIRES, /* it has it, and not beyond fence_set_lifetime() */
+};
+
+/* The interfaces on which a VIP's clients reach this host. Only a routed VIP has more than one. Unused entries are 0. */
+#define FENCE_LINKS_PER_VIP 2
+struct fence_vip_links
+{
+    __u32 ifindexes[FENCE_LINKS_PER_VIP];
+};
+
+/* The properties of such an interface or, if it is a bridge, of one of its ports. */
+#define FENCE_LINKS_MAX 2048
+struct fence_link
+{
+    __u64 bridge_mac; /* in the first six bytes */
+    __u32 bridge;     /* the index of a port's bridge, or 0 */
+    __u16 forwards_ipv4;
+    __u16 forwards_ipv6;
 };
 
 /* Why a frame was dropped; index into the map of counters. */

@@ -25,6 +25,7 @@ struct fenced_vip
 {
     struct addr addr;
     uint8_t here; /* enum fence_here */
+    struct fence_vip_links links;
 };
 
 /* Records which time slices of the lease, of one slice size, the nftables tables contain. */
@@ -327,6 +328,8 @@ struct vip_change
     struct addr addr;
     uint64_t added;
     uint64_t deleted;
+    struct fence_vip_links old_links;
+    struct fence_vip_links new_links;
 };
 
 /* Returns the sets that a VIP enters and leaves. `before` is NULL for a new VIP, and `after` is NULL for one
@@ -336,8 +339,16 @@ static struct vip_change compute_set_changes_of_vip(const struct addr *addr, con
 {
     uint64_t old_sets = find_sets_of_vip(before);
     uint64_t new_sets = find_sets_of_vip(after);
+    struct vip_change change = {
+        .addr = *addr, .added = new_sets & ~old_sets, .deleted = old_sets & ~new_sets};
 
-    return (struct vip_change){.addr = *addr, .added = new_sets & ~old_sets, .deleted = old_sets & ~new_sets};
+    if (before != NULL) {
+        change.old_links = before->links;
+    }
+    if (after != NULL) {
+        change.new_links = after->links;
+    }
+    return change;
 }
 
 static int write_changes_of_set(const struct nft_fence *fence, enum nft_operation operation, enum nft_set set,
@@ -360,6 +371,51 @@ static int write_changes_of_set(const struct nft_fence *fence, enum nft_operatio
     return flush_key_writer(&writer);
 }
 
+static bool has_interface(const struct fence_vip_links *links, uint32_t ifindex)
+{
+    FOR_ALL(entry, links->ifindexes) {
+        if (*entry == ifindex) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Writes a key for each interface that is in `links`, but not in `except`. */
+static void write_link_keys(struct key_writer *writer, const struct addr *vip,
+                            const struct fence_vip_links *links, const struct fence_vip_links *except)
+{
+    FOR_ALL(ifindex, links->ifindexes) {
+        if (*ifindex == 0 || has_interface(except, *ifindex)) {
+            continue;
+        }
+        uint8_t key[NFT_KEY_BYTES_MAX];
+        memcpy(key, vip->bytes, addr_size(vip));
+        memcpy(key + addr_size(vip), ifindex, sizeof *ifindex);
+        write_key(writer, key);
+    }
+}
+
+static int write_link_changes(const struct nft_fence *fence, uint8_t family, const struct vip_change *changes,
+                              size_t n)
+{
+    enum nft_set set = family == 4 ? NFT_SET_LINKS4 : NFT_SET_LINKS6;
+    struct key_writer deleter = make_key_writer(fence, NFT_OPERATION_DELETE, set);
+    struct key_writer adder = make_key_writer(fence, NFT_OPERATION_ADD, set);
+
+    FOR_FIRST(change, changes, n) {
+        if (change->addr.family == family) {
+            write_link_keys(&deleter, &change->addr, &change->old_links, &change->new_links);
+            write_link_keys(&adder, &change->addr, &change->new_links, &change->old_links);
+        }
+    }
+    int err = flush_key_writer(&deleter);
+    if (err < 0) {
+        return err;
+    }
+    return flush_key_writer(&adder);
+}
+
 static int write_vip_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
 {
     if (!fence->is_active) {
@@ -375,7 +431,11 @@ static int write_vip_changes(const struct nft_fence *fence, const struct vip_cha
             return describe_command_error(err);
         }
     }
-    return 0;
+    int err = write_link_changes(fence, 4, changes, n);
+    if (err < 0) {
+        return describe_command_error(err);
+    }
+    return describe_command_error(write_link_changes(fence, 6, changes, n));
 }
 
 int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, size_t n)
@@ -395,7 +455,7 @@ int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, siz
         wanted[i] = (struct fenced_vip){.addr = vips[i], .here = FENCE_HERE_NOT};
         const struct fenced_vip *known = find_vip(fence->vips, fence->n_vips, &vips[i]);
         if (known != NULL) {
-            wanted[i].here = known->here;
+            wanted[i] = *known;
             continue;
         }
         changes[n_changes] = compute_set_changes_of_vip(&vips[i], NULL, &wanted[i]);
@@ -437,6 +497,25 @@ int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t 
         const struct fenced_vip before = *vip;
         vip->here = (uint8_t)here;
         changes[i] = compute_set_changes_of_vip(&vips[i], &before, vip);
+    }
+    return write_vip_changes(fence, changes, n);
+}
+
+int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
+                            const struct fence_vip_links *links, size_t n)
+{
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, n);
+
+    if (changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct fenced_vip *vip = find_vip(fence->vips, fence->n_vips, &vips[i]);
+        if (vip == NULL) {
+            continue;
+        }
+        changes[i] = (struct vip_change){.addr = vips[i], .old_links = vip->links, .new_links = links[i]};
+        vip->links = links[i];
     }
     return write_vip_changes(fence, changes, n);
 }

@@ -61,6 +61,11 @@ NODISCARD int nft_fence_replace_vips(struct nft_fence *fence, const struct addr 
 NODISCARD int nft_fence_set_here(struct nft_fence *fence, const struct addr *vips, size_t n,
                                  enum fence_here here);
 
+/* Sets the interfaces of some of the VIPs, none of which is link-local. A packet that arrives there for a VIP
+ * that the host does not have is dropped if its destination is translated. A new VIP has no interfaces. */
+NODISCARD int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
+                                      const struct fence_vip_links *links, size_t n);
+
 /* Sets the end of the lease; with 0 the fence drops all traffic of VIPs. If the lease becomes shorter, the
  * function waits until that is in force. It does not wait for a longer lease, because a lost renewal can only
  * make the fence drop packets early. */

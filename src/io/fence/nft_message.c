@@ -369,14 +369,20 @@ void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
     put_be32(batch, NFTA_FIB_FLAGS, fib_flags);
 }
 
-void nft_concatenate_meta_to_key(struct nft_batch *batch, enum nft_meta_keys key)
+static enum nft_registers get_register_after(uint32_t size)
 {
-    put_meta_expression(batch, NFT_REG_2, key);
+    return NFT_REG32_00 + size / NFT_REG32_SIZE;
 }
 
-void nft_concatenate_payload_to_key(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset)
+void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t address_size, enum nft_meta_keys key)
 {
-    put_payload_expression(batch, NFT_REG_2, base, offset, sizeof(uint32_t));
+    put_meta_expression(batch, get_register_after(address_size), key);
+}
+
+void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t address_size,
+                                    enum nft_payload_bases base, uint32_t offset)
+{
+    put_payload_expression(batch, get_register_after(address_size), base, offset, sizeof(uint32_t));
 }
 
 void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size)
@@ -425,6 +431,16 @@ void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum
     if (timeout_ms != 0) {
         put_bytes(batch, NFTA_DYNSET_TIMEOUT, &big_endian_ms, sizeof big_endian_ms);
     }
+}
+
+void nft_set_packet_type(struct nft_batch *batch, uint8_t type)
+{
+    begin_expression(batch, "immediate");
+    put_be32(batch, NFTA_IMMEDIATE_DREG, NFT_REG_1);
+    put_value(batch, NFTA_IMMEDIATE_DATA, &type, sizeof type);
+    begin_expression(batch, "meta");
+    put_be32(batch, NFTA_META_KEY, NFT_META_PKTTYPE);
+    put_be32(batch, NFTA_META_SREG, NFT_REG_1);
 }
 
 void nft_append_verdict(struct nft_batch *batch, int32_t verdict)

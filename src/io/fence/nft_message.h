@@ -61,9 +61,11 @@ void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key);
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size);
 void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
 
-/* These expressions load four bytes after the 16 bytes of the first register, for a concatenated key. */
-void nft_concatenate_meta_to_key(struct nft_batch *batch, enum nft_meta_keys key);
-void nft_concatenate_payload_to_key(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset);
+/* These expressions load four bytes after an address of `address_size` bytes in the first register, for a
+ * concatenated key. */
+void nft_concatenate_meta_to_key(struct nft_batch *batch, uint32_t address_size, enum nft_meta_keys key);
+void nft_concatenate_payload_to_key(struct nft_batch *batch, uint32_t address_size,
+                                    enum nft_payload_bases base, uint32_t offset);
 
 void nft_append_mask_expression(struct nft_batch *batch, const void *mask, uint32_t size);
 
@@ -77,6 +79,9 @@ void nft_match_not_in_set(struct nft_batch *batch, const char *set);
  * rule ends if the kernel cannot add the element. */
 void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum nft_dynset_ops op,
                                   uint64_t timeout_ms);
+
+/* Sets the packet's type, such as PACKET_HOST. Only a chain at the prerouting hook may do that. */
+void nft_set_packet_type(struct nft_batch *batch, uint8_t type);
 
 /* Appends a verdict to the rule: NF_ACCEPT, NF_DROP or NFT_RETURN. */
 void nft_append_verdict(struct nft_batch *batch, int32_t verdict);

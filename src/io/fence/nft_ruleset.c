@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <net/if_arp.h>
 #include <netinet/icmp6.h>
+#include <netpacket/packet.h>
 
 #include <linux/netfilter_arp.h>
 
+#include "io/net/mirror.h"
 #include "table/timing.h"
 
 #define LOOPBACK_IFINDEX 1
@@ -37,7 +39,8 @@
 #define TYPE_MARK 19
 #define TYPE_IFINDEX 20
 #define TYPE_TIME 43
-#define TYPE_LINK_LOCAL (TYPE_IPV6 << 6 | TYPE_IFINDEX)
+#define TYPE_IPV4_AND_IFINDEX (TYPE_IPV4 << 6 | TYPE_IFINDEX)
+#define TYPE_IPV6_AND_IFINDEX (TYPE_IPV6 << 6 | TYPE_IFINDEX)
 
 #define IN_INET 1u
 #define IN_ARP 2u
@@ -53,10 +56,12 @@ struct set_definition
 static const struct set_definition SETS[] = {
     [NFT_SET_VIPS4] = {"vips4", TYPE_IPV4, IPV4_SIZE, IN_INET | IN_ARP},
     [NFT_SET_VIPS6] = {"vips6", TYPE_IPV6, IPV6_SIZE, IN_INET},
-    [NFT_SET_VIPS_LINK_LOCAL] = {"vips_link_local", TYPE_LINK_LOCAL, NFT_KEY_BYTES_MAX, IN_INET},
+    [NFT_SET_VIPS_LINK_LOCAL] = {"vips_link_local", TYPE_IPV6_AND_IFINDEX, NFT_KEY_BYTES_MAX, IN_INET},
+    [NFT_SET_LINKS4] = {"links4", TYPE_IPV4_AND_IFINDEX, IPV4_SIZE + sizeof(uint32_t), IN_INET},
+    [NFT_SET_LINKS6] = {"links6", TYPE_IPV6_AND_IFINDEX, NFT_KEY_BYTES_MAX, IN_INET},
     [NFT_SET_HERE4] = {"here4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
     [NFT_SET_HERE6] = {"here6", TYPE_IPV6, IPV6_SIZE, IN_INET},
-    [NFT_SET_HERE_LINK_LOCAL] = {"here_link_local", TYPE_LINK_LOCAL, NFT_KEY_BYTES_MAX, IN_INET},
+    [NFT_SET_HERE_LINK_LOCAL] = {"here_link_local", TYPE_IPV6_AND_IFINDEX, NFT_KEY_BYTES_MAX, IN_INET},
     [NFT_SET_VMAC4] = {"vmac4", TYPE_IPV4, IPV4_SIZE, IN_ARP},
     [NFT_SET_SLICES] = {"slices_8ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
     [NFT_SET_SLICES_SMALL] = {"slices_4ms", TYPE_TIME, sizeof(uint64_t), IN_INET | IN_ARP},
@@ -98,6 +103,15 @@ const char *nft_get_set_name(enum nft_set set)
 size_t nft_get_key_size(enum nft_set set)
 {
     return SETS[set].key_size;
+}
+
+/* Returns the size of a set's keys without the interface index with which they may end. */
+static uint32_t get_key_size_without_ifindex(enum nft_set set)
+{
+    bool has_ifindex =
+        SETS[set].key_type == TYPE_IPV4_AND_IFINDEX || SETS[set].key_type == TYPE_IPV6_AND_IFINDEX;
+
+    return has_ifindex ? SETS[set].key_size - (uint32_t)sizeof(uint32_t) : SETS[set].key_size;
 }
 
 size_t nft_count_keys_per_command(enum nft_set set)
@@ -244,6 +258,7 @@ static void begin_set_command(struct nft_batch *batch, enum nft_operation operat
                               uint64_t timeout_ms)
 {
     size_t key_size = SETS[set].key_size;
+    uint32_t head_size = get_key_size_without_ifindex(set);
     size_t n_keys =
         operation == NFT_OPERATION_RENEW ? NFT_SLICES_PER_RENEWAL : nft_count_keys_per_command(set);
     enum nft_dynset_ops op = operation == NFT_OPERATION_DELETE ? NFT_DYNSET_OP_DELETE : NFT_DYNSET_OP_UPDATE;
@@ -251,10 +266,10 @@ static void begin_set_command(struct nft_batch *batch, enum nft_operation operat
     begin_command_rule(batch, operation, set);
     for (size_t i = 0; i < n_keys; i++) {
         size_t offset = offsetof(struct nft_command, keys) + i * key_size;
-        load_command_field(batch, offset, MIN(key_size, IPV6_SIZE));
-        if (key_size > IPV6_SIZE) {
-            nft_concatenate_payload_to_key(batch, NFT_PAYLOAD_NETWORK_HEADER,
-                                           (uint32_t)(NFT_COMMAND_OFFSET + offset + IPV6_SIZE));
+        load_command_field(batch, offset, head_size);
+        if (key_size > head_size) {
+            nft_concatenate_payload_to_key(batch, head_size, NFT_PAYLOAD_NETWORK_HEADER,
+                                           (uint32_t)(NFT_COMMAND_OFFSET + offset + head_size));
         }
         nft_append_dynset_expression(batch, SETS[set].name, op, timeout_ms);
     }
@@ -402,15 +417,15 @@ static void add_arp_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 
 /* ------------------------------------------------------------------ The chains that filter IPv4 and IPv6 */
 
-/* Loads an address of the packet as the key of kind->vips. A link-local key includes the interface. */
-static void load_address(struct nft_batch *batch, const struct address_kind *kind,
-                         enum nft_payload_bases base, uint32_t offset, enum nft_meta_keys interface)
+/* Loads an address of the packet as the key of a set, with the interface if the set's keys have one. */
+static void load_address(struct nft_batch *batch, enum nft_set set, enum nft_payload_bases base,
+                         uint32_t offset, enum nft_meta_keys interface)
 {
-    uint32_t key_size = SETS[kind->vips].key_size;
+    uint32_t address_size = get_key_size_without_ifindex(set);
 
-    nft_load_payload(batch, base, offset, MIN(key_size, IPV6_SIZE));
-    if (key_size > IPV6_SIZE) {
-        nft_concatenate_meta_to_key(batch, interface);
+    nft_load_payload(batch, base, offset, address_size);
+    if (SETS[set].key_size > address_size) {
+        nft_concatenate_meta_to_key(batch, address_size, interface);
     }
 }
 
@@ -439,7 +454,7 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
         uint32_t offset = is_incoming ? kind->destination_offset : kind->source_offset;
         nft_add_rule(batch, chain);
         match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
-        load_address(batch, kind, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
+        load_address(batch, kind->vips, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
         nft_match_in_set(batch, SETS[kind->vips].name);
         if (sees_forwarded) {
             nft_load_address_type(batch, is_incoming ? NFTA_FIB_F_DADDR : NFTA_FIB_F_SADDR);
@@ -451,8 +466,8 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
 
 static void load_advertised_address(struct nft_batch *batch, const struct address_kind *kind)
 {
-    load_address(batch, kind, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct nd_neighbor_advert, nd_na_target),
-                 NFT_META_OIF);
+    load_address(batch, kind->vips, NFT_PAYLOAD_TRANSPORT_HEADER,
+                 offsetof(struct nd_neighbor_advert, nd_na_target), NFT_META_OIF);
 }
 
 static void begin_rule_for_advertisements(struct nft_batch *batch, const struct address_kind *kind)
@@ -488,6 +503,116 @@ static void add_rules_for_advertisements(struct nft_batch *batch)
     }
 }
 
+/* ------------------------------------------ The rules that stop NAT for a VIP that this host does not have
+ */
+
+struct nat_family
+{
+    const struct address_kind *kind;
+    enum nft_set links;
+};
+
+static const struct nat_family NAT_FAMILIES[] = {{&ADDRESS_KINDS[0], NFT_SET_LINKS4},
+                                                 {&ADDRESS_KINDS[1], NFT_SET_LINKS6}};
+
+static void match_destination(struct nft_batch *batch, const struct address_kind *kind, enum nft_set set)
+{
+    match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
+    load_address(batch, set, NFT_PAYLOAD_NETWORK_HEADER, kind->destination_offset, NFT_META_IIF);
+    nft_match_in_set(batch, SETS[set].name);
+}
+
+/*
+ * Changes the type of a packet that has arrived on a VIP's interface, if the host does not have the VIP. The
+ * second lookup finds an address in a VRF.
+ *
+ *     pkttype FROM ip daddr . iif @links4 fib daddr type != local fib daddr . iif type != local
+ *         pkttype set TO
+ */
+static void add_rules_for_misdirected_packets(struct nft_batch *batch, const char *chain, uint8_t from,
+                                              uint8_t to)
+{
+    const uint32_t local = RTN_LOCAL;
+
+    FOR_ALL(family, NAT_FAMILIES) {
+        nft_add_rule(batch, chain);
+        match_meta_u8(batch, NFT_META_PKTTYPE, from);
+        match_destination(batch, family->kind, family->links);
+        nft_load_address_type(batch, NFTA_FIB_F_DADDR);
+        nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
+        nft_load_address_type(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF);
+        nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
+        nft_set_packet_type(batch, to);
+    }
+}
+
+/*
+ * Drops misdirected packets whose destination has been translated. A `ct` expression would switch connection
+ * tracking on for the whole host. So such a packet is flagged before NAT, by a type that no packet has at
+ * this hook, and loses the flag afterwards if it is still addressed to the VIP. The drop has its own, later
+ * chain, because the flag may be from another of vipd's tables.
+ */
+static void add_rules_against_dnat(struct nft_batch *batch)
+{
+    add_rules_for_misdirected_packets(batch, "prerouting", PACKET_HOST, PACKET_OTHERHOST);
+
+    nft_add_base_chain(batch, "untranslated", NF_INET_PRE_ROUTING, PRIORITY_LATE);
+    add_rules_for_misdirected_packets(batch, "untranslated", PACKET_OTHERHOST, PACKET_HOST);
+
+    nft_add_base_chain(batch, "translated", NF_INET_PRE_ROUTING, PRIORITY_LATE + 1);
+    nft_add_rule(batch, "translated");
+    match_meta_u8(batch, NFT_META_PKTTYPE, PACKET_OTHERHOST);
+    nft_append_verdict(batch, NF_DROP);
+}
+
+/*
+ * The interface of a virtual MAC address outlives the VIP's address if the daemon hangs or dies.
+ *
+ *     iifname "vipd.*" ip daddr @vips4 jump gate
+ */
+static void add_rules_for_vmac_interfaces(struct nft_batch *batch)
+{
+    FOR_ALL(family, NAT_FAMILIES) {
+        nft_add_rule(batch, "prerouting");
+        nft_load_meta(batch, NFT_META_IIFNAME);
+        nft_append_compare_expression(batch, NFT_CMP_EQ, MIRROR_VMAC_PREFIX, sizeof MIRROR_VMAC_PREFIX - 1);
+        match_destination(batch, family->kind, family->kind->vips);
+        nft_append_jump_verdict(batch, "gate");
+    }
+}
+
+/*
+ * A packet from a VIP that leaves by the VIP's interface, and has not arrived there, has got its source on
+ * this host. The first rule passes bridged frames, which br_netfilter shows without an incoming interface.
+ *
+ *     iif 0 oifkind "bridge" accept
+ *     ip saddr . oif @links4 ip saddr . iif != @links4 jump gate
+ */
+static void add_rules_against_snat(struct nft_batch *batch)
+{
+    static const char BRIDGE[IFNAMSIZ] = "bridge";
+
+    nft_add_rule(batch, "postrouting");
+    match_meta_u32(batch, NFT_META_IIF, 0);
+    nft_load_meta(batch, NFT_META_OIFKIND);
+    nft_append_compare_expression(batch, NFT_CMP_EQ, BRIDGE, sizeof BRIDGE);
+    nft_append_verdict(batch, NF_ACCEPT);
+
+    FOR_ALL(family, NAT_FAMILIES) {
+        nft_add_rule(batch, "postrouting");
+        match_meta_u8(batch, NFT_META_NFPROTO, family->kind->protocol);
+        load_address(batch, family->links, NFT_PAYLOAD_NETWORK_HEADER, family->kind->source_offset,
+                     NFT_META_OIF);
+        nft_match_in_set(batch, SETS[family->links].name);
+        load_address(batch, family->links, NFT_PAYLOAD_NETWORK_HEADER, family->kind->source_offset,
+                     NFT_META_IIF);
+        nft_match_not_in_set(batch, SETS[family->links].name);
+        nft_append_jump_verdict(batch, "gate");
+    }
+}
+
+/* ------------------------------------------------------------------ Creating a table */
+
 /* Adds the chains of the inet table. The chains input and output fence the host's own sockets. The chains
  * prerouting and postrouting fence what NAT forwards with a VIP's address, such as the published ports of
  * containers. */
@@ -495,6 +620,8 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 {
     nft_add_base_chain(batch, "prerouting", NF_INET_PRE_ROUTING, get_early_chain_priority(is_last));
     add_rules_for_packets(batch, "prerouting", NFT_META_IIF, true);
+    add_rules_for_vmac_interfaces(batch);
+    add_rules_against_dnat(batch);
 
     nft_add_base_chain(batch, "input", NF_INET_LOCAL_IN, get_early_chain_priority(is_last));
     add_rules_for_packets(batch, "input", NFT_META_IIF, false);
@@ -506,6 +633,7 @@ static void add_inet_chains(struct nft_batch *batch, uint32_t run, bool is_last)
 
     nft_add_base_chain(batch, "postrouting", NF_INET_POST_ROUTING, PRIORITY_LATE);
     add_rules_for_packets(batch, "postrouting", NFT_META_OIF, true);
+    add_rules_against_snat(batch);
 }
 
 int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nft_copy copy, uint32_t flags)

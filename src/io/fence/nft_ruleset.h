@@ -28,6 +28,9 @@ enum nft_set
     NFT_SET_VIPS4,
     NFT_SET_VIPS6,
     NFT_SET_VIPS_LINK_LOCAL,
+    /* These sets have each VIP together with each of its interfaces. */
+    NFT_SET_LINKS4,
+    NFT_SET_LINKS6,
     /* These sets have the VIPs for which this host may answer. */
     NFT_SET_HERE4,
     NFT_SET_HERE6,

@@ -92,6 +92,7 @@ static int vips_replace(struct fence *fence, struct replacement *work, const str
     /* Deleting first makes room; what leaves is no VIP any more, and what comes is on no interface yet. */
     for (uint32_t i = 0; i < n_surplus; i++) {
         (void)bpf_map_delete_elem(fence->kernel_has_fd, &work->surplus[i]); /* should it be a VIP again, it is not known */
+        (void)bpf_map_delete_elem(fence->vip_links_fd, &work->surplus[i]);  /* The VIP may have no entry. */
     }
     if (n_surplus) {
         r = bpf_map_delete_batch(fence->vips_fd, work->surplus, &n_surplus, NULL);
@@ -172,6 +173,36 @@ int fence_vips_here(struct fence *fence, const struct addr *vips, size_t n, enum
 int fence_vips_kernel(struct fence *fence, const struct addr *vips, size_t n, enum fence_kernel state)
 {
     return set_values(fence->kernel_has_fd, vips, n, (uint8_t)state);
+}
+
+int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n)
+{
+    AUTO_FREE struct fence_key *keys = HEAP_NEW(struct fence_key, n);
+    uint32_t count = (uint32_t)n;
+
+    if (!keys) {
+        return vips_fail(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        keys[i] = fence_key_from_addr(&vips[i]);
+    }
+    return vips_fail(bpf_map_update_batch(fence->vip_links_fd, keys, links, &count, NULL));
+}
+
+int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link)
+{
+    const uint64_t key = ifindex;
+    int err = bpf_map_update_elem(fence->interfaces_fd, &key, link, BPF_ANY);
+
+    return fence_set_error_if_failed(err, "cannot change the packet fence's interfaces");
+}
+
+int fence_delete_link(struct fence *fence, uint32_t ifindex)
+{
+    const uint64_t key = ifindex;
+    int err = bpf_map_delete_elem(fence->interfaces_fd, &key);
+
+    return fence_set_error_if_failed(err == -ENOENT ? 0 : err, "cannot change the packet fence's interfaces");
 }
 
 int fence_vip_del(struct fence *fence, const struct addr *vip)
