@@ -221,6 +221,7 @@ struct core
         uint64_t number;           /* the terms that the following fields are about */
 
         uint64_t claimed_number; /* the last terms that this node may have claimed at an arbiter program */
+        time_ns claimed_at;      /* when the last query of the program ended, or 0 */
         uint64_t taken_number;   /* the last terms under which this run took over */
         bool is_asking;          /* An ACT_ASK_ARBITER has had no result yet. */
         time_ns ask_at;          /* the earliest time for the next one */

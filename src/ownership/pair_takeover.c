@@ -108,9 +108,22 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     return true;
 }
 
+/* Returns whether this node may report its claim, upon which the leader withdraws the takeover terms (P2). If
+ * the other node has failed, that entry can never commit, and leaves the leader without terms to take over
+ * under. So the other node must first ack a heartbeat that was sent after the query. */
+static bool may_report_claim(const struct core *core)
+{
+    int peer = pair_get_peer(core);
+
+    if (peer == SLOT_NONE || !right_admitted(core)) {
+        return true; /* No ack can be expected. */
+    }
+    return core->agent.acked[peer] > core->pair.claimed_at || !RULE(P2_ACKED);
+}
+
 void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
 {
-    heartbeat->claimed_number = core->pair.claimed_number;
+    heartbeat->claimed_number = may_report_claim(core) ? core->pair.claimed_number : 0;
     heartbeat->takeover_number = get_own_takeover_number(core);
 }
 
@@ -152,6 +165,7 @@ void pair_handle_arbiter_event(struct core *core, const struct event *event)
 {
     if (event->arbiter.number != 0) {
         core->pair.claimed_number = event->arbiter.number;
+        core->pair.claimed_at = event->now;
     }
     if (event->arbiter.has_taken_over) {
         core->pair.taken_number = event->arbiter.number;

@@ -272,6 +272,21 @@ def test_an_arbiter_without_an_answer_means_no(program, words):
         assert pair.wait_held(vip) == [b]
 
 
+def test_the_leader_takes_over_when_a_failed_arbiter_returns():
+    with Pair("shared-folder", profile=CALM) as pair:
+        for node in pair:
+            node.extra["log"] = "debug"
+        leader = pair.form().leader()
+        vip = add_vip_on(pair, 0, leader)
+        pair.wait_subnet_reported(vip)  # A leader with an uncommitted entry would decide nothing.
+        marker = pair.shared_folder / "vipd-arbiter"
+        marker.unlink()
+        pair.power_off(pair.other(leader))
+        wait_until(lambda: not leader.has(vip), WAIT_S, "the lease ends")
+        marker.touch()
+        assert pair.wait_held(vip) == [leader]
+
+
 def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
     with Pair("shared-folder") as pair:
         a, b = pair.form()

@@ -16,6 +16,7 @@
 #define TERMS_WAIT_MAX_NS (20000 * MS)
 #define PROGRAMS_N 2
 #define PROGRAM_FAILURES_PERMILLE 150
+#define PROGRAM_OUTAGE_NS (3000 * MS)
 
 enum pair_timer
 {
@@ -58,6 +59,7 @@ static struct
     uint64_t kept_since;  /* since when has_cluster_survived_stop() has been true, or 0 */
     int victim;           /* the stopped host, or -1 */
     bool is_planned_stop;
+    uint64_t program_fails_until; /* The arbiter program is out of order when the final test stops a node. */
     enum arbiter_kind kind;
     unsigned held_before; /* the addresses that the surviving host held before the stop */
 } state;
@@ -138,6 +140,9 @@ static uint64_t choose_arbiter_program_delay(void)
 
 static bool should_arbiter_program_fail(void)
 {
+    if (world.now < state.program_fails_until) {
+        return true;
+    }
     return !world.calm && chance_permille(&state.chance, PROGRAM_FAILURES_PERMILLE);
 }
 
@@ -348,6 +353,9 @@ static void stop_one_node(void)
     struct sim_node *victim = &world.nodes[state.victim];
     state.kind = pair_get_arbiter_kind(&victim->table->pair);
     state.held_before = get_held_addresses(&world.nodes[1 - state.victim]);
+    if (chance_permille(&state.chance, 500)) {
+        state.program_fails_until = world.now + PROGRAM_OUTAGE_NS;
+    }
     victim->lost = true;
     world_say(state.victim, "%s for good", state.is_planned_stop ? "is stopped" : "loses power");
     if (state.is_planned_stop) {

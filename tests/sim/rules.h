@@ -74,6 +74,7 @@
     X(P1_PROGRAM, "a node keeps its lease alone though a program may let the other one take over")                     \
     X(P2_WITHDRAW, "the voters of a pair are changed while its terms are in force")                                    \
     X(P2_RENEW, "terms stay in force though a node may have claimed their number")                                     \
+    X(P2_ACKED, "a failed query of the arbiter withdraws the terms though the other node may be dead")                 \
     X(P3, "a node takes over under terms that its log has withdrawn")                                                  \
     X(P3_ARBITER, "an arbiter program grants a number to both nodes")                                                  \
     X(P4, "a node that has taken over acks the other one before that has applied the takeover")                        \
