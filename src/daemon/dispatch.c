@@ -9,6 +9,7 @@
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
+#include "ownership/roll_call.h"
 
 /* The actions that result from one event cannot cause more events than this. */
 #define QUEUED_EVENTS_MAX 2048
@@ -563,6 +564,8 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
     core_set_boot_id(dispatcher->core, host_get_boot_id());
     core_set_last_majority_time(dispatcher->core,
                                 store_alive_ms(storage_store(dispatcher->modules->storage)));
+    roll_call_require_member(dispatcher->core,
+                             admission_load_excluding_member(dispatcher->modules->admission));
 }
 
 struct core *dispatcher_core(const struct dispatcher *dispatcher)

@@ -445,7 +445,7 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
         core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
     }
     bool all_dropped = drop_forbidden(core, now, actions);
-    if (core->agent.awaits_fence && RULE(N7_ADD)) {
+    if ((core->agent.awaits_fence && RULE(N7_ADD)) || core->roll_call.is_waiting) {
         return;
     }
     if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {

@@ -3,6 +3,7 @@
 #include "ownership/core_private.h"
 #include "ownership/long_lease.h"
 #include "ownership/pair.h"
+#include "ownership/roll_call.h"
 
 size_t core_size(void)
 {
@@ -185,6 +186,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
             core->start_index = event->disk.target;
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             contest_caught_up(core, event->now);
+            roll_call_begin(core);
         }
         return;
     case EV_ROLE:
@@ -287,6 +289,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     long_lease_update(core, now);
     missing_changed(core, now, actions);
     standing_update(core, event->unconnected, now);
+    roll_call_step(core, now, actions);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
     election_step(core, now, actions);
     pair_step(core, now, actions);

@@ -237,6 +237,14 @@ struct core
         time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
     } pair;
 
+    struct /* roll_call.c */
+    {
+        bool is_waiting;      /* This node takes no VIP yet (N8). */
+        uint64_t responded;   /* the members, by slot, that accept this node */
+        uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
+        time_ns ends_at;      /* 0 until the network is up */
+    } roll_call;
+
     struct /* voter.c */
     {
         time_ns promised[NODES_MAX]; /* and slew_wait() longer */

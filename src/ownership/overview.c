@@ -158,8 +158,9 @@ void overview_lacking(struct core *core, time_ns now, struct actions *actions)
     for (int i = 0; i < core->nodes_end; i++) {
         struct lag *lag = &core->lead.lacking[i];
         bool counts = core->table->nodes[i].used && core->table->nodes[i].status == NODE_ADMITTED;
+        bool may_take = i != core->slot || !core->roll_call.is_waiting;
         uint64_t lacks = 0;
-        if (counts) {
+        if (counts && may_take) {
             lacks = lacks_since(core, i, &lag->more);
         }
         if (!lacks) {

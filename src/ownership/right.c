@@ -24,6 +24,9 @@ static bool adopted(const struct core *core, unsigned vip)
 bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 {
     const struct vip *v = &core->table->vips[vip];
+    if (core->roll_call.is_waiting) {
+        return false;
+    }
     return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && v->used &&
            (v->owner == core->slot || !RULE(N2_OWNER)) && (adopted(core, vip) || core_previous_owner_has_released(core, (int)vip, now) || !RULE(N2_PREV));
 }

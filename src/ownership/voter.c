@@ -6,6 +6,7 @@
 #include "ownership/departure.h"
 #include "ownership/long_lease.h"
 #include "ownership/pair.h"
+#include "ownership/roll_call.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
@@ -162,7 +163,9 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
     if (node == SLOT_NONE || node == core->slot || !heartbeat->run) {
         return;
     }
-    if (pair_handle_split_brain(core, heartbeat, now, actions)) {
+    bool is_split_brain = pair_handle_split_brain(core, heartbeat, now, actions);
+    roll_call_record_heartbeat(core, node, heartbeat, is_split_brain);
+    if (is_split_brain) {
         return;
     }
     const struct hearing *h = &core->hearing[node];

@@ -70,6 +70,7 @@
     X(L8_RESTART, "a restarted voter begins without long promises")                                                    \
     X(L8_WITHDRAW, "an owner goes on using long promises after their withdrawal")                                      \
     X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
+    X(N8, "a node that starts as the only voter takes its VIPs without waiting for the other members")                 \
     X(P1_CONTINUE, "a node of a pair begins a lease without the other one's ack")                                      \
     X(P1_PROGRAM, "a node keeps its lease alone though a program may let the other one take over")                     \
     X(P2_WITHDRAW, "the voters of a pair are changed while its terms are in force")                                    \

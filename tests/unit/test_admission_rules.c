@@ -239,6 +239,15 @@ static void test_removal_needs_majority_of_other_voters(void **state)
     assert_true(receive_removal_notice(*state, NODE_C, CLUSTER_ID));
 }
 
+static void test_one_member_excludes_the_only_voter(void **state)
+{
+    struct fixture *f = *state;
+
+    f->table.voters = 1;
+    assert_false(receive_removal_notice(f, NEW_NODE, CLUSTER_ID));
+    assert_true(receive_removal_notice(f, NODE_B, CLUSTER_ID));
+}
+
 static void test_one_notice_from_recovered_cluster_excludes_node(void **state)
 {
     assert_true(receive_removal_notice(*state, NODE_B, CLUSTER_ID + 1));
@@ -274,6 +283,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_joining_node_learns_its_id_only_with_its_credential,
                                         create_fixture, free_fixture),
         cmocka_unit_test_setup_teardown(test_removal_needs_majority_of_other_voters, create_fixture,
+                                        free_fixture),
+        cmocka_unit_test_setup_teardown(test_one_member_excludes_the_only_voter, create_fixture,
                                         free_fixture),
         cmocka_unit_test_setup_teardown(test_one_notice_from_recovered_cluster_excludes_node, create_fixture,
                                         free_fixture),

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #define CREDENTIALS_FORMAT 2 /* From this data format on, the table has the members' public keys. */
+#define EXCLUDED_BY_STORE_KEY "excluded-by"
 
 struct admission
 {
@@ -16,6 +17,7 @@ struct admission
     uint64_t joined_ms;
     /* for each reason, the bit set of the voters that exclude this node for it */
     uint64_t excluders[EXCLUSIONS_N];
+    uint64_t excluded_by; /* the member whose claim last stopped this node, or 0 */
     bool was_in_table;
     bool has_logged_address;
 };
@@ -138,6 +140,27 @@ static struct admission_decision decide_admission_of_joining_node(const struct a
 
 /* -------------------------------------------- Stopping the daemon when the cluster has excluded this node */
 
+uint64_t admission_load_excluding_member(struct admission *admission)
+{
+    int err =
+        store_get_u64(storage_store(admission->deps.storage), EXCLUDED_BY_STORE_KEY, &admission->excluded_by);
+
+    if (err < 0) {
+        storage_fail_on_error(admission->deps.storage, err);
+    }
+    if (admission->excluded_by != 0) {
+        log_write(LOG_EXCLUDED, "by_id=%ju", admission->excluded_by);
+    }
+    return admission->excluded_by;
+}
+
+static void save_excluding_member(struct admission *admission, uint64_t id)
+{
+    admission->excluded_by = id;
+    storage_fail_on_error(admission->deps.storage,
+                          store_set_u64(storage_store(admission->deps.storage), EXCLUDED_BY_STORE_KEY, id));
+}
+
 static const char *describe_exclusion_reason(enum exclusion exclusion)
 {
     switch (exclusion) {
@@ -227,9 +250,13 @@ static void count_exclusion_claim_and_maybe_stop(struct admission *admission, en
     if (*excluders != excluders_before) {
         log_write(LOG_JUDGED, "by=%s what=\"%s\"", hello->name, describe_exclusion_reason(exclusion));
     }
-    if (must_stop) {
-        stop_after_exclusion(admission, exclusion, hello);
+    if (!must_stop) {
+        return;
     }
+    if (exclusion == EXCLUSION_REMOVED || exclusion == EXCLUSION_RESTORED) {
+        save_excluding_member(admission, hello->from);
+    }
+    stop_after_exclusion(admission, exclusion, hello);
 }
 
 bool admission_handle_newer_format(struct admission *admission, const struct hello *hello)
@@ -273,6 +300,10 @@ void admission_on_table_changed(struct admission *admission)
         admission->was_in_table = true;
     } else if (admission->was_in_table && !context_is_stopping(context)) {
         stop_after_removal(admission, "");
+    }
+
+    if (admission->excluded_by != 0 && !table_may_have(context->table, admission->excluded_by)) {
+        save_excluding_member(admission, 0);
     }
 
     bool has_other_address =
@@ -324,6 +355,9 @@ int admission_check_hello(struct admission *admission, const struct hello *hello
     if (!decision.is_admitted) {
         text_copy(reason, HELLO_REASON_SIZE, decision.reason);
         return -EACCES;
+    }
+    if (hello->from == admission->excluded_by) {
+        save_excluding_member(admission, 0);
     }
     if (members_get_data_directory_id(members, hello->from) != 0) {
         return 0;

@@ -36,6 +36,10 @@ struct admission *admission_new(const struct context *context, const struct admi
                                 const struct admission_ops *ops, void *ud);
 void admission_free(struct admission *admission);
 
+/* Reads from the data directory which member has stopped an earlier process by excluding this node, and has
+ * not accepted the node since. Returns that member's id, or 0. */
+uint64_t admission_load_excluding_member(struct admission *admission);
+
 /* Records the time at which this node joined the cluster and received its node id. */
 void admission_record_join_time(struct admission *admission);
 

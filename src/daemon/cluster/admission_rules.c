@@ -256,7 +256,13 @@ bool admission_count_exclusion_claim(const struct table *table, uint64_t self, c
         return true;
     }
     uint64_t other_voters = table->voters & ~(UINT64_C(1) << own_slot);
-    if (sender_slot == SLOT_NONE || !has_bit(other_voters, sender_slot)) {
+    if (sender_slot == SLOT_NONE || sender_slot == own_slot) {
+        return false;
+    }
+    if (other_voters == 0) {
+        return true;
+    }
+    if (!has_bit(other_voters, sender_slot)) {
         return false;
     }
     *excluders |= UINT64_C(1) << sender_slot;

@@ -120,9 +120,10 @@ bool admission_was_sender_removed(const struct table *table, const struct hello 
  * Returns whether the daemon must stop.
  *
  * One peer may be mistaken or compromised, so a member keeps running until a majority of the other voters
- * agree. That does no harm, because those peers refuse its connections anyway. One peer is enough in two
+ * agree. That does no harm, because those peers refuse its connections anyway. One peer is enough in three
  * cases. First, a node that has no replicated table yet has nothing to lose, and must not bootstrap a second
  * cluster. Second, after `vipd --recover`, the old voters could outvote those of the recovered cluster.
+ * Third, the only voter needs no connection to hold VIPs, so refusing it does not stop it.
  */
 bool admission_count_exclusion_claim(const struct table *table, uint64_t self, const struct hello *hello,
                                      uint64_t *excluders);
