@@ -1,21 +1,16 @@
 #include "daemon/pair/arbiter.h"
 
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "daemon/pair/peer.h"
+#include "daemon/pair/program.h"
 #include "daemon/timer.h"
-#include "daemon/vip/hooks.h"
 #include "io/raft/replica.h"
 
-#define PROGRAM_TIMEOUT_MS 10000
 #define PROGRAM_SLOW_MS 1000 /* A program that has run for this long is reported as not answering. */
-#define PROGRAM_REFUSES 1    /* the exit status that means "no" */
 #define CLAIM_RETRY_MS 5000
 #define PEER_REPLY_RECENT_MS 2000
-#define N_VARIABLES 6
-#define VARIABLE_SIZE (NAME_SIZE + 32)
 
 struct arbiter
 {
@@ -154,43 +149,22 @@ static void handle_arbiter_result(struct arbiter *arbiter, enum api_arbiter_stat
 static void on_program_ended(void *ud, const struct child_result *result)
 {
     struct arbiter *arbiter = ud;
+    enum api_arbiter_state answer = arbiter_program_get_answer(result);
 
     arbiter->child = NULL;
-    if (result->passed) {
-        handle_arbiter_result(arbiter, API_ARBITER_AGREED, result->output);
-    } else if (result->end == CHILD_EXITED && result->code == PROGRAM_REFUSES) {
-        handle_arbiter_result(arbiter, API_ARBITER_REFUSED, result->output);
-    } else {
-        handle_arbiter_result(arbiter, API_ARBITER_FAILED, result->why);
-    }
+    handle_arbiter_result(arbiter, answer, answer == API_ARBITER_FAILED ? result->why : result->output);
 }
 
 static void start_arbiter_program(struct arbiter *arbiter)
 {
     static const struct child_ops OPS = {.ended = on_program_ended};
-    const struct context *context = arbiter->context;
-    const struct pair_peer *peer = &arbiter->asked;
-    char path[PATH_MAX];
-    char variables[N_VARIABLES][VARIABLE_SIZE];
-    const char *const env[N_VARIABLES + 1] = {variables[0], variables[1], variables[2],
-                                              variables[3], variables[4], variables[5]};
-    struct child_spec spec = {.program = {.path = path, .env = env, .trusted = true},
-                              .timeout_ms = PROGRAM_TIMEOUT_MS};
 
-    TEXT_PRINT(variables[0], "VIPD_CLUSTER=%.63s", context->config->cluster);
-    TEXT_PRINT(variables[1], "VIPD_CLUSTER_ID=%016jx", storage_cluster_id(arbiter->deps.storage));
-    TEXT_PRINT(variables[2], "VIPD_NUMBER=%ju", peer->terms.number);
-    TEXT_PRINT(variables[3], "VIPD_NODE=%s", context->name);
-    TEXT_PRINT(variables[4], "VIPD_NODE_ID=%ju", context->self);
-    TEXT_PRINT(variables[5], "VIPD_PEER=%s", peer->name);
     arbiter->asked_ms = daemon_now_ms();
-    if (!hooks_make_path(context->config, peer->terms.arbiter, path)) {
-        handle_arbiter_result(arbiter, API_ARBITER_FAILED, HOOKS_NO_PROGRAM);
-        return;
-    }
-    int err = child_start(&arbiter->child, context->launcher, &spec, &OPS, arbiter);
-    if (err != 0) {
-        handle_arbiter_result(arbiter, API_ARBITER_FAILED, strerror(-err));
+    const char *failure =
+        arbiter_program_start(&arbiter->child, arbiter->context, storage_cluster_id(arbiter->deps.storage),
+                              &arbiter->asked, &OPS, arbiter);
+    if (failure != NULL) {
+        handle_arbiter_result(arbiter, API_ARBITER_FAILED, failure);
     }
 }
 
