@@ -78,6 +78,7 @@ static void close_all(void *ud)
     health_close(modules->health);
     prober_close(modules->prober);
     arbiter_close(modules->arbiter);
+    owed_claim_close(modules->owed_claim);
     backends_close(modules->backends);
     units_close(modules->units);
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);

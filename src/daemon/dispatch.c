@@ -460,6 +460,7 @@ static void poll_modules(struct dispatcher *dispatcher)
     if (is_full_poll) {
         bootstrap_propose_initial_table(modules->bootstrap);
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
+        owed_claim_poll(modules->owed_claim);
         health_poll(modules->health);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

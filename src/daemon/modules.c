@@ -456,9 +456,11 @@ static void create_pair_modules(struct modules *modules)
     modules->presence = presence_new(context, &(struct presence_deps){.own_report = modules->own_report,
                                                                       .members = modules->members,
                                                                       .conflict = modules->conflict});
+    modules->owed_claim = owed_claim_new(context, modules->storage);
     modules->arbiter = arbiter_new(context, &(struct arbiter_deps){.storage = modules->storage,
                                                                    .raft = modules->raft,
-                                                                   .presence = modules->presence});
+                                                                   .presence = modules->presence,
+                                                                   .owed_claim = modules->owed_claim});
 }
 
 static void create_control_modules(struct modules *modules)
@@ -532,6 +534,7 @@ void modules_free(struct modules *modules)
     backends_free(modules->backends);
     datapath_free(modules->datapath);
     arbiter_free(modules->arbiter);
+    owed_claim_free(modules->owed_claim);
     presence_free(modules->presence);
     prober_free(modules->prober);
     health_free(modules->health);

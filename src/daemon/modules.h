@@ -100,6 +100,7 @@ struct modules
     struct health_checks *health;
     struct prober *prober;
     struct presence *presence;
+    struct owed_claim *owed_claim;
     struct arbiter *arbiter;
     struct datapath *datapath;
     struct backends *backends;

@@ -287,16 +287,45 @@ def test_the_leader_takes_over_when_a_failed_arbiter_returns():
         assert pair.wait_held(vip) == [leader]
 
 
-def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
+def owes_claim(node):
+    return "has not recorded the takeover" in node.vipctl_raw("doctor", "-o", "json").stdout
+
+
+def take_over_without_arbiter(pair):
+    a, b = pair
+    (pair.shared_folder / "vipd-arbiter").unlink()
+    pair.power_off(a)
+    wait_for_status(b, "is the directory mounted?")
+    b.vipctl("takeover", "a")
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_persons_takeover_is_recorded_when_the_arbiter_returns(restarts):
     with Pair("shared-folder") as pair:
         a, b = pair.form()
-        marker = pair.shared_folder / "vipd-arbiter"
-        marker.unlink()
-        pair.power_off(a)
-        wait_for_status(b, "is the directory mounted?")
-        b.vipctl("takeover", "a")
-        marker.touch()
+        take_over_without_arbiter(pair)
+        if restarts:
+            b.vipctl("settings", "set", "arbiter=none")  # a would still query the folder.
+            b.restart("kill")
+        (pair.shared_folder / "vipd-arbiter").touch()
         wait_until(lambda: any(path.is_symlink() for path in pair.shared_folder.iterdir()), WAIT_S, "b claims the number")
+        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
+
+        pair.block(["a"], ["b"])
+        pair.power_on(a)
+        wait_for_status(a, "the arbiter shared-folder refuses the takeover")
+
+
+def test_doctor_reports_an_owed_claim_until_the_other_node_is_back():
+    with Pair("shared-folder") as pair:
+        a, b = pair.form()
+        take_over_without_arbiter(pair)
+        assert owes_claim(b)
+        b.restart()
+        wait_until(lambda: owes_claim(b), WAIT_S, "doctor reports the owed claim", every=0.1)
+        pair.power_on(a)
+        pair.wait_paired()
+        wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
 
 
 def test_the_gateway_arbiter_needs_a_common_gateway():

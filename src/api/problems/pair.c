@@ -164,10 +164,31 @@ static void add_arbiter_program_finding(const struct api_call *call, const char 
     }
 }
 
+static void add_owed_claim_problem(const struct api_call *call, const struct api_owed_claim *claim)
+{
+    const char *why = claim->failure[0] != '\0' ? claim->failure : "it has not answered yet";
+
+    api_add_finding(
+        call,
+        api_format(call, "the arbiter %s has not recorded the takeover from %s: %s", claim->arbiter,
+                   claim->peer, why),
+        &(struct finding){
+            .check = "arbiter",
+            .cause = PROBLEM_ARBITER_UNUSABLE,
+            .effect = api_format(call, "if %s starts and reaches only the arbiter, both nodes hold the VIPs",
+                                 claim->peer),
+            .advice = api_format(call, "repair the arbiter; until then, start %s only if it can reach %s",
+                                 claim->peer, call->daemon->node),
+        });
+}
+
 void api_add_arbiter_finding(const struct api_call *call)
 {
     const struct pair_terms *terms = &call->table->pair;
 
+    if (call->daemon->pair.owed_claim.arbiter != NULL) {
+        add_owed_claim_problem(call, &call->daemon->pair.owed_claim);
+    }
     if (terms->number == 0) {
         return;
     }

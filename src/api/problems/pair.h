@@ -23,6 +23,14 @@ enum api_arbiter_state
     API_ARBITER_FAILED,
 };
 
+/* A takeover by this node that the arbiter program has not recorded yet. */
+struct api_owed_claim
+{
+    const char *arbiter; /* NULL if there is no such takeover */
+    const char *peer;
+    const char *failure; /* why the program's last run failed, or "" */
+};
+
 /* The state of a pair (a cluster of two nodes): the other node and the takeover terms from this node's Raft
  * log, and the arbiter's last answer. */
 struct api_pair
@@ -30,6 +38,7 @@ struct api_pair
     char peer[NAME_SIZE]; /* the other node's name, or "" if the pair has no takeover terms */
     uint64_t peer_id;
     struct pair_terms terms;
+    struct api_owed_claim owed_claim;
     enum api_arbiter_state state;
     uint64_t age_ms; /* time since the arbiter program's last result */
     char
@@ -46,7 +55,8 @@ bool api_is_pair_peer_silent(const struct api_call *call);
  * user. */
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms);
 
-/* Adds a finding about whether this node can use the arbiter that the settings name. */
+/* Adds a finding about whether this node can use the arbiter that the settings name, and a problem if the
+ * arbiter has yet to record a takeover. */
 void api_add_arbiter_finding(const struct api_call *call);
 
 /* Adds a finding which warns that, with only two voters, the failure of one node takes VIPs down. Adds

@@ -5,11 +5,9 @@
 
 #include "daemon/pair/peer.h"
 #include "daemon/pair/program.h"
-#include "daemon/timer.h"
 #include "io/raft/replica.h"
 
 #define PROGRAM_SLOW_MS 1000 /* A program that has run for this long is reported as not answering. */
-#define CLAIM_RETRY_MS 5000
 #define PEER_REPLY_RECENT_MS 2000
 
 struct arbiter
@@ -20,19 +18,12 @@ struct arbiter
     struct child *child;    /* the running arbiter program, or NULL */
     struct pair_peer asked; /* the peer and takeover terms of the program's last run */
     uint64_t asked_ms;
-    bool core_waits; /* The ownership state machine waits for the result. */
 
     /* The last result of the arbiter program, and the pair's takeover terms for which the program was run. */
     enum api_arbiter_state result;
     struct pair_terms result_terms;
     uint64_t result_ms;
     char detail[CHILD_WHY_SIZE];
-
-    /* This is true after the user has forced a takeover that the arbiter program has not agreed to. The
-     * program is then run until it answers, so that it records the takeover and refuses one by the other
-     * node. */
-    bool owes_claim;
-    struct timer claim_timer;
 };
 
 struct arbiter *arbiter_new(const struct context *context, const struct arbiter_deps *deps)
@@ -41,7 +32,6 @@ struct arbiter *arbiter_new(const struct context *context, const struct arbiter_
 
     arbiter->context = context;
     arbiter->deps = *deps;
-    timer_init(&arbiter->claim_timer, context, arbiter);
     return arbiter;
 }
 
@@ -62,22 +52,6 @@ static void post_takeover_result(const struct arbiter *arbiter, uint64_t number,
                         &(struct event){.type = EV_ARBITER, .arbiter = {number, has_taken_over}});
 }
 
-static void start_arbiter_program(struct arbiter *arbiter);
-
-static void record_takeover_with_arbiter(void *ud)
-{
-    struct arbiter *arbiter = ud;
-
-    /* Newer takeover terms show that the other node is back and has learned of the takeover from the Raft
-     * log. The arbiter program then need not record the takeover any more. */
-    if (arbiter->context->table->pair.number > arbiter->asked.terms.number) {
-        arbiter->owes_claim = false;
-    }
-    if (arbiter->owes_claim && arbiter->child == NULL) {
-        start_arbiter_program(arbiter);
-    }
-}
-
 bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by)
 {
     const struct context *context = arbiter->context;
@@ -86,6 +60,12 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
     if (context_is_stopping(context) || !pair_peer_find(context, arbiter->deps.raft, &peer)) {
         return false;
     }
+    if (peer.terms.number != number) {
+        return false;
+    }
+    bool is_claimed = arbiter->result == API_ARBITER_AGREED && arbiter->result_terms.number == number;
+    owed_claim_record_takeover(arbiter->deps.owed_claim, &peer, is_claimed);
+
     int result =
         replica_take_over(raft_node_consensus(arbiter->deps.raft), context->table, number, daemon_now_ms());
     raft_node_fail_on_error(arbiter->deps.raft, result, "takeover");
@@ -94,13 +74,6 @@ bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *dec
     }
     log_write(LOG_TAKEOVER, "from=%s number=%ju by=\"%s\"", peer.name, number, decided_by);
     post_takeover_result(arbiter, number, true);
-
-    bool is_claimed = arbiter->result == API_ARBITER_AGREED && arbiter->result_terms.number == number;
-    if (pair_get_arbiter_kind(&peer.terms) == ARBITER_PROGRAM && !is_claimed) {
-        arbiter->asked = peer;
-        arbiter->owes_claim = true;
-        timer_start(&arbiter->claim_timer, record_takeover_with_arbiter, NEXT_TURN);
-    }
     return true;
 }
 
@@ -129,21 +102,12 @@ static void store_and_log_arbiter_result(struct arbiter *arbiter, enum api_arbit
 static void handle_arbiter_result(struct arbiter *arbiter, enum api_arbiter_state result, const char *detail)
 {
     uint64_t number = arbiter->asked.terms.number;
-    bool core_waits = arbiter->core_waits;
 
     store_and_log_arbiter_result(arbiter, result, detail);
-    arbiter->core_waits = false;
-    if (result != API_ARBITER_FAILED) {
-        arbiter->owes_claim = false;
-    } else if (arbiter->owes_claim) {
-        timer_start(&arbiter->claim_timer, record_takeover_with_arbiter, CLAIM_RETRY_MS);
-    }
     if (result == API_ARBITER_AGREED && arbiter_take_over(arbiter, number, arbiter->asked.terms.arbiter)) {
         return;
     }
-    if (core_waits) {
-        post_takeover_result(arbiter, number, false);
-    }
+    post_takeover_result(arbiter, number, false);
 }
 
 static void on_program_ended(void *ud, const struct child_result *result)
@@ -178,8 +142,6 @@ void arbiter_request_takeover(struct arbiter *arbiter)
         return;
     }
     arbiter->asked = peer;
-    arbiter->owes_claim = false;
-    arbiter->core_waits = true;
     start_arbiter_program(arbiter);
 }
 
@@ -218,7 +180,7 @@ static void fill_gateway_arbiter_state(const struct arbiter *arbiter, struct api
 
 struct api_pair arbiter_get_state(const struct arbiter *arbiter)
 {
-    struct api_pair state = {0};
+    struct api_pair state = {.owed_claim = owed_claim_get_state(arbiter->deps.owed_claim)};
     struct pair_peer peer;
 
     if (!pair_peer_find(arbiter->context, arbiter->deps.raft, &peer)) {

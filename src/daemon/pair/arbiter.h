@@ -7,6 +7,7 @@
 #include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/context.h"
+#include "daemon/pair/owed_claim.h"
 #include "daemon/pair/presence.h"
 
 struct arbiter;
@@ -16,6 +17,7 @@ struct arbiter_deps
     const struct storage *storage;
     struct raft_node *raft;
     const struct presence *presence;
+    struct owed_claim *owed_claim;
 };
 
 struct arbiter *arbiter_new(const struct context *context, const struct arbiter_deps *deps);
