@@ -461,6 +461,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         bootstrap_propose_initial_table(modules->bootstrap);
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
         owed_claim_poll(modules->owed_claim);
+        gateway_group_poll(modules->gateway_group);
         health_poll(modules->health);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

@@ -240,6 +240,13 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
     presence_handle_neighbour(modules->presence, addr);
 }
 
+static void on_arp_nd_message(void *ud, const struct arp_nd *message)
+{
+    struct modules *modules = ud;
+
+    presence_handle_message(modules->presence, message);
+}
+
 /*
  * Updates the states of VIPs in the load balancer's eBPF maps. One use is before addresses are added, so
  * that a VIP's services work as soon as its address exists.
@@ -307,6 +314,7 @@ static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_
 static const struct conflict_ops CONFLICT_OPS = {
     .vip_claimed = on_vip_claimed,
     .neighbour_seen = on_neighbour_seen,
+    .message_seen = on_arp_nd_message,
 };
 
 static const struct addresses_ops ADDRESSES_OPS = {
@@ -456,6 +464,7 @@ static void create_pair_modules(struct modules *modules)
     modules->presence = presence_new(context, &(struct presence_deps){.own_report = modules->own_report,
                                                                       .members = modules->members,
                                                                       .conflict = modules->conflict});
+    modules->gateway_group = gateway_group_new(context, modules->own_report);
     modules->owed_claim = owed_claim_new(context, modules->storage);
     modules->arbiter = arbiter_new(context, &(struct arbiter_deps){.storage = modules->storage,
                                                                    .raft = modules->raft,
@@ -535,6 +544,7 @@ void modules_free(struct modules *modules)
     datapath_free(modules->datapath);
     arbiter_free(modules->arbiter);
     owed_claim_free(modules->owed_claim);
+    gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);
     prober_free(modules->prober);
     health_free(modules->health);

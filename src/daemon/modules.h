@@ -24,6 +24,7 @@
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
 #include "daemon/pair/arbiter.h"
+#include "daemon/pair/gateway_group.h"
 #include "daemon/pair/presence.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/alarms.h"
@@ -100,6 +101,7 @@ struct modules
     struct health_checks *health;
     struct prober *prober;
     struct presence *presence;
+    struct gateway_group *gateway_group;
     struct owed_claim *owed_claim;
     struct arbiter *arbiter;
     struct datapath *datapath;

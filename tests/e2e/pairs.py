@@ -17,7 +17,8 @@ ARBITERS = ["shared-folder", "etcd", "gateway"]
 class Pair(Cluster):
     """Two nodes, of which the second joins as after `vipctl init` and `vipctl join`. `arbiter` is a value of that setting."""
 
-    def __init__(self, arbiter="none", **options):
+    def __init__(self, arbiter="none", gateway=GATEWAY, **options):
+        self.gateway = gateway
         self.arbiter = arbiter
         self.etcd = None
         super().__init__(2, founders=1, **options)
@@ -29,7 +30,7 @@ class Pair(Cluster):
         for node in self:
             (node.folder / "hooks.d").mkdir(mode=0o755)
             node.extra["hooks-dir"] = node.folder / "hooks.d"
-            ip_batch([f"route add default via {GATEWAY}"], node.netns)
+            ip_batch([f"route add default via {self.gateway} dev eth0"], node.netns)
         if self.arbiter == "shared-folder":
             self.shared_folder.mkdir()
             (self.shared_folder / "vipd-arbiter").touch()

@@ -2,6 +2,9 @@
 
 #include <stdlib.h>
 
+#include "daemon/vip/member_mac.h"
+#include "table/link_gateway.h"
+
 /* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
  * host replies for all of its addresses or for none. */
 #define PEER_ADDRESSES_MAX 16
@@ -12,6 +15,7 @@ struct presence
 {
     const struct context *context;
     struct presence_deps deps;
+    uint64_t peer_id;      /* the node that was probed last */
     uint64_t solicited_ms; /* when the last ARP or ND probes were sent */
     uint64_t gateway_replied_ms;
     struct presence_reply peer_reply;
@@ -68,16 +72,6 @@ static void solicit_peer_address(struct presence *presence, const struct addr *a
     }
 }
 
-static bool link_has_gateway(const struct link *link, const struct addr *gateway)
-{
-    FOR_FIRST(hop, link->hops, link->n_hops) {
-        if (addr_equal(hop, gateway)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void solicit_addresses_on_link(struct presence *presence, const struct link *link)
 {
     FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
@@ -126,10 +120,28 @@ static struct addr choose_solicitation_source(const struct link *link, const str
     return source;
 }
 
+/* Returns this host's own IPv6 link-local address on `link`, or an address of the family 0. */
+static struct addr find_link_local_address(const struct context *context, const struct link *link)
+{
+    int ifindex = (int)netlink_index(context->netlink, link->name);
+
+    FOR_ADDRESSES(own, netlink_mirror(context->netlink)) {
+        if (own->ifindex == ifindex && own->addr.family == 6 && addr_is_link_local(&own->addr) &&
+            !own->marked) {
+            return own->addr;
+        }
+    }
+    return (struct addr){0};
+}
+
 static void solicit_on_link(struct presence *presence, const struct link *link, const struct addr *target)
 {
     struct addr source = choose_solicitation_source(link, target);
 
+    /* The reply to a solicitation without a source goes to all nodes, and does not show who has asked. */
+    if (source.family == 0 && target->family == 6) {
+        source = find_link_local_address(presence->context, link);
+    }
     conflict_solicit(presence->deps.conflict, link->name, target, &source);
 }
 
@@ -168,6 +180,7 @@ static void solicit_gateway(struct presence *presence)
 
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 {
+    presence->peer_id = peer;
     presence->solicited_ms = daemon_now_ms();
     solicit_peer(presence, peer);
     solicit_vips_of_peer(presence, peer);
@@ -190,13 +203,50 @@ static void report_peer_reply(struct presence *presence, const struct addr *addr
 
 void presence_handle_neighbour(struct presence *presence, const struct addr *address)
 {
-    if (!is_waiting_for_solicited_replies(presence)) {
+    if (is_waiting_for_solicited_replies(presence) && is_peer_address(presence, address)) {
+        report_peer_reply(presence, address);
+    }
+}
+
+/* Returns whether the message answers a request of this host. The gateway's own requests and announcements
+ * must not extend the lease, because they also reach a host that cannot send. */
+static bool is_reply_of_gateway(const struct context *context, const struct arp_nd *message)
+{
+    const struct addr *gateway = &context->table->pair.gateway;
+    bool is_unicast = (message->to[0] & 1) == 0;
+
+    switch (message->kind) {
+    case ARP_ND_ARP_REPLY:
+        return addr_equal(&message->sender, gateway) &&
+               (is_unicast || netlink_has(context->netlink, &message->target));
+    case ARP_ND_ADVERTISEMENT:
+        return addr_equal(&message->target, gateway) && message->solicited;
+    case ARP_ND_ARP_REQUEST:
+    case ARP_ND_SOLICITATION:
+        break;
+    }
+    return false;
+}
+
+/* Returns whether the other node has sent the message. It is recognised by its MAC address, because its
+ * source address need not be among those that are probed. */
+static bool is_from_peer(const struct presence *presence, const struct arp_nd *message)
+{
+    const struct table *table = presence->context->table;
+    int peer = table_node_by_id(table, presence->peer_id);
+
+    return peer != SLOT_NONE && member_mac_is_of_node(table, peer, &message->sender, message->mac);
+}
+
+void presence_handle_message(struct presence *presence, const struct arp_nd *message)
+{
+    if (presence->context->table->pair.gateway.family == 0 || presence->n_peer_addresses == 0 ||
+        !is_waiting_for_solicited_replies(presence)) {
         return;
     }
-    if (is_peer_address(presence, address)) {
-        report_peer_reply(presence, address);
-    } else if (addr_equal(address, &presence->context->table->pair.gateway) &&
-               presence->n_peer_addresses > 0) {
+    if (is_from_peer(presence, message)) {
+        report_peer_reply(presence, &presence->peer_addresses[0]);
+    } else if (is_reply_of_gateway(presence->context, message)) {
         presence->gateway_replied_ms = daemon_now_ms();
         POST_EVENT(presence->context, EV_PRESENCE, .presence.is_gateway = true);
     }

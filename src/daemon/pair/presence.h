@@ -40,6 +40,10 @@ void presence_handle_neighbour(struct presence *presence, const struct addr *add
  * own. */
 void presence_handle_vip_claim(struct presence *presence, int vip);
 
+/* Handles the gateway's replies to this node, and every message of the other node. It ignores all
+ * other messages. */
+void presence_handle_message(struct presence *presence, const struct arp_nd *message);
+
 struct presence_reply presence_get_last_peer_reply(const struct presence *presence);
 
 /* Returns whether the gateway has replied to one of the last solicitations. */

@@ -16,6 +16,7 @@
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
+#include "table/link_gateway.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -26,6 +27,15 @@
 #define JUDGE_MS 50     /* for their answers */
 #define JUDGED_MS 10000 /* for which these count */
 #define HOST_BITS_MIN 5 /* in smaller subnets, nobody's addresses are not known */
+
+#define PEER_ADDRESSES_MAX (4 * LINK_PREFIXES_MAX)
+
+/* The addresses that the other node of a pair has on its links to the gateway, if that is the arbiter. */
+struct peer_addresses
+{
+    unsigned n;
+    struct addr list[PEER_ADDRESSES_MAX];
+};
 
 struct conflict_detector
 {
@@ -51,7 +61,8 @@ struct conflict_detector
     } judged;
     bool has_filter; /* The last call of watch_set_addresses() succeeded. */
     uint64_t addresses_version; /* of the addresses that were passed to that call */
-    struct addr watched[VIPS_MAX]; /* the argument of one such call */
+    struct peer_addresses peer; /* as passed to that call */
+    struct addr watched[VIPS_MAX + PEER_ADDRESSES_MAX]; /* the argument of one such call */
 };
 
 static void tell_probe(struct conflict_detector *detector, uint16_t vip, uint64_t moved, bool failed)
@@ -301,6 +312,13 @@ static void on_router(void *ud, const uint8_t mac[6])
     }
 }
 
+static void on_message(void *ud, const struct arp_nd *message)
+{
+    struct conflict_detector *detector = ud;
+
+    detector->ops->message_seen(detector->ud, message);
+}
+
 static bool is_own(void *ud, const uint8_t mac[6])
 {
     const struct context *context = ((struct conflict_detector *)ud)->context;
@@ -312,12 +330,35 @@ static bool is_own(void *ud, const uint8_t mac[6])
     return netlink_has_mac(context->netlink, mac);
 }
 
+static void list_peer_addresses(const struct context *context, struct peer_addresses *ret)
+{
+    const struct addr *gateway = &context->table->pair.gateway;
+
+    ret->n = 0;
+    if (gateway->family == 0) {
+        return;
+    }
+    FOR_OTHERS(slot, node, context) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            if (!link_has_gateway(link, gateway)) {
+                continue;
+            }
+            for (int i = 0; i < link->n_prefixes && ret->n < PEER_ADDRESSES_MAX; i++) {
+                ret->list[ret->n++] = link->prefixes[i].addr;
+            }
+        }
+    }
+}
+
 static void set_address_filter(struct conflict_detector *detector)
 {
     size_t n = 0;
 
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         detector->watched[n++] = vip->address.addr;
+    }
+    FOR_FIRST(addr, detector->peer.list, detector->peer.n) {
+        detector->watched[n++] = *addr;
     }
     int err = watch_set_addresses(detector->watch, detector->watched, n);
     detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
@@ -331,8 +372,13 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
     if (!detector->watch) {
         return false;
     }
+    struct peer_addresses peer = {0};
+    list_peer_addresses(detector->context, &peer);
+    bool has_peer_changed = peer.n != detector->peer.n || memcmp(peer.list, detector->peer.list, sizeof peer.list) != 0;
+
     /* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
-    if (!detector->has_filter || addresses_version != detector->addresses_version) {
+    if (!detector->has_filter || addresses_version != detector->addresses_version || has_peer_changed) {
+        detector->peer = peer;
         set_address_filter(detector);
         detector->addresses_version = addresses_version;
     }
@@ -366,7 +412,7 @@ void conflict_free(struct conflict_detector *detector)
 
 int conflict_open(struct conflict_detector *detector)
 {
-    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own};
+    static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message};
     static const struct probe_ops PROBE = {.wanted = probe_wanted, .over = on_probed};
     int rv = watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
     if (rv != 0) {

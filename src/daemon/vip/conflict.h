@@ -7,6 +7,7 @@
 
 #include "daemon/context.h"
 #include "io/net/announce.h"
+#include "wire/arp_nd.h"
 
 struct conflict_detector;
 
@@ -16,6 +17,8 @@ struct conflict_ops
     void (*vip_claimed)(void *ud, int vip, const uint8_t mac[MAC_SIZE]);
     /* A packet has shown the MAC address of an address that is no VIP. */
     void (*neighbour_seen)(void *ud, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
+    /* An ARP or ND message has arrived. With `arbiter=gateway`, that includes all of the other node's. */
+    void (*message_seen)(void *ud, const struct arp_nd *message);
 };
 
 struct conflict_detector *conflict_new(const struct context *context, const struct conflict_ops *ops,

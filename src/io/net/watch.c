@@ -237,6 +237,9 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
     if ((claims || probes) && !watch->ops.own(watch->ud, message.mac)) {
         watch->ops.foreign(watch->ud, &claimed, message.mac, dev, probes);
     }
+    if (watch->ops.message != NULL && !uv_is_closing((uv_handle_t *)&port->poll)) {
+        watch->ops.message(watch->ud, &message);
+    }
     bool seeks = claims && is_address_resolution(&message);
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);

@@ -9,6 +9,7 @@
 #include "base/addr.h"
 #include "table/limits.h"
 
+struct arp_nd;
 struct watch;
 
 struct watch_ops
@@ -23,6 +24,8 @@ struct watch_ops
     void (*router)(void *ud, const uint8_t mac[6]);
     /* Whether that is the hardware address of an interface of this host. Asked before foreign() is called. */
     bool (*own)(void *ud, const uint8_t mac[6]);
+    /* This optional callback receives every ARP or ND message that passes the filter. */
+    void (*message)(void *ud, const struct arp_nd *message);
 };
 
 struct worker;

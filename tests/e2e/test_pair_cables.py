@@ -1,0 +1,65 @@
+"""Tests a pair with the gateway as its arbiter, while the cable of the VIP's owner passes only some frames."""
+
+import contextlib
+import time
+
+import pytest
+
+from cluster import CALM, ip_batch, run, wait_until
+from pairs import GATEWAY, WAIT_S, Pair
+
+PROMISE_S = 3  # of the timing CALM
+GATEWAY6 = "fe80::77"
+GATEWAY6_GROUP = "ff02::1:ff00:77"
+each_family = pytest.mark.parametrize("gateway", [GATEWAY, GATEWAY6], ids=["ipv4", "ipv6"])
+
+
+@contextlib.contextmanager
+def serve_vip_on_a(gateway):
+    with Pair("gateway", gateway, profile=CALM) as pair:
+        ip_batch([f"addr add {GATEWAY6}/64 dev eth0 nodad"], pair.client)
+        a, _ = pair.form()
+        vip = pair.vip4(0)
+        pair.add_vip(vip)
+        pair.move(vip, a)
+        pair.wait_paired()
+        yield pair, vip
+
+
+def filter_frames(netns, dev, *rules):
+    """Applies nftables rules to the frames that arrive at an interface."""
+    chain = "\n".join([f'type filter hook ingress device "{dev}" priority 0;', *rules])
+    run("ip", "netns", "exec", netns, "nft", "-f", "-", input=f"table netdev cable {{ chain faults {{ {chain}\n}}\n}}\n")
+
+
+@each_family
+def test_requests_for_the_gateway_prevent_a_takeover(gateway):
+    with serve_vip_on_a(gateway) as (pair, vip):
+        a, b = pair
+        if gateway == GATEWAY6:
+            # Unlike a network card, a veth interface also receives the groups that the host has not joined.
+            wait_until(lambda: GATEWAY6_GROUP in b.exec("ip", "maddr", "show", "dev", "eth0").stdout, WAIT_S, "b joins", every=0.1)
+        request = f"ip6 daddr {GATEWAY6_GROUP}" if gateway == GATEWAY6 else f"arp daddr ip {GATEWAY}"
+        filter_frames(pair.bridge, "p-a", f"{request} accept", "drop")
+        time.sleep(PROMISE_S + 2)  # The absence of a change is what is tested.
+        assert a.has(vip) and not b.has(vip)
+
+        pair.power_off(a)
+        assert pair.wait_held(vip) == [b]
+
+
+@each_family
+def test_the_gateways_own_requests_extend_no_lease(gateway):
+    with serve_vip_on_a(gateway) as (pair, vip):
+        a, b = pair
+        sought = "fe80::99" if gateway == GATEWAY6 else vip.split("/")[0]
+
+        def ask_until_b_holds():
+            ip_batch(["neigh flush dev eth0"], pair.client)
+            source = f"{gateway}%eth0" if gateway == GATEWAY6 else gateway
+            run("ip", "netns", "exec", pair.client, "ping", "-c1", "-W0.2", "-I", source, sought, check=False)
+            return b.has(vip)
+
+        filter_frames(pair.bridge, "p-a", "drop")
+        wait_until(ask_until_b_holds, WAIT_S, "b takes over")
+        assert not a.has(vip)
