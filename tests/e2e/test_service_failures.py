@@ -221,3 +221,17 @@ def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
     wait_for_answer(cluster.watcher, "201")
     set_ready(cluster)
     wait_for_answer(cluster.watcher, CURL_REFUSED)
+
+
+def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
+    node = cluster["a"]
+    set_ready(cluster, 203)
+    node.vipctl("service", "add", "kept", "--vip", "web", "--port", "80", "--to", "10.77.0.201:8080",
+                "--backup", "10.77.0.203:8080", *QUICK)
+    wait_until(lambda: any("backend" in row for row in node.vipctl("history", "--service", "kept")), WAIT_S, "a failure", every=0.1)
+    node.vipctl("service", "set", "kept", "--every", "10s", "--fall", "20")  # A new verdict takes longer than this test waits.
+    node.restart()
+    wait_for_answer(cluster.watcher, "203")
+    set_ready(cluster, 201, 203)
+    node.vipctl("service", "set", "kept", "--every", "300ms")
+    wait_for_answer(cluster.watcher, "201")

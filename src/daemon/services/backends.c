@@ -28,8 +28,9 @@ struct checked_backend
      * The following fields are for a service in direct mode, whose backends must have the service's VIPs
      * configured on their own interfaces.
      */
-    uint8_t vip;                 /* the position in the service of the VIP that is tested */
-    bool checks_at_vip;          /* The check connects to that VIP, at the backend's MAC address. */
+    uint8_t vip;        /* the position in the service of the VIP that is tested */
+    bool had_failed;    /* The table listed the backend as failed when this process began to check it. */
+    bool checks_at_vip; /* The check connects to that VIP, at the backend's MAC address. */
     struct check_run *vip_probe; /* a separate test of the VIP, for a check that makes no connection */
     /* The VIP has timed out, so `vip_probe` now tests the backend's own address. */
     bool probes_own_address;
@@ -388,6 +389,7 @@ static void update_backend(struct checked_backend *backend, const struct service
          */
         health->damping = (struct damping){0};
         backend->backends->services[backend->service].status.is_fresh = false;
+        backend->had_failed = false;
         uv_timer_stop(&backend->timer);
     }
     backend->takes_no_connections = takes_no_connections;
@@ -405,7 +407,7 @@ static void update_backend(struct checked_backend *backend, const struct service
 
 /* Allocates the check state for one backend of a service. Returns NULL if there is no memory. */
 static struct checked_backend *create_backend(struct backends *backends, int service,
-                                              const struct endpoint *at)
+                                              const struct backend *in_table)
 {
     struct checked_backend *backend = HANDLES_NEW(struct checked_backend, backends->context->loop, NULL);
 
@@ -414,7 +416,8 @@ static struct checked_backend *create_backend(struct backends *backends, int ser
     }
     backend->backends = backends;
     backend->service = service;
-    backend->status.at = *at;
+    backend->status.at = in_table->at;
+    backend->had_failed = in_table->has_failed;
     handles_add_timer(backend, &backend->timer);
     return backend;
 }
@@ -436,7 +439,7 @@ static void update_service_backends(struct backends *backends, int slot, const s
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         struct checked_backend *backend = find_backend(&before, &service->backends[i].at);
         if (!backend) {
-            backend = create_backend(backends, slot, &service->backends[i].at);
+            backend = create_backend(backends, slot, &service->backends[i]);
         }
         if (!backend) {
             continue; /* Without memory, the backend is unchecked until the service changes. */
@@ -596,6 +599,10 @@ struct service_health backends_get_service_health(const struct backends *backend
         }
         switch (backend->status.health.damping.verdict) {
         case DAMPING_UNKNOWN:
+            /* A restart must not send clients back to a failed backend. Its first pass ends this state. */
+            if (backend->had_failed) {
+                health.failing |= UINT32_C(1) << i;
+            }
             break;
         case DAMPING_PASSES:
             health.passing |= UINT32_C(1) << i;
