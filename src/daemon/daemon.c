@@ -32,6 +32,7 @@ struct daemon
     struct timer close_timer;
     unsigned hand_over_looks;
     bool has_just_joined; /* The event loop was stopped, so that the start can continue. */
+    bool has_released_all; /* The daemon has closed, and leaves no VIP to a later process. */
     int exit_status;
 };
 
@@ -83,16 +84,14 @@ static void close_all(void *ud)
     units_close(modules->units);
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
     hooks_close(modules->hooks, has_addresses_left);
-    if (!d->context.is_restart && !has_addresses_left) {
-        owed_releases_settle(modules->owed_releases, storage_store(modules->storage));
-    }
+    d->has_released_all = !d->context.is_restart && !has_addresses_left;
     notifications_close(modules->notifications);
     resets_close(modules->resets);
     socket_sync_close(modules->socket_sync);
     requests_close(modules->requests);
     members_close(modules->members, NULL, NULL);
     datagrams_close(modules->datagrams);
-    storage_close(modules->storage);
+    storage_stop(modules->storage);
     close_kernel(d);
     keys_close(modules->keys);
     credentials_close(modules->credentials);
@@ -506,6 +505,10 @@ int daemon_run(const struct config *config)
         manager_ready();
     }
     run_event_loop(d);
+    if (d->has_released_all) {
+        owed_releases_settle(d->modules.owed_releases, storage_store(d->modules.storage));
+    }
+    storage_close(d->modules.storage);
     stop_workers(d);
     launcher_close(d->context.launcher);
     uv_walk(&d->loop, close_left, NULL);

@@ -76,6 +76,17 @@ def test_an_orderly_stop_leaves_no_release_to_run_again(cluster):
     assert events(cluster, "a", "stopped") == ["after-take", "after-release", "after-take"]
 
 
+def test_a_release_hook_that_a_stop_cuts_short_runs_at_the_next_start(cluster):
+    ready = cluster.notes / "ready"
+    script(cluster, "stuck", f"#!/bin/sh\n[ -e {ready} ] || sleep 1000\nexec {cluster.scripts}/note\n")
+    add_vip_on_a(cluster, "cut", 9, "after-take=note,after-release=stuck,timeout=60s")
+    wait_events(cluster, "a", "cut", ["after-take"])
+    cluster["a"].terminate()
+    ready.touch()
+    cluster["a"].start()
+    wait_until(lambda: "after-release" in events(cluster, "a", "cut"), PATIENCE_S, "the hook runs")
+
+
 def test_before_release_may_take_longer_than_a_lease(cluster):
     go_on = cluster.notes / "go-on"
     script(cluster, "patient", f"#!/bin/sh\nuntil [ -e {go_on} ]; do sleep 0.1; done\nexec {cluster.scripts}/note\n")

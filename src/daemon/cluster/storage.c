@@ -174,14 +174,20 @@ void storage_truncate_log_at_close(struct storage *storage, uint64_t index)
     storage->truncate_from = index;
 }
 
-void storage_close(struct storage *storage)
+void storage_stop(struct storage *storage)
 {
     store_thread_stop(storage->writer);
     storage->writer = NULL;
     if (storage->truncate_from != 0) {
         struct consensus_job job = {.truncate_from = storage->truncate_from};
         (void)log_error(LOG_STORE, "the log cannot be truncated", store_write(storage->store, (struct consensus_job *[]){&job}, 1));
+        storage->truncate_from = 0;
     }
+}
+
+void storage_close(struct storage *storage)
+{
+    storage_stop(storage);
     store_close(storage->store);
     storage->store = NULL;
 }

@@ -29,10 +29,13 @@ NODISCARD int storage_open(struct storage *storage);
  * Returns 0, or a negative errno that has been logged. */
 NODISCARD int storage_start(struct storage *storage, uint64_t *ret_self);
 
-/* Has storage_close() delete the log's entries from `index` on. No snapshot may include that entry. */
+/* Has storage_stop() delete the log's entries from `index` on. No snapshot may include that entry. */
 void storage_truncate_log_at_close(struct storage *storage, uint64_t index);
 
-/* Waits for the pending writes, and closes the store. */
+/* Waits for the pending writes, and ends the writing thread. Later writes block the caller. */
+void storage_stop(struct storage *storage);
+
+/* Calls storage_stop(), and closes the store, which unlocks the data directory. */
 void storage_close(struct storage *storage);
 
 /* Returns the store, or NULL if it is not open. */

@@ -65,6 +65,7 @@ struct hooks
     unsigned n_awaited;             /* of those that wait, how many the core waits for */
     uint8_t pending[VIPS_MAX];      /* jobs of a VIP, up to 255 */
     uint64_t in_use[VIPS_MAX / 64]; /* VIPs one of whose jobs runs */
+    uint64_t abandoned[VIPS_MAX / 64]; /* VIPs whose after-release hook the exit has killed or dropped */
     struct timer next, end;
     struct record /* the last run of one hook of a VIP */
     {
@@ -318,7 +319,7 @@ void hooks_queue_event(struct hooks *h, const struct hook_event *event, const st
 
 bool hooks_are_pending(const struct hooks *h, int vip)
 {
-    return h->pending[vip] > 0;
+    return h->pending[vip] > 0 || bitset_test(h->abandoned, vip);
 }
 
 /* ---------------------------------------------------------------- for people */
@@ -451,6 +452,9 @@ static void give_up(void *ud)
 
     for (struct hook_job *job = TAILQ_FIRST(&h->queue), *next; job; job = next) {
         next = TAILQ_NEXT(job, in_queue);
+        if (job->event.point == HOOK_AFTER_RELEASE) {
+            bitset_assign(h->abandoned, job->event.vip, true);
+        }
         finish(job, "not run: vipd is exiting");
     }
 }

@@ -32,7 +32,8 @@ void hooks_queue(struct hooks *hooks, const struct action *action);
 /* Queues `hook` with an event that does not come from the table, whose VIP may be gone. */
 void hooks_queue_event(struct hooks *hooks, const struct hook_event *event, const struct hook *hook);
 
-/* Returns whether a hook of the VIP in that slot is queued or running. */
+/* Returns whether a hook of the VIP in that slot is queued or running, or its after-release hook was
+ * cut short by the daemon's exit. */
 bool hooks_are_pending(const struct hooks *hooks, int vip);
 
 /* Starts to check whether the hook programs that VIPs name can be run, for `vipctl doctor`. */

@@ -318,8 +318,13 @@ void owed_releases_settle(struct owed_releases *owed, struct store *store)
         return;
     }
     for (int chunk = 0; chunk < CHUNKS_N; chunk++) {
-        owed->unsaved[chunk] |= owed->recorded[chunk] & ~owed->inherited[chunk];
-        owed->recorded[chunk] &= owed->inherited[chunk];
+        FOR_BITS(bit, owed->recorded[chunk] & ~owed->inherited[chunk]) {
+            int slot = chunk * CHUNK_SLOTS + bit;
+            if (!hooks_are_pending(owed->hooks, slot)) {
+                bitset_assign(owed->recorded, slot, false);
+                bitset_assign(owed->unsaved, slot, true);
+            }
+        }
     }
     save_changed_chunks(owed, store);
 }

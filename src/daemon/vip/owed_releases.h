@@ -20,8 +20,8 @@ void owed_releases_free(struct owed_releases *owed);
  * up to date. */
 void owed_releases_poll(struct owed_releases *owed, struct store *store);
 
-/* Deletes this process's records of pending after-release hooks during an orderly shutdown, in which
- * hooks_close() runs these hooks. */
+/* Deletes this process's records at the end of an orderly shutdown, when the hooks have had their time. The
+ * record of a hook that has not finished stays for the next process. */
 void owed_releases_settle(struct owed_releases *owed, struct store *store);
 
 #endif
