@@ -12,6 +12,8 @@
 #include "io/process/priority.h"
 
 #define LINKDOWN_SYSCTL "ignore_routes_with_linkdown"
+/* The kernel treats this value like 1. It tells a later process that vipd has set the sysctl. */
+#define LINKDOWN_SET_BY_VIPD '2'
 #define SOURCE_UPDATE_DELAY_MS 10 /* This delay merges a burst of route and address changes. */
 
 struct host_routes
@@ -56,6 +58,7 @@ struct host
     int logged_source_result;
 
     char linkdown_devs[LINKS_MAX][DEV_SIZE]; /* the interfaces on which vipd has set LINKDOWN_SYSCTL */
+    bool has_adopted_linkdown;
 };
 
 /* ---------------------------------------------------------------- Caching the host's routes and rules */
@@ -125,7 +128,7 @@ struct linkdown_request
 static int write_linkdown_sysctl(void *arg)
 {
     const struct linkdown_request *request = arg;
-    char value = request->ignores_routes ? '1' : '0';
+    char value = request->ignores_routes ? LINKDOWN_SET_BY_VIPD : '0';
 
     priority_lower();
     /* The interface may be gone, or /proc/sys may be read-only. The host's own setting then stays. */
@@ -171,8 +174,23 @@ static bool shares_subnet_with_live_link(const struct link *link, const struct l
     return false;
 }
 
+/* Records the interfaces on which a killed process has left LINKDOWN_SYSCTL set. */
+static void adopt_linkdown_sysctls(struct host *host, const struct link *links, int n_links)
+{
+    FOR_FIRST(link, links, n_links) {
+        char *free_entry = find_linkdown_entry(host, "");
+        if (free_entry && device_read_sysctl(4, link->name, LINKDOWN_SYSCTL) == LINKDOWN_SET_BY_VIPD) {
+            text_copy(free_entry, DEV_SIZE, link->name);
+        }
+    }
+}
+
 void host_update_linkdown_sysctls(struct host *host, const struct link *links, int n_links)
 {
+    if (!host->has_adopted_linkdown && n_links > 0) {
+        host->has_adopted_linkdown = true;
+        adopt_linkdown_sysctls(host, links, n_links);
+    }
     FOR_FIRST(link, links, n_links) {
         char *entry = find_linkdown_entry(host, link->name);
         if (entry && link->up) {
