@@ -5,10 +5,18 @@
 
 #include "cli/ambiguity.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #define ITEM_SIZE 128
+
+enum empty_value
+{
+    EMPTY_IS_REJECTED,
+    EMPTY_IS_ACCEPTED,
+    EMPTY_DEPENDS_ON_VIP, /* It is rejected if the VIP has the restriction. */
+};
 
 /* Each row describes an option for which an empty list would lift a restriction. The user must type `keyword`
  * to lift it, because an empty value is usually an unset shell variable. Where the keyword is "all", the
@@ -17,26 +25,48 @@ static const struct restriction
 {
     const char *command;
     const char *option;
+    enum empty_value empty;
     const char *keyword;
     const char *effect; /* what the keyword does */
 } RESTRICTIONS[] = {
-    {"vip add", "nodes", "all", "lets every node hold the VIP; --disabled lets no node hold it"},
-    {"vip set", "nodes", "all", "lets every node hold the VIP; vipctl vip disable lets no node hold it"},
-    {"vip set", "require", "none", "lets nodes hold the VIP without passing its checks"},
-    {"vip set", "track", "none", "lets nodes hold the VIP without its tracked interfaces"},
-    {"vip set", "apart-from", "none", "lets the VIP share a node with any other VIP"},
-    {"vip set", "group", "none", "takes the VIP out of its group"},
-    {"service add", "allow", "all", "admits every client"},
-    {"service set", "allow", "all", "admits every client; vipctl service del deletes the service"},
-    {"service set", "ca", "none", "trusts the system's certificate authorities"},
-    {"check set", "ca", "none", "trusts the system's certificate authorities"},
-    {"notify add", "vip", "all", "reports on every VIP"},
-    {"notify set", "vip", "all", "reports on every VIP"},
-    {"notify add", "group", "all", "reports on every group"},
-    {"notify set", "group", "all", "reports on every group"},
-    {"notify add", "node", "all", "reports on every node"},
-    {"notify set", "node", "all", "reports on every node"},
+    {"vip add", "nodes", EMPTY_IS_ACCEPTED, "all",
+     "lets every node hold the VIP; --disabled lets no node hold it"},
+    {"vip set", "nodes", EMPTY_DEPENDS_ON_VIP, "all",
+     "lets every node hold the VIP; vipctl vip disable lets no node hold it"},
+    {"vip set", "require", EMPTY_DEPENDS_ON_VIP, "none",
+     "lets nodes hold the VIP without passing its checks"},
+    {"vip set", "track", EMPTY_DEPENDS_ON_VIP, "none",
+     "lets nodes hold the VIP without its tracked interfaces"},
+    {"vip set", "apart-from", EMPTY_DEPENDS_ON_VIP, "none", "lets the VIP share a node with any other VIP"},
+    {"vip set", "group", EMPTY_DEPENDS_ON_VIP, "none", "takes the VIP out of its group"},
+    {"service add", "allow", EMPTY_IS_REJECTED, "all", "admits every client"},
+    {"service set", "allow", EMPTY_IS_REJECTED, "all",
+     "admits every client; vipctl service del deletes the service"},
+    {"service set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
+    {"check set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
+    {"notify add", "vip", EMPTY_IS_REJECTED, "all", "reports on every VIP"},
+    {"notify set", "vip", EMPTY_IS_REJECTED, "all", "reports on every VIP"},
+    {"notify add", "group", EMPTY_IS_REJECTED, "all", "reports on every group"},
+    {"notify set", "group", EMPTY_IS_REJECTED, "all", "reports on every group"},
+    {"notify add", "node", EMPTY_IS_REJECTED, "all", "reports on every node"},
+    {"notify set", "node", EMPTY_IS_REJECTED, "all", "reports on every node"},
 };
+
+/* These options name the file or the target of a change. A user who gives two may expect both to be used, so
+ * that is rejected. Of any other option with one value, the last counts: wrappers give defaults in this way.
+ */
+static const char *const TARGET_OPTIONS[] = {"file",  "config", "data", "to",      "from", "http",
+                                             "https", "tcp",    "exec", "process", "ping", "webhook"};
+
+static bool is_target_option(const struct option_spec *option)
+{
+    FOR_ALL(name, TARGET_OPTIONS) {
+        if (streq(*name, option->name)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Returns whether the option's value is a list. Such an option may be repeated, with a part of the list each
  * time. */
@@ -90,6 +120,15 @@ static const struct restriction *find_restriction(const struct cli *cli, const s
     return NULL;
 }
 
+static int reject_value(struct cli *cli, const struct restriction *restriction, enum error_cause cause,
+                        const char *reason)
+{
+    const char *name = restriction->option;
+
+    return complain(cli, cause, FORMAT_TEMP("--%s %s %s", name, restriction->keyword, restriction->effect),
+                    "--%s %s", name, reason);
+}
+
 static int check_restriction_is_not_lifted_by_mistake(struct cli *cli, const struct given *given)
 {
     const struct restriction *restriction = find_restriction(cli, given->option);
@@ -97,14 +136,49 @@ static int check_restriction_is_not_lifted_by_mistake(struct cli *cli, const str
     if (restriction == NULL) {
         return 0;
     }
-    const char *name = restriction->option;
-    const char *hint = FORMAT_TEMP("--%s %s %s", name, restriction->keyword, restriction->effect);
-    if (is_option_always_empty(cli, given->option)) {
-        return complain(cli, ERROR_INVALID_ARGUMENT, hint, "--%s has an empty value", name);
+    if (restriction->empty == EMPTY_IS_REJECTED && is_option_always_empty(cli, given->option)) {
+        return reject_value(cli, restriction, ERROR_INVALID_ARGUMENT, "has an empty value");
     }
     if (streq(restriction->keyword, "all") && is_keyword(given->value, "none")) {
-        return complain(cli, ERROR_AMBIGUOUS, hint,
-                        "--%s none is ambiguous: it could mean an empty list or no restriction", name);
+        return reject_value(cli, restriction, ERROR_AMBIGUOUS,
+                            "none is ambiguous: it could mean an empty list or no restriction");
+    }
+    return 0;
+}
+
+/* Returns whether the reply to "vip.show" has the attribute that `option` sets. */
+static bool vip_has_attribute(const struct vipd_value *vip, const char *option)
+{
+    struct vipd_attribute attribute;
+
+    for (unsigned i = 0; vipd_attribute(i, &attribute); i++) {
+        if (streq(attribute.option, option)) {
+            return vipd_get(vip, attribute.key) != NULL;
+        }
+    }
+    abort();
+}
+
+int ambiguity_check_empty_vip_options(struct cli *cli, const char *vip)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+
+    FOR_FIRST(given, cli->given, cli->n_given) {
+        const struct restriction *restriction = find_restriction(cli, given->option);
+
+        if (restriction == NULL || restriction->empty != EMPTY_DEPENDS_ON_VIP ||
+            !is_option_always_empty(cli, given->option)) {
+            continue;
+        }
+        if (reply == NULL) {
+            int err = cli_call(cli, "vip.show", args_texts("name", vip, NULL), &reply);
+            if (err != 0) {
+                return err;
+            }
+        }
+        if (vip_has_attribute(vipd_reply_result(reply), restriction->option)) {
+            return reject_value(cli, restriction, ERROR_INVALID_ARGUMENT, "has an empty value");
+        }
     }
     return 0;
 }
@@ -124,7 +198,7 @@ static int check_repeated_option(struct cli *cli, const struct given *earlier, c
     const char *name = later->option->name;
 
     if (!is_list_option(later->option)) {
-        if (streq(earlier->value, later->value)) {
+        if (streq(earlier->value, later->value) || !is_target_option(later->option)) {
             return 0;
         }
         /* The values are not printed, because the URL of a webhook is a password. */

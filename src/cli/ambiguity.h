@@ -9,4 +9,8 @@
  * after printing the error. */
 int ambiguity_check_options(struct cli *cli);
 
+/* Rejects an empty option of `vip set` that would remove a restriction which the VIP has. The daemon is
+ * queried only if there is such an option. Returns 0, or an exit code after printing the error. */
+int ambiguity_check_empty_vip_options(struct cli *cli, const char *vip);
+
 #endif

@@ -198,32 +198,32 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
                     name, near);
 }
 
-/* Rejects a setting that is given twice with different values. Returns 0 or an exit code. */
-static int check_settings_are_unique(struct cli *cli)
+/* Returns whether a later argument has the same setting as the argument at `index`. The last value counts. */
+static bool is_setting_overridden(const struct cli *cli, int index)
 {
-    FOR_FIRST(word, cli->args, cli->n_args) {
-        size_t len = strcspn(*word, "=");
+    size_t len = strcspn(cli->args[index], "=");
 
-        for (const char **earlier = cli->args; earlier < word; earlier++) {
-            if (strncmp(*earlier, *word, len + 1) == 0 && !streq(*earlier, *word)) {
-                return complain(cli, ERROR_CONFLICTING_OPTIONS, "omit one of them", "the setting %.*s is given twice", (int)len, *word);
-            }
+    for (int later = index + 1; later < cli->n_args; later++) {
+        if (strncmp(cli->args[index], cli->args[later], len + 1) == 0) {
+            return true;
         }
     }
-    return 0;
+    return false;
 }
 
 int run_settings_set(struct cli *cli)
 {
     struct vipd_args *args = vipd_args_new();
     struct vipd_value *maps[LENGTH(MAPS)];
-    int r = check_settings_are_unique(cli);
+    int r = 0;
 
     FOR_FIRST(map, maps, LENGTH(MAPS)) {
         *map = vipd_new_map(args);
     }
     for (int i = 0; i < cli->n_args && r == 0; i++) {
-        r = put_setting(cli, args, maps, cli->args[i]);
+        if (!is_setting_overridden(cli, i)) {
+            r = put_setting(cli, args, maps, cli->args[i]);
+        }
     }
     for (size_t i = 0; i < LENGTH(MAPS); i++) {
         if (vipd_first(maps[i]) != NULL) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/ambiguity.h"
 #include "cli/cli.h"
 
 #define SO_ALREADY "already in that state"
@@ -175,6 +176,11 @@ int run_vip_del(struct cli *cli)
 
 int run_vip_set(struct cli *cli)
 {
+    int err = ambiguity_check_empty_vip_options(cli, cli->args[0]);
+
+    if (err != 0) {
+        return err;
+    }
     struct vipd_args *args = args_for(cli, cli->args, 1);
     struct vipd_value *set = vipd_new_map(args);
 

@@ -25,14 +25,11 @@ AMBIGUOUS_LINES = [
     ("apply -f WEB -f DB --force", "--file takes one value"),
     ("diff -f WEB --file=DB", "--file takes one value"),
     ("vip move web --to a --to b", "--to takes one value"),
-    ("vip set web --name x -n y", "--name takes one value"),
-    ("check set alive --fall 2 --fall 9", "--fall takes one value"),
-    ("node set c --role spare --role voter", "--role takes one value"),
+    ("check set alive --process x --process y", "--process takes one value"),
     ("vip del web -s /nonexistent/other.sock", "--socket takes one value"),
     ("vip set web --prefer a=1 --prefer a=2", "twice"),
     ("vip set web --hook after-take=x --hook after-take=y", "twice"),
     ("vip set web --hook after-take=x,timeout=1s,timeout=2s", "twice"),
-    ("settings set announce.count=3 announce.count=4", "twice"),
     ("notify add more a@example.com --mail b@example.com", "expected only one"),
     ("service set who --allow none", "--allow all admits every client"),
     ("service add more --vip db --port 81 --to 10.77.5.1 --allow NONE", "--allow all admits every client"),
@@ -42,7 +39,6 @@ AMBIGUOUS_LINES = [
     ("vip set web --nodes ''", "--nodes all lets every node"),
     ("vip set web --nodes ,", "--nodes all lets every node"),
     ("vip set web --nodes none", "--nodes all lets every node"),
-    ("vip add 10.77.1.9/16 --nodes ''", "--nodes all lets every node"),
     ("vip set web --nodes a --nodes all", "contradicts"),
     ("vip set web --require ''", "--require none"),
     ("vip set web --require alive --require none", "contradicts"),
@@ -72,7 +68,10 @@ CLEAR_LINES = [
     "vip set web --hook after-take=x,timeout=1s,after-release=x,timeout=2s --hook before-take=y",
     "service set who --remove 10.77.5.1 --add 10.77.5.1",
     "vip set web --probe no --no-probe",
-    "vip add 10.77.1.9/16 --group '' --require ''",
+    "vip add 10.77.1.9/16 --group '' --require '' --nodes ''",
+    "vip set db --require '' --group '' --nodes '' --track '' --apart-from ''",
+    "vip set web --name x -n y",
+    "node set c --role spare --role voter",
     "vip add 240.0.0.9 --dev eth0",
     "service set who --allow all",
     "service set who --allow 0.0.0.0/0 --allow 2001:db8::/32",
@@ -144,6 +143,19 @@ def test_ambiguous_line_is_rejected(cluster, line, message):
 def test_line_with_one_meaning_is_accepted(cluster, line):
     done = type_line(cluster, line, "--dry-run")
     assert done.returncode == DONE, done
+
+
+def test_last_value_of_a_repeated_option_counts(cluster):
+    a = cluster["a"]
+    assert len(a.vipctl("history", "--limit", "2", "--limit", "3")) == 3
+    for line, current, other in (
+        ("check set alive --fall {} --fall {}", a.vipctl("check", "show", "alive")["fall"], 9),
+        ("service set who --sticky {} --sticky {}", "none", "client"),
+        ("notify set ops --severity {} --severity {}", "critical", "info"),
+        ("settings set announce.count={} announce.count={}", 5, 9),
+    ):
+        assert a.vipctl(*line.format(current, other).split(), "--dry-run")["would_change"], line
+        assert not a.vipctl(*line.format(other, current).split(), "--dry-run")["would_change"], line
 
 
 @pytest.mark.parametrize("line, suggestion", SUGGESTIONS)

@@ -27,7 +27,7 @@ def cluster():
     [
         ("status", "no-daemon", FAILED),
         ("settings set no-such-setting=1", "invalid-argument", USAGE),
-        ("vip add 192.0.2.1 --name a --name b", "conflicting-options", USAGE),
+        ("vip move web --to a --to b", "conflicting-options", USAGE),
         ("vip add 192.0.2.1 --nodes none", "ambiguous", USAGE),
         ("apply -f /nonexistent/cluster.yaml", "not-found", NOT_FOUND),
     ],
