@@ -251,3 +251,16 @@ uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now,
     }
     return n_lost;
 }
+
+bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now)
+{
+    const struct table *table = core->table;
+    const struct vip *moving = &table->vips[vip];
+
+    if (table->long_lease.phase == LONG_LEASE_NONE || moving->owner == SLOT_NONE ||
+        moving->prev == SLOT_NONE) {
+        return false;
+    }
+    return table->nodes[moving->prev].status == NODE_FENCED &&
+           !core_previous_owner_has_released(core, vip, now);
+}

@@ -76,4 +76,7 @@ uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_n
 uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
                                  struct move *moves, uint64_t ret_vips[VIPS_MAX / 64]);
 
+/* Returns whether a VIP's new owner waits for a fenced node, which may still have a long lease. */
+bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now);
+
 #endif

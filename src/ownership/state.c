@@ -7,6 +7,7 @@
 #include "ownership/core_private.h"
 #include "ownership/departure.h"
 
+#include "ownership/standing.h"
 #include "table/provider.h"
 #include "table/track.h"
 #include "table/units.h"
@@ -322,7 +323,7 @@ static enum vip_state explain_vip(const struct core *core, int vip, time_ns now,
     }
     if (!core_previous_owner_has_released(core, vip, now)) {
         const struct node *prev = &core->table->nodes[v->prev];
-        if (prev->status == NODE_FENCED && core->table->long_lease.phase != LONG_LEASE_NONE) {
+        if (standing_awaits_long_lease(core, vip, now)) {
             snprintf(ret_why, 192, "waiting for the long lease of %.50s to expire; if that host is off: vipctl takeover %.50s", prev->name, prev->name);
         } else if (prev->status == NODE_ADMITTED && units_follow_vip(core->table, v)) {
             snprintf(ret_why, 192, "waiting for %.63s to stop %.80s and release it", prev->name, units_get_list(core->table, v));

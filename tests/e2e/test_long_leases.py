@@ -2,7 +2,7 @@
 
 import time
 
-from cluster import UNSAFE, Cluster, wait_until
+from cluster import FAILED, UNSAFE, Cluster, wait_until
 
 WAIT_S = 30
 LEASES_S = 2  # four ordinary leases
@@ -78,12 +78,16 @@ def test_the_others_wait_for_a_long_lease_until_a_person_takes_over():
             wait_until(lambda: "vipctl takeover a" in b.vipctl_raw("vip", "list").stdout, WAIT_S, "b names the way out", every=0.1)
             time.sleep(LEASES_S)  # What is tested is that nothing changes.
             assert not b.has(vip) and not c.has(vip) and a.has(vip)
+            (problem,) = [row for row in b.vipctl("doctor", code=FAILED)["rows"] if row["cause"] == "long-lease-wait"]
+            assert not problem["ok"] and problem["vip"] == cluster.vip(vip, at=b)["name"]
+            assert problem["command"].startswith("vipctl takeover a") and "vipctl takeover a" in get_status_text(c)
             follower = c if cluster.leader(at=b) is b else b
             assert follower.vipctl_raw("takeover", "a").returncode == UNSAFE
 
             power_off(a)
             assert follower.vipctl("takeover", "a")["long_lease"] is True
             cluster.wait_served(witness, vip, but=["a"])
+            assert "takeover" not in get_status_text(b)
             witness.assert_single()
 
 

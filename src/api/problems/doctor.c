@@ -492,6 +492,42 @@ static void find_unheld(const struct api_call *call)
                     });
 }
 
+/* Reports the VIPs that no other node may take until the long lease of `node` has expired. */
+static void find_long_lease_wait(const struct api_call *call, int node)
+{
+    const struct receiver *receiver = call->findings->receiver;
+    const struct node *fenced = &call->table->nodes[node];
+    const char *first = NULL;
+    uint32_t n = 0;
+
+    if (fenced->status != NODE_FENCED) {
+        return;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->prev != node || !standing_awaits_long_lease(call->core, slot, call->now)) {
+            continue;
+        }
+        if (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot)) {
+            first = n == 0 ? vip->name : first;
+            n++;
+        }
+    }
+    if (n == 0) {
+        return;
+    }
+    const char *others = n > 1 ? api_format(call, " and %u more", n - 1) : "";
+    api_add_finding(call, api_format(call, "VIP %s%s cannot fail over until the long lease of %s expires", first, others, fenced->name),
+                    &(struct finding){
+                        .check = "held",
+                        .cause = PROBLEM_LONG_LEASE_WAIT,
+                        .node = fenced->name,
+                        .vip = first,
+                        .since_ms = fenced->since_ms,
+                        .effect = api_format(call, "if %s is off, clients get no answer until then, which can take minutes", fenced->name),
+                        .command = api_format(call, "vipctl takeover %s  # only if %s is off", fenced->name, fenced->name),
+                    });
+}
+
 /* Whether it was nobody's wish. */
 static bool is_unasked(enum reason reason)
 {
@@ -642,6 +678,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
             find_node(call, slot);
             find_broken_paths(call, slot);
             find_slow(call, slot);
+            find_long_lease_wait(call, slot);
             api_add_bgp_findings(call, slot);
             api_add_route_error_findings(call, slot);
         }
