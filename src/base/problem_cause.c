@@ -44,6 +44,7 @@ static const struct
     [PROBLEM_ROUTE_REJECTED] = {"route-rejected", NULL},
     [PROBLEM_MAINTENANCE_INTERRUPTED] = {"maintenance-interrupted", NULL},
     [PROBLEM_MIXED_VERSIONS] = {"mixed-versions", NULL},
+    [PROBLEM_EARLIER_DEFAULT] = {"earlier-default", NULL},
     [PROBLEM_GROUP_SPLIT] = {"group-split", NULL},
     [PROBLEM_TWO_VOTERS] = {"two-voters", NULL},
     [PROBLEM_NO_ARBITER] = {"no-arbiter", NULL},

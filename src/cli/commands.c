@@ -718,10 +718,17 @@ static const struct command table[] = {
         "bgp.bfd            whether BFD monitors the BGP sessions: on or off\n"
         "bgp.communities    communities for the routes of all VIPs, like\n"
         "                   65000:100,no-export; none clears the list\n"
+        "bgp.as-path        the normal AS path: long (11 entries) or short (6)\n"
+        "bgp.extensions     graceful restart of routers, and IPv4 routes over link-local\n"
+        "                   IPv6: on or off\n"
+        "bgp.port           BIRD's port: 7479, or 179 if routers open the sessions\n"
+        "bgp.table          the routing table for the routes of VIPs: separate or main\n"
         "failback           when a VIP returns to a preferred node: never (default),\n"
         "                   auto, or after the node has been healthy for a time like 10m\n"
         "long-lease         how long an owner keeps its VIPs if a voter fails while\n"
         "                   another one is down, 1s..30m (default 3m); 0 = disabled\n"
+        "pair-voters        which of two nodes vote if there is no arbiter: both or one\n"
+        "when-free          on: treat every new VIP as if it had --when-free; or off\n"
         "rebalance          never (default), or auto: move VIPs to spread them evenly\n"
         "hold-down.after    a node that fails more often than this in a row is held down:\n"
         "                   it gets no VIPs for a while\n"
@@ -737,7 +744,7 @@ static const struct command table[] = {
         "voters.count       the number of voters: 3, 5 or 7\n"
         "voters.replace     time after which a standby replaces a lost voter, 1s..24h",
         "  vipctl settings set announce.count=5 announce.interval=200ms\n"
-        "  vipctl settings set voters.count=5\n", NULL, 1, 16, true,
+        "  vipctl settings set voters.count=5\n", NULL, 1, 64, true,
         run_settings_set,
     },
     {

@@ -15,6 +15,14 @@
 
 /* -------------------------------------------------------------------------------------------------------- settings */
 
+/* Converts a JSON key to the name that users type. */
+static void replace_underscores(char *name)
+{
+    for (char *at = strchr(name, '_'); at != NULL; at = strchr(at, '_')) {
+        *at = '-';
+    }
+}
+
 /* One setting as `settings set` takes it: "hold-down.first     1s". */
 static void show_setting(struct cli *cli, const struct vipd_value *part, const struct vipd_value *item)
 {
@@ -22,14 +30,12 @@ static void show_setting(struct cli *cli, const struct vipd_value *part, const s
     uint64_t n = vipd_uint(item, 0);
     char name[64];
 
-    if (vipd_type(item) == VIPD_TEXT && !streq(key, "bfd")) { /* the word for the whole section */
+    if (vipd_type(item) == VIPD_TEXT && !streq(vipd_key(part), "bgp")) { /* the word for the whole section */
         say(cli, "%-20s%s\n", vipd_key(part), vipd_text(item, ""));
         return;
     }
     TEXT_PRINT(name, "%s.%.*s", vipd_key(part), (int)(unit != NULL ? (size_t)(unit - key) : strlen(key)), key);
-    for (char *at = strchr(name, '_'); at != NULL; at = strchr(at, '_')) {
-        *at = '-';
-    }
+    replace_underscores(name);
     if (vipd_type(item) == VIPD_TEXT) {
         say(cli, "%-20s%s\n", name, vipd_text(item, ""));
     } else if (streq(key, "communities")) {
@@ -69,7 +75,11 @@ static void show_settings(struct cli *cli, const struct vipd_value *settings)
         }
         if (vipd_type(part) == VIPD_TEXT) {
             const char *text = vipd_text(part, "");
-            say(cli, "%-20s%s\n", vipd_key(part), text[0] != '\0' ? text : "none");
+            char name[64];
+
+            TEXT_COPY(name, vipd_key(part));
+            replace_underscores(name);
+            say(cli, "%-20s%s\n", name, text[0] != '\0' ? text : "none");
         }
         if (vipd_get(part, "mode") != NULL && vipd_get(part, "fastest") != NULL) {
             show_auto_timing(cli, part);
@@ -124,6 +134,12 @@ static const struct setting
     { "bgp.hold", "bgp", "hold_ms", SETTING_DURATION },
     { "bgp.bfd", "bgp", "bfd", SETTING_WORD },
     { "bgp.communities", "bgp", "communities", SETTING_WORD },
+    { "bgp.as-path", "bgp", "as_path", SETTING_WORD },
+    { "bgp.extensions", "bgp", "extensions", SETTING_WORD },
+    { "bgp.port", "bgp", "port", SETTING_WORD },
+    { "bgp.table", "bgp", "table", SETTING_WORD },
+    { "pair-voters", NULL, "pair_voters", SETTING_WORD },
+    { "when-free", NULL, "when_free", SETTING_WORD },
     { "voters.count", "voters", "count", SETTING_COUNT },
     { "voters.replace", "voters", "replace_ms", SETTING_DURATION },
 };

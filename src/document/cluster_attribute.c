@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "base/near.h"
 #include "table/community.h"
+#include "table/defaults.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
@@ -1160,12 +1161,12 @@ static bool attribute_needs_newer_format(struct config_reader *reader, const str
     return row->since > cluster_of(reader)->table->format;
 }
 
-static bool attribute_has_default_value(const struct attribute *row, const void *object)
+static bool attribute_has_default_value(const struct attribute *row, const void *object, uint32_t format)
 {
     if (row->size > sizeof(uint64_t)) {
         return cluster_is_default(row, object);
     }
-    return attribute_get_number(row, object) == row->standard;
+    return attribute_get_number(row, object) == defaults_get_value(row, format);
 }
 
 /* Parses any attribute with the parser for its type, and rejects a value that the cluster's format cannot
@@ -1179,7 +1180,8 @@ static int parse_attribute(struct config_reader *reader, const struct document_n
     if (err != 0) {
         return err;
     }
-    if (attribute_needs_newer_format(reader, row) && !attribute_has_default_value(row, object)) {
+    if (attribute_needs_newer_format(reader, row) &&
+        !attribute_has_default_value(row, object, cluster_of(reader)->table->format)) {
         return cluster_refuse_format(cluster_of(reader), value, row->since);
     }
     return 0;

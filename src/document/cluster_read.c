@@ -7,6 +7,8 @@
 
 #include "document/cluster_read_private.h"
 
+#include "table/defaults.h"
+#include "table/format.h"
 #include "table/route.h"
 #include "table/service_text.h"
 #include "table/target.h"
@@ -64,6 +66,8 @@ static int parse_settings(struct config_reader *reader, const struct document_no
 
     wanted.settings.timing = table->timing;
     wanted.settings.range = table->settings.range;
+    /* The document may have been written for any release, so it changes these settings only by naming them. */
+    defaults_copy_missing(&wanted.settings, &table->settings, FORMAT_FIRST);
     int rv = cluster_read_settings(cluster_of(reader), value, &wanted);
     into->has_settings = true;
     into->settings = wanted.settings;

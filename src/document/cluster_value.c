@@ -5,6 +5,7 @@
 
 #include "base/yaml_scalar.h"
 #include "document/cluster_document.h"
+#include "table/defaults.h"
 #include "table/service_text.h"
 #include "table/timing.h"
 #include "table/vmac.h"
@@ -171,6 +172,9 @@ static bool is_empty_or_default_number(const struct attribute *row, const void *
 bool cluster_is_default(const struct attribute *row, const void *of)
 {
     if (row >= SETTING_ATTRIBUTES && row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N) {
+        if (defaults_find_change(row) != NULL) {
+            return false; /* A document without this setting would not restore it. */
+        }
         /* Settings of format 6 are left out, so that an older version can read the document of a cluster that does not use them. */
         return row->since >= 6 && is_empty_or_default_number(row, of, true);
     }
@@ -346,6 +350,12 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
     }
 }
 
+/* Returns whether a line break precedes the attribute in a file, so that the settings fit into 80 columns. */
+static bool begins_new_line(const struct attribute *row)
+{
+    return row == &TIMING_ATTRIBUTES[TIMING_MARGIN] || streq(row->name, "bgp.as-path");
+}
+
 void cluster_put_attributes(struct cluster_text *text, const struct attribute rows[], int n, const void *of)
 {
     struct buffer *to = &text->to;
@@ -360,7 +370,7 @@ void cluster_put_attributes(struct cluster_text *text, const struct attribute ro
             continue;
         }
         if (before != begin) {
-            buffer_append(to, row == &TIMING_ATTRIBUTES[TIMING_MARGIN] && text->is_file ? ",\n    " : ", ");
+            buffer_append(to, text->is_file && begins_new_line(row) ? ",\n    " : ", ");
         }
         buffer_append(to, attribute_get_short_name(row));
         buffer_append(to, ": ");

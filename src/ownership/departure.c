@@ -1,6 +1,7 @@
 #include "ownership/departure.h"
 
 #include "ownership/core_private.h"
+#include "ownership/pair.h"
 
 /* From this data format on, every version of the daemon delays a planned stop until the voters have been
  * changed so that the remaining nodes keep a majority. */
@@ -112,6 +113,13 @@ static bool can_demotions_preserve_majority(const struct core *core, int departi
     return __builtin_popcountll(remaining & staying) >= majority_of(remaining);
 }
 
+bool departure_pair_keeps_its_voter(const struct core *core)
+{
+    const struct settings *settings = &core->table->settings;
+
+    return settings->pair_has_one_voter && settings->arbiter[0] == '\0' && pair_needs_two_voters(core);
+}
+
 /* Returns the next promotion or demotion that lets the cluster keep its majority when the node `departing`
  * stops. A voter that was promoted by hand is never demoted. */
 static struct departure_step plan_next_voter_change(const struct core *core, int departing, time_ns now)
@@ -120,6 +128,9 @@ static struct departure_step plan_next_voter_change(const struct core *core, int
 
     if (!RULE(PLANNED_STOP) || core->table->format < DEPARTURE_FORMAT || !in_set(voters, departing) ||
         core->table->nodes[departing].wish == WISH_VOTER) {
+        return NO_STEP;
+    }
+    if (departure_pair_keeps_its_voter(core)) {
         return NO_STEP;
     }
     uint64_t staying = find_staying_nodes(core, departing, now);

@@ -45,4 +45,8 @@ uint64_t departure_get_acking_standbys(const struct core *core);
  * departure_get_acking_standbys(). */
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now);
 
+/* Returns whether the cluster is a pair to which the setting `pair-voters: one` applies. Its vote does not
+ * move for a planned stop, because users rely on which of the two nodes may fail. */
+bool departure_pair_keeps_its_voter(const struct core *core);
+
 #endif

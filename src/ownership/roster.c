@@ -237,6 +237,29 @@ static bool is_drained(const struct core *core, int node)
     return true;
 }
 
+/* Returns whether the cluster is a pair in which the standby `candidate` is to become the second voter. */
+static bool wants_second_voter(const struct core *core, int candidate)
+{
+    if (departure_pair_keeps_its_voter(core)) {
+        return candidate != SLOT_NONE && core->table->nodes[candidate].wish == WISH_VOTER;
+    }
+    return pair_needs_two_voters(core);
+}
+
+/* Returns whether both nodes of a pair vote, although neither the settings nor a promotion ask for that. */
+static bool has_surplus_second_voter(const struct core *core)
+{
+    if (!departure_pair_keeps_its_voter(core)) {
+        return false;
+    }
+    FOR_BITS(voter, core->table->voters) {
+        if (core->table->nodes[voter].wish == WISH_VOTER) {
+            return false;
+        }
+    }
+    return __builtin_popcountll(core->table->voters) == 2;
+}
+
 static bool change_voters(struct core *core, time_ns now, struct actions *actions)
 {
     int n = __builtin_popcountll(core->table->voters), n_fit;
@@ -246,11 +269,11 @@ static bool change_voters(struct core *core, time_ns now, struct actions *action
     if (weak == WEAK_REMOVED && !is_drained(core, down)) {
         return false;
     }
-    if (n > core->table->voting.count || (weak == WEAK_LOST && n % 2 == 0)) {
+    if (n > core->table->voting.count || (weak == WEAK_LOST && n % 2 == 0) || has_surplus_second_voter(core)) {
         return demote(core, down, now, actions);
     }
     bool wished = up != SLOT_NONE && core->table->nodes[up].wish == WISH_VOTER && weak > WEAK_NEVER;
-    bool grows = n < core->table->voting.count && (n % 2 == 0 || n_fit > 1 || pair_needs_two_voters(core));
+    bool grows = n < core->table->voting.count && (n % 2 == 0 || n_fit > 1 || wants_second_voter(core, up));
     if (up != SLOT_NONE && (weak >= WEAK_LOST || wished || grows)) {
         if (n < VOTERS_MAX) {
             return promote(core, up, now, actions);

@@ -7,6 +7,7 @@
 #include "table/detail.h"
 #include "table/lookup.h"
 #include "table/bgp.h"
+#include "table/defaults.h"
 #include "table/track.h"
 #include "table/upgrade.h"
 
@@ -90,7 +91,7 @@ void apply_found(const struct apply *apply)
     table->format = command->format ? command->format : FORMAT_FIRST; /* the founding's own */
     table->timing = command->found.timing;
     table->settings = command->found.settings;
-    long_lease_fill_default(&table->settings, command->format);
+    defaults_fill_missing(&table->settings, command->format);
     table->settings.timing = table->timing;
     for (int i = 0; i < command->found.n_nodes; i++) {
         found_node(apply, i, &command->found.nodes[i]);
@@ -401,7 +402,7 @@ void apply_format(const struct apply *apply)
         refuse(apply, OUTCOME_STALE, "not every node supports that data format");
         return;
     }
-    table->format = format;
+    defaults_switch_format(table, format);
     if (format >= 2) {
         apply_migrate_requests_to_sessions(apply);
     }

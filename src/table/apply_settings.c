@@ -5,6 +5,7 @@
  */
 
 #include "table/apply.h"
+#include "table/defaults.h"
 #include "table/detail.h"
 #include "table/timing.h"
 
@@ -38,7 +39,11 @@ bool apply_store_settings(const struct apply *apply, const struct settings *sett
     struct settings next = *settings;
 
     next.timing = table->timing;
-    long_lease_fill_default(&next, apply->command->format);
+    defaults_fill_missing(&next, apply->command->format);
+    if (apply->command->format < table->format) {
+        /* The command was proposed just before the switch of the format, and must not undo it. */
+        defaults_copy_missing(&next, &table->settings, apply->command->format);
+    }
     bool other_settings_changed = !settings_equal(&table->settings, &next);
     if (next.range.fastest_ms != table->settings.range.fastest_ms ||
         next.range.slowest_ms != table->settings.range.slowest_ms) {

@@ -147,7 +147,7 @@ static struct vip new_vip(const struct apply *apply, const struct vip_spec *spec
     vip.moved = apply->index;
     vip.moved_ms = apply->command->at_ms;
     vip.reason = REASON_NEW;
-    vip.first_probe = apply->command->probe_rule == PROBE_RULE_GUARD ? FIRST_PROBE_PENDING : FIRST_PROBE_UNGUARDED;
+    vip.first_probe = first_probe_guards_new_vips(apply->table, apply->command) ? FIRST_PROBE_PENDING : FIRST_PROBE_UNGUARDED;
     return vip;
 }
 

@@ -177,7 +177,10 @@ static enum bgp_path choose_as_path_length(const struct table *table, const stru
     if (node_set_includes_member(table, vip->stale_shorter_paths)) {
         return BGP_PATH_SHORT;
     }
-    return node_set_includes_member(table, vip->stale_long_paths) ? BGP_PATH_MEDIUM : BGP_PATH_LONG;
+    if (table->settings.bgp_has_short_path || node_set_includes_member(table, vip->stale_long_paths)) {
+        return BGP_PATH_MEDIUM;
+    }
+    return BGP_PATH_LONG;
 }
 
 /* Returns whether the node may have a route to the VIP. The table does not show whether the previous owner

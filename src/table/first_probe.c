@@ -18,6 +18,14 @@ bool first_probe_conflict_blocks_any_vip(const struct table *table)
     return false;
 }
 
+bool first_probe_guards_new_vips(const struct table *table, const struct command *command)
+{
+    bool replaces_settings = command->type == COMMAND_APPLY && command->apply.has_settings;
+    const struct settings *settings = replaces_settings ? &command->apply.settings : &table->settings;
+
+    return command->probe_rule == PROBE_RULE_GUARD && !settings->when_free;
+}
+
 bool first_probe_release(struct vip *vip, const struct command *command)
 {
     if (command->probe_rule != PROBE_RULE_WHEN_FREE || !first_probe_conflict_blocks_vip(vip)) {

@@ -5,13 +5,6 @@
 #include "table/apply.h"
 #include "table/detail.h"
 
-void long_lease_fill_default(struct settings *settings, uint32_t format)
-{
-    if (format < LONG_LEASE_FORMAT) {
-        settings->long_lease_ms = LONG_LEASE_DEFAULT_MS;
-    }
-}
-
 void apply_long_lease(const struct apply *apply)
 {
     struct long_lease *state = &apply->table->long_lease;

@@ -32,10 +32,4 @@ struct long_lease_command
     uint64_t index; /* the log index at which the current phase began (rule L0) */
 };
 
-struct settings;
-
-/* Gives the setting `long-lease` its default value, if `settings` were read from a data format that lacks
- * this setting. */
-void long_lease_fill_default(struct settings *settings, uint32_t format);
-
 #endif

@@ -164,6 +164,14 @@ struct settings
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
     uint32_t long_lease_ms; /* the length of a long lease (table/long_lease.h); 0: there are none */
+
+    /* The defaults of the following settings have changed (table/defaults.h). */
+    bool bgp_has_short_path;   /* The normal AS path is BGP_PATH_MEDIUM instead of BGP_PATH_LONG. */
+    bool bgp_lacks_extensions; /* Sessions offer no graceful restart, and no IPv4 over IPv6 by default. */
+    bool bgp_uses_port_179;
+    bool bgp_uses_main_table;
+    bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
+    bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000

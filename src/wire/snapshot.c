@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "table/defaults.h"
 #include "table/format.h"
 #include "table/history.h"
 #include "table/valid.h"
@@ -419,7 +420,7 @@ static int unpack_table(struct unpacker *unpacker, struct table *ret)
     unpacker->failed = n != parts_n(ret->format);
     unpack_struct(unpacker, SNAPSHOT_HEAD, ret);
     ret->settings.timing = ret->timing;
-    long_lease_fill_default(&ret->settings, unpacker->format);
+    defaults_fill_missing(&ret->settings, unpacker->format);
     unpack_nodes(unpacker, ret);
     unpack_departed(unpacker, ret);
     unpack_named(unpacker, unpack_array(unpacker, 0, GROUPS_MAX), GROUP_FIELDS, ALL_OF(ret->groups));

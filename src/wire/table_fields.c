@@ -49,7 +49,13 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, bgp_bfd, .since = 3),
     TEXT(settings, arbiter, .since = 6),
     UINT(settings, long_lease_ms, .since = 6),
-    TEXT(settings, bgp_communities, .since = 6));
+    TEXT(settings, bgp_communities, .since = 6),
+    BOOL(settings, bgp_has_short_path, .since = 7),
+    BOOL(settings, bgp_lacks_extensions, .since = 7),
+    BOOL(settings, bgp_uses_port_179, .since = 7),
+    BOOL(settings, bgp_uses_main_table, .since = 7),
+    BOOL(settings, pair_has_one_voter, .since = 7),
+    BOOL(settings, when_free, .since = 7));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

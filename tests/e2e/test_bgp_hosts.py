@@ -268,20 +268,6 @@ def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):
         host_bird.wait()
 
 
-def test_sessions_of_the_previous_version_keep_their_options_while_the_node_has_vips(network):
-    """BIRD would reset the sessions for new options, so an upgrade would withdraw the routes."""
-    a = network["a"]
-    config = a.data / "bgp" / "bird.conf"
-    add_vip_on(network, VIP, "web", "a")
-    network.any().vipctl("vip", "set", "web", "--nodes", "a")
-    config.write_text(config.read_text().replace("graceful restart aware", "graceful restart off"))
-    restart_daemon(network, a)
-    wait_until(lambda: "port" not in config.read_text().replace("import", "").replace("export", ""), 30, "the file has the earlier options")
-    assert "kernel table" not in config.read_text()
-    network.any().vipctl("vip", "del", "web", "--wait")
-    wait_until(lambda: "port 7479" in config.read_text(), 30, "the file has the present options")
-
-
 def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
     add_vip_on(network, VIP, "web", "a")
     moved = network.vip("web")["moved"]

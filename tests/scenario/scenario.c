@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "ownership/core.h"
+#include "table/defaults.h"
 #include "table/timing.h"
 
 #define WORDS_MAX 24
@@ -702,6 +703,11 @@ static void do_entry(char **words, int n)
         entry_links(words, n);
     } else if (!strcmp(kind, "format")) {
         table->format = (uint32_t)number(words[1]);
+        /* The cluster behaves as if it had been created with this format. */
+        FOR_FIRST(change, CHANGED_DEFAULTS, CHANGED_DEFAULTS_N) {
+            const struct attribute *setting = defaults_get_setting(change);
+            attribute_set_number(setting, &table->settings, defaults_get_value(setting, table->format));
+        }
     } else if (!strcmp(kind, "reached")) {
         entry_reached(words);
     } else if (!strcmp(kind, "conflict")) {

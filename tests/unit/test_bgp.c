@@ -100,22 +100,6 @@ static void test_bird_replies_give_error_bfd_state_and_session_details(void **st
     assert_int_equal(status.sessions[2].up_families, 0);
 }
 
-static void test_bird_config_with_earlier_options_is_recognized(void **state)
-{
-    struct bird_config config = {
-        .as = 65100, .password = "", .include = "", .communities = "", .n_neighbors = 1};
-    char text[4096];
-
-    assert_int_equal(addr_parse("10.1.0.1", &config.neighbors[0].addr), 0);
-    for (int keeps = 0; keeps <= 1; keeps++) {
-        struct buffer file = buffer_from_array(text, sizeof text);
-        config.keeps_earlier_options = keeps;
-        bird_format_config(&config, &file);
-        assert_int_equal(bird_file_has_legacy_session_options(text), keeps);
-        assert_int_equal(strstr(text, "local as 65100;") != NULL, keeps);
-    }
-}
-
 static void test_only_well_formed_communities_are_valid(void **state)
 {
     static const char *const VALID[] = {"", "0:0", "65535:65535", "4294967295:1:2",
@@ -277,7 +261,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bird_session_line_gives_state_and_error),
         cmocka_unit_test(test_bird_replies_give_error_bfd_state_and_session_details),
-        cmocka_unit_test(test_bird_config_with_earlier_options_is_recognized),
         cmocka_unit_test(test_only_well_formed_communities_are_valid),
         cmocka_unit_test(test_as_path_is_shorter_than_that_of_each_fenced_announcer),
         cmocka_unit_test(test_later_owner_gets_lower_metric),

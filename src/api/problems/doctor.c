@@ -14,6 +14,7 @@
 #include "api/events/event.h"
 #include "api/events/notices.h"
 #include "api/events/receiver.h"
+#include "api/problems/defaults.h"
 #include "api/problems/finding.h"
 #include "api/problems/kernel_errors.h"
 #include "api/problems/own.h"
@@ -695,6 +696,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         api_add_timing_finding(call);
         api_add_notification_findings(call);
         find_redundancy(call);
+        api_add_earlier_default_findings(call);
         api_add_default_ok_findings(call);
     }
     api_move_findings_to_rows(call, false, rows);

@@ -320,34 +320,6 @@ static void on_bird_status(void *ud, const struct bird_status *status)
 
 /* -------------------------------------------------------------- Configuring BIRD and polling its sessions */
 
-static bool has_established_session(const struct bgp *bgp)
-{
-    FOR_FIRST(session, bgp->sessions, bgp->n_sessions) {
-        if (session->up) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Switches BGP sessions that still have the options of vipd 0.5 to the current options. BIRD resets a session
- * whose options change, so the switch waits until this node has no established session or no routed VIP. */
-static void upgrade_session_options_if_harmless(struct bgp *bgp)
-{
-    const struct context *context = bgp->context;
-
-    if (!bgp->file.keeps_earlier_options || !bgp->has_polled) {
-        return;
-    }
-    if (has_established_session(bgp) &&
-        bgp_get_vip_families(context->table, context_own_slot(context)) != 0) {
-        return;
-    }
-    bgp->file.keeps_earlier_options = false;
-    vip_routes_set_bgp_table(bgp->deps.routes, bgp_file_get_kernel_table(&bgp->file, context));
-    bgp->next_reconcile = 0;
-}
-
 /* Reconciles the kernel's routes of VIPs periodically, and at once when this node has gained or lost its
  * lease. The routes of anycast VIPs depend on the lease, and nothing else reconciles them when the lease
  * ends. */
@@ -439,9 +411,7 @@ static void poll_sessions(void *ud)
         disable_bgp(bgp);
         return;
     }
-    upgrade_session_options_if_harmless(bgp);
-    bgp_neighbors_update(&bgp->wanted, context, bgp->deps.host, own_report_get(bgp->deps.own_report),
-                         bgp->file.keeps_earlier_options);
+    bgp_neighbors_update(&bgp->wanted, context, bgp->deps.host, own_report_get(bgp->deps.own_report));
     reconcile_routes_if_due(bgp);
     redirects_poll(&bgp->redirects, context);
     if (context->config->bgp.uses_host_daemon) {
@@ -571,7 +541,6 @@ int bgp_open(struct bgp *bgp)
     }
     bgp_file_open(&bgp->file, context);
     bgp->bird_runs_bfd = bgp->file.has_bfd;
-    vip_routes_set_bgp_table(bgp->deps.routes, bgp_file_get_kernel_table(&bgp->file, context));
     if (bgp->file.exists) {
         timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
     }

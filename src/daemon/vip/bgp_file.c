@@ -73,11 +73,11 @@ static uint32_t choose_router_id(const struct context *context)
     return (uint32_t)context->identity | 1u;
 }
 
-uint32_t bgp_file_get_kernel_table(const struct bgp_file *file, const struct context *context)
+uint32_t bgp_file_get_kernel_table(const struct context *context)
 {
     const struct config_bgp *own = &context->config->bgp;
 
-    if (own->table != 0 || own->uses_host_daemon || file->keeps_earlier_options) {
+    if (own->table != 0 || own->uses_host_daemon || context->table->settings.bgp_uses_main_table) {
         return own->table;
     }
     return GATEWAY_TABLE_BGP;
@@ -95,14 +95,16 @@ uint32_t bgp_file_get_hold_ms(const struct context *context)
     return hold_ms != 0 ? hold_ms : BGP_HOLD_MS;
 }
 
-static struct bird_config make_bird_config(const struct bgp_file *file, const struct context *context,
+static struct bird_config make_bird_config(const struct context *context,
                                            const struct bgp_neighbor *neighbors, unsigned n)
 {
     struct bird_config config = {.as = bgp_file_get_as_number(context),
                                  .router_id = choose_router_id(context),
                                  .hold_s = bgp_file_get_hold_ms(context) / 1000,
-                                 .table = bgp_file_get_kernel_table(file, context),
-                                 .keeps_earlier_options = file->keeps_earlier_options,
+                                 .table = bgp_file_get_kernel_table(context),
+                                 .listen_port =
+                                     context->table->settings.bgp_uses_port_179 ? 0 : BIRD_LISTEN_PORT,
+                                 .helps_graceful_restart = !context->table->settings.bgp_lacks_extensions,
                                  .password = context->config->bgp.password,
                                  .include = context->config->bgp.include,
                                  .communities = context->table->settings.bgp_communities};
@@ -185,7 +187,7 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
                      const struct bgp_neighbor *neighbors, unsigned n)
 {
     const struct table *table = context->table;
-    struct bird_config config = make_bird_config(file, context, neighbors, n);
+    struct bird_config config = make_bird_config(context, neighbors, n);
     uint64_t now_ms = daemon_now_ms();
 
     if (file->has_bfd) {
@@ -227,7 +229,6 @@ void bgp_file_open(struct bgp_file *file, const struct context *context)
     TEXT_PRINT(file->path, "%.1023s/bgp/bird.conf", context->config->data);
     file->exists = access(file->path, F_OK) == 0;
     if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {
-        file->keeps_earlier_options = bird_file_has_legacy_session_options(text);
         file->has_bfd = bird_file_has_bfd(text);
     }
 }

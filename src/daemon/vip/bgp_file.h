@@ -15,9 +15,6 @@ struct bgp_file
     bool exists;
     bool has_bfd;
     uint64_t keeps_bfd_until_ms; /* when the protocol `bfd` may leave the file */
-    /* This is true while the file keeps the session options that vipd 0.5 wrote, because BIRD resets a
-     * session whose options change. The caller clears the field when such a reset would withdraw no route. */
-    bool keeps_earlier_options;
     uint64_t
         settings_hash;  /* hash of the written file without the VIPs' communities; 0 before the first write */
     uint64_t text_hash; /* the hash of the whole written file */
@@ -30,7 +27,7 @@ struct bgp_file
 void bgp_file_open(struct bgp_file *file, const struct context *context);
 
 /* Returns the kernel's table for the routes of VIPs, or 0 for the main table. */
-uint32_t bgp_file_get_kernel_table(const struct bgp_file *file, const struct context *context);
+uint32_t bgp_file_get_kernel_table(const struct context *context);
 
 /* Returns this node's AS number. */
 uint32_t bgp_file_get_as_number(const struct context *context);

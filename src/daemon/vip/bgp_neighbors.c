@@ -62,16 +62,17 @@ static void append_gateways(struct bgp_neighbors *neighbors, const struct bgp_ga
 }
 
 static void list_gateways(struct bgp_neighbors *neighbors, const struct context *context,
-                          const struct host *host, bool keeps_earlier_options)
+                          const struct host *host)
 {
     update_gateways(&neighbors->gateways4, context, host_get_gateways(host, 4));
     update_gateways(&neighbors->gateways6, context, host_get_gateways(host, 6));
     neighbors->n = 0;
     append_gateways(neighbors, &neighbors->gateways4, 0);
 
-    /* BIRD resets a session whose name changes, so the names of IPv6 sessions do not depend on IPv4. */
+    /* BIRD resets a session whose name changes, so the names of IPv6 sessions do not depend on IPv4.
+     * Sessions without extensions may date from vipd 0.5, and keep its consecutive names. */
     append_gateways(neighbors, &neighbors->gateways6,
-                    keeps_earlier_options ? neighbors->n : NEIGHBORS_MAX / 2);
+                    context->table->settings.bgp_lacks_extensions ? neighbors->n : NEIGHBORS_MAX / 2);
 }
 
 /* ------------------------------------------ Using the routers in the node configuration file as neighbors */
@@ -210,15 +211,15 @@ static void fill_in_session_options(struct bgp_neighbor *neighbor, const struct 
 }
 
 void bgp_neighbors_update(struct bgp_neighbors *neighbors, const struct context *context,
-                          const struct host *host, const struct report *report, bool keeps_earlier_options)
+                          const struct host *host, const struct report *report)
 {
     if (context->config->bgp.n > 0) {
         list_named_routers(neighbors, context, report);
     } else {
-        list_gateways(neighbors, context, host, keeps_earlier_options);
+        list_gateways(neighbors, context, host);
     }
 
-    bool is_unnumbered = !has_ipv4_router(neighbors) && !keeps_earlier_options;
+    bool is_unnumbered = !has_ipv4_router(neighbors) && !context->table->settings.bgp_lacks_extensions;
     FOR_FIRST(neighbor, neighbors->list, neighbors->n) {
         fill_in_session_options(neighbor, context, is_unnumbered);
     }

@@ -40,9 +40,8 @@ struct bgp_neighbors
 };
 
 /* Updates the list of BGP neighbors from the node configuration file, the host's routes, and the interfaces
- * in `report`. `keeps_earlier_options` is true while the sessions must keep the options of vipd 0.5 (see
- * struct bird_config). Only the event loop may call this function. */
+ * in `report`. */
 void bgp_neighbors_update(struct bgp_neighbors *neighbors, const struct context *context,
-                          const struct host *host, const struct report *report, bool keeps_earlier_options);
+                          const struct host *host, const struct report *report);
 
 #endif

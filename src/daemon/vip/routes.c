@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/fnv.h"
 #include "daemon/timer.h"
+#include "daemon/vip/bgp_file.h"
 #include "daemon/vip/objects.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
@@ -84,7 +85,6 @@ struct vip_routes
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
     char warning[WARNING_SIZE];
-    uint32_t bgp_table;
     uint64_t opened_ms;
     bool has_had_lease;
     time_ns routed_ns;  /* how long the current pass has waited for the routes of routed VIPs */
@@ -560,7 +560,7 @@ static struct vip_objects_input make_vip_objects_input(const struct vip_routes *
                                       .vip = vip,
                                       .link = link,
                                       .host_rules = host_rules,
-                                      .bgp_table = routes->bgp_table,
+                                      .bgp_table = bgp_file_get_kernel_table(routes->context),
                                       .is_held = is_held};
 
     /* The search by name is too slow to be made needlessly for thousands of VIPs. */
@@ -619,11 +619,6 @@ void vip_routes_set_lost_subnets(struct vip_routes *routes, const struct lost_su
 {
     memcpy(routes->lost, lost, (size_t)n_lost * sizeof *lost);
     routes->n_lost = n_lost;
-}
-
-void vip_routes_set_bgp_table(struct vip_routes *routes, uint32_t table)
-{
-    routes->bgp_table = table;
 }
 
 /* Adds a subnet route, even if it counts as installed or its backoff is running. The kernel deletes it

@@ -44,10 +44,6 @@ void vip_routes_free(struct vip_routes *routes);
  * and rules. Returns 0 or a negative errno. */
 NODISCARD int vip_routes_open(struct vip_routes *routes);
 
-/* Sets the kernel's table for the routes that BGP announces, or 0 for the main table. The routes move there
- * in the next vip_routes_reconcile(). */
-void vip_routes_set_bgp_table(struct vip_routes *routes, uint32_t table);
-
 /* Deletes all routes and rules of VIPs. */
 void vip_routes_remove_all(struct vip_routes *routes);
 

@@ -12,7 +12,8 @@
 #define BIRD_PATH_SIZE 108 /* the size of a Unix socket's path */
 #define BIRD_ERROR_SIZE 256
 
-/* BIRD always listens. It opens its sessions itself, so it leaves port 179 to the host's routing daemon. */
+/* BIRD always listens. It opens its sessions itself, so by default it leaves port 179 to the host's routing
+ * daemon. */
 #define BIRD_LISTEN_PORT 7479
 
 /* A BGP session in BIRD's configuration. */
@@ -42,8 +43,8 @@ struct bird_config
     uint32_t router_id; /* The BGP router id must not be 0. */
     uint32_t hold_s;    /* the BGP hold time */
     uint32_t table;     /* the kernel's routing table that has the routes of VIPs, or 0 for the main table */
-    /* The sessions keep the options that vipd 0.5 gave them. BIRD resets a session whose options change. */
-    bool keeps_earlier_options;
+    uint16_t listen_port; /* 0 for BGP's own port, 179 */
+    bool helps_graceful_restart;
     bool keeps_bfd_protocol;     /* The file has the protocol `bfd` even if no session uses it. */
     const char *password;        /* the TCP MD5 password of all sessions, or an empty string */
     const char *include;         /* the path of a file with options for each session, or an empty string */
@@ -56,9 +57,6 @@ struct bird_config
 
 /* Appends BIRD's complete configuration file to `file`. */
 void bird_format_config(const struct bird_config *config, struct buffer *file);
-
-/* Returns whether a configuration file has sessions with the options that vipd 0.5 gave them. */
-bool bird_file_has_legacy_session_options(const char *text);
 
 /* Returns whether a configuration file has BFD. */
 bool bird_file_has_bfd(const char *text);

@@ -24,8 +24,6 @@
 #define LOCAL_PREF_LONG_PATH 100
 #define LOCAL_PREF_PER_STEP 10
 
-#define EARLIER_OPTION_LINE "\n  graceful restart off;\n"
-
 /*
  * BIRD deletes every route with `proto bird` from a kernel table that it reads, unless it has installed that
  * route itself. So the table must not be one that the host's own BIRD uses.
@@ -159,8 +157,8 @@ static void print_session_endpoints(struct buffer *file, const struct bird_confi
     if (neighbor->source.family != 0) {
         buffer_print(file, " %s", ADDR_TEXT(&neighbor->source));
     }
-    if (!config->keeps_earlier_options) {
-        buffer_print(file, " port %d", BIRD_LISTEN_PORT);
+    if (config->listen_port != 0) {
+        buffer_print(file, " port %u", config->listen_port);
     }
     buffer_print(file, " as %u;\n  neighbor %s", config->as, ADDR_TEXT(&neighbor->addr));
     if (neighbor->as != 0) {
@@ -200,12 +198,11 @@ static void print_session(struct buffer *file, const struct bird_config *config,
     buffer_print(file, "  hold time %u;\n", config->hold_s);
     buffer_append(file, "  connect delay time 1;\n"
                         "  connect retry time 2;\n"
-                        "  error wait time 1, 4;");
+                        "  error wait time 1, 4;\n");
 
     /* With `graceful restart aware`, BIRD helps a router through that router's graceful restart, but no
      * router keeps the routes of a dead node. */
-    buffer_append(file,
-                  config->keeps_earlier_options ? EARLIER_OPTION_LINE : "\n  graceful restart aware;\n");
+    buffer_print(file, "  graceful restart %s;\n", config->helps_graceful_restart ? "aware" : "off");
     if (neighbor->bfd) {
         buffer_append(file, "  bfd on;\n");
     }
@@ -243,11 +240,6 @@ void bird_format_config(const struct bird_config *config, struct buffer *file)
     FOR_FIRST(neighbor, config->neighbors, config->n_neighbors) {
         print_session(file, config, neighbor);
     }
-}
-
-bool bird_file_has_legacy_session_options(const char *text)
-{
-    return strstr(text, EARLIER_OPTION_LINE) != NULL;
 }
 
 bool bird_file_has_bfd(const char *text)

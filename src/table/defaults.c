@@ -1,0 +1,116 @@
+/* This file keeps a cluster's behaviour when a later release changes a default. See defaults.h. */
+
+#include "table/defaults.h"
+
+#include <stdlib.h>
+
+#include "table/bgp.h"
+
+static bool is_any_cluster(const struct table *table)
+{
+    return true;
+}
+
+static bool runs_bird(const struct table *table)
+{
+    return table->settings.bgp_as != 0;
+}
+
+static bool has_routed_vips(const struct table *table)
+{
+    return bgp_get_vip_families(table, SLOT_NONE) != 0;
+}
+
+static bool is_pair_without_arbiter(const struct table *table)
+{
+    int n_nodes = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->witness) {
+            return false;
+        }
+        n_nodes++;
+    }
+    return n_nodes == 2 && table->settings.arbiter[0] == '\0';
+}
+
+const struct changed_default CHANGED_DEFAULTS[] = {
+    {"bgp.as-path", 6, true, has_routed_vips,
+     "the new owner's route also wins after a second failure, but routers must accept 11 AS numbers"},
+    {"bgp.extensions", 6, true, runs_bird,
+     "routes survive a router's graceful restart; the change resets the sessions"},
+    {"bgp.port", 6, true, runs_bird,
+     "another BGP daemon can run on the nodes, but routers must accept the nodes' connections; the change "
+     "resets the sessions"},
+    {"bgp.table", 6, true, runs_bird,
+     "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
+    {"pair-voters", 6, true, is_pair_without_arbiter,
+     "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
+    {"when-free", 6, true, is_any_cluster,
+     "a new VIP whose address another host uses stays unheld, unless it is added with --when-free"},
+};
+const int CHANGED_DEFAULTS_N = LENGTH(CHANGED_DEFAULTS);
+
+const struct attribute *defaults_get_setting(const struct changed_default *change)
+{
+    FOR_FIRST(setting, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        if (streq(setting->name, change->name)) {
+            return setting;
+        }
+    }
+    abort();
+}
+
+const struct changed_default *defaults_find_change(const struct attribute *attribute)
+{
+    FOR_ALL(change, CHANGED_DEFAULTS) {
+        /* An attribute of another kind of object may have the same name. */
+        if (streq(change->name, attribute->name) && defaults_get_setting(change) == attribute) {
+            return change;
+        }
+    }
+    return NULL;
+}
+
+uint32_t defaults_get_value(const struct attribute *attribute, uint32_t format)
+{
+    const struct changed_default *change = defaults_find_change(attribute);
+
+    if (change != NULL && format < change->format) {
+        return change->earlier_value;
+    }
+    return attribute->standard;
+}
+
+void defaults_fill_missing(struct settings *settings, uint32_t format)
+{
+    FOR_FIRST(setting, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        /* The decoder has set the missing fields to zero. */
+        bool is_always_zero = setting->standard == 0 && defaults_find_change(setting) == NULL;
+
+        if (setting->since > format && !is_always_zero) {
+            attribute_set_number(setting, settings, defaults_get_value(setting, format));
+        }
+    }
+}
+
+void defaults_copy_missing(struct settings *to, const struct settings *from, uint32_t format)
+{
+    FOR_ALL(change, CHANGED_DEFAULTS) {
+        const struct attribute *setting = defaults_get_setting(change);
+
+        if (setting->since > format) {
+            attribute_set_number(setting, to, attribute_get_number(setting, from));
+        }
+    }
+}
+
+void defaults_switch_format(struct table *table, uint32_t format)
+{
+    /* Earlier releases did not add a second voter to a pair, but they did not take one away either. */
+    if (table->format < PAIR_FORMAT && __builtin_popcountll(table->voters) > 1) {
+        table->settings.pair_has_one_voter = false;
+    }
+    table->format = format;
+    defaults_fill_missing(&table->settings, format);
+}

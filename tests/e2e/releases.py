@@ -1,0 +1,56 @@
+"""Builds the daemon of an earlier release from the git history, and upgrades clusters that run it."""
+
+import fcntl
+import os
+import pathlib
+import shutil
+import signal
+import tempfile
+
+import pytest
+
+from cluster import PATIENCE_S, TOP, run, wait_until
+
+RELEASE_0_5 = "8450897f"
+BUILD_S = 600
+CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
+GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
+
+
+def build_vipd(commit):
+    """Returns the path of the commit's vipd, which is built only once. Skips the test if the commit is missing."""
+    vipd = CACHE / commit / "vipd"
+    vipd.parent.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / f"{commit}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if vipd.exists():
+            return vipd
+        if not shutil.which("git") or run(*GIT, "cat-file", "-e", f"{commit}^{{commit}}", check=False).returncode != 0:
+            pytest.skip(f"the git history with the release {commit} is not available")
+        with tempfile.TemporaryDirectory(dir=CACHE) as folder:
+            run(*GIT, "archive", "-o", f"{folder}/source.tar", commit)
+            run("tar", "-xf", "source.tar", cwd=folder)
+            run("cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0 -w", cwd=folder)
+            run("ninja", "-C", "build", "-j2", "vipd", cwd=folder, timeout=BUILD_S)
+            os.replace(f"{folder}/build/vipd", vipd)
+    return vipd
+
+
+def upgrade_node(node):
+    """Restarts the node with this version, as the installation of a package does."""
+    node.signal(signal.SIGUSR2)
+    assert node.process.wait(PATIENCE_S) == 0
+    node.start()
+    node.cluster.wait_formed()
+
+
+def finish_upgrade(*nodes):
+    """Upgrades the last nodes of a cluster, and waits until it has switched to the newest data format."""
+
+    def has_newest_format():
+        version = nodes[0].vipctl("version")
+        return version["reads"].endswith(f" {version['format']}")
+
+    for node in nodes:
+        upgrade_node(node)
+    wait_until(has_newest_format, 30, "the switch of the data format")
