@@ -1,8 +1,10 @@
 """Tests, under real systemd, what the other processes of the daemon's user can reach (docs/security.md)."""
 
+import shutil
+
 import pytest
 
-from cluster import CALM, PATIENCE_S, wait_until
+from cluster import CALM, PATIENCE_S, TOP, wait_until
 from systemd_hosts import systemd_hosts
 
 pytestmark = [pytest.mark.xdist_group("sandboxes"), pytest.mark.limit(300)]
@@ -48,3 +50,42 @@ def test_only_the_daemon_gives_orders_to_vipd_units(host):
     wait_until(lambda: "check=order" in host.read_journal("VIPD_MSG_ID=check-passes"), PATIENCE_S, "the check is refused")
     assert host.systemctl("show", "-P", "ActiveState", "app", "spare").split() == ["active", "inactive"]
     assert host.read_journal("--quiet", "VIPD_MSG_ID=units-lost") == ""
+
+
+def write_private_file(host, path, text):
+    """Replaces the file by renaming, as editors and configuration managers do."""
+    host.write(f"{path}.new", text, mode=0o600)
+    host.run("chown", "vipd:vipd", f"{path}.new")
+    host.run("mv", f"{path}.new", path)
+
+
+def test_bird_reads_its_included_files_and_no_secrets(host):
+    shutil.copy(TOP / "src/io/bgp/vipd-bgp.service", host.path("/etc/systemd/system"))
+    write_private_file(host, "/etc/vipd/options.conf", 'include "options.d/*.conf"; # more\n')
+    write_private_file(host, "/etc/vipd/options.d/first.conf", "no such option;\n")
+    with host.path("/etc/vipd/vipd.yaml").open("a") as config:
+        config.write("bgp: {neighbors: [10.77.0.250], include: /etc/vipd/options.conf}\n")
+    host.systemctl("restart", "vipd")
+    host.vipctl("settings", "set", "bgp.as=65100")
+    wait_until(host.path("/var/lib/vipd/bgp/bird.conf").exists, PATIENCE_S, "vipd has written BIRD's file")
+    host.systemctl("start", "vipd-bgp")
+    wait_until(lambda: "first.conf:1" in host.read_journal(), PATIENCE_S, "BIRD names the wrong line")
+    write_private_file(host, "/etc/vipd/options.d/first.conf", 'description "corrected";\n')
+    show = ["birdc", "-s", "/var/lib/vipd/bgp/bird.ctl", "show", "protocols", "all"]
+    wait_until(lambda: "corrected" in host.run(*show, check=False).stdout, PATIENCE_S, "BIRD runs with the corrected file", every=0.3)
+    wait_until(lambda: "Started" in host.read_journal("-t", "bird"), PATIENCE_S, "BIRD's log reaches the journal")
+
+    secrets = ["/etc/vipd/cluster.key", "/etc/vipd/hooks.d/hcloud.conf", "/etc/vipd/netrc", "/etc/elsewhere/etcd.key"]
+    for path in secrets:
+        write_private_file(host, path, host.node.cluster.key.read_text())
+    host.run("systemd-run", "--unit=hook", "--uid=vipd", "--service-type=exec", "/bin/sleep", "infinity")
+    hook, bird = (host.systemctl("show", "-P", "MainPID", unit) for unit in ("hook", "vipd-bgp"))
+    secrets += ["/var/lib/vipd/vipd.db", f"/proc/{hook}/root/etc/vipd/cluster.key", "/run/vipd-units.sock", "/run/vipd/control.sock"]
+    uid, gid = host.run("ps", "-o", "uid=,gid=", bird).stdout.split()
+    as_bird = ["nsenter", "--target", bird, "--mount", "--setuid", uid, "--setgid", gid]
+
+    def list_readable(user, paths):
+        return host.run(*user, "sh", "-c", 'for path; do [ ! -r "$path" ] || echo "$path"; done', "-", *paths).stdout.split()
+
+    assert list_readable(AS_DAEMON_USER, secrets) == secrets
+    assert list_readable(as_bird, secrets) == []

@@ -7,6 +7,7 @@
 #include "daemon/timer.h"
 #include "daemon/vip/bfd_guard.h"
 #include "daemon/vip/bgp_file.h"
+#include "io/bgp/bird_include.h"
 #include "daemon/vip/bgp_retention.h"
 #include "daemon/vip/redirects.h"
 #include "table/bgp.h"
@@ -55,6 +56,7 @@ struct bgp
     uint64_t reconfigured_ms; /* when the file last changed */
     char config_error[BIRD_ERROR_SIZE];
     bool bird_runs_bfd;
+    bool is_bird_missing; /* The last query got no reply. */
 
     /* The first poll has ended, with the sessions' states or with the result that BIRD does not run. */
     bool has_polled;
@@ -216,9 +218,8 @@ static struct neighbor compute_session_state(struct bgp *bgp, unsigned index,
     }
     if (bgp->config_error[0] != '\0') {
         /* BIRD's error message begins with a path. Only the file's name is kept, to save space. */
-        const char *slash = memrchr(bgp->config_error, '/', strcspn(bgp->config_error, " "));
         session.details.fault = NEIGHBOR_FAULT_CONFIG_REJECTED;
-        TEXT_PRINT(session.why, "BIRD rejects %.50s", slash ? slash + 1 : bgp->config_error);
+        TEXT_PRINT(session.why, "BIRD rejects %.50s", bird_include_skip_path_prefix(bgp->config_error));
     }
     if (previous && previous->up == session.up && previous->details.since_ms != 0) {
         session.details.since_ms = previous->details.since_ms;
@@ -312,6 +313,7 @@ static void on_bird_status(void *ud, const struct bird_status *status)
     struct bgp *bgp = ud;
 
     bgp->bird_runs_bfd = status && status->runs_bfd;
+    bgp->is_bird_missing = status == NULL;
     update_config_error(bgp, status);
     if (is_bgp_enabled(bgp->context) && !bgp->context->config->bgp.uses_host_daemon) {
         update_sessions(bgp, status);
@@ -357,7 +359,11 @@ static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
         bgp->must_reload = true;
         bgp->reconfigured_ms = now_ms;
     }
-    if (bgp->config_error[0] != '\0' && now_ms >= bgp->reloaded_ms + RELOAD_RETRY_MS) {
+    /* A BIRD that rejects its file at the start exits. */
+    bool has_include = bgp->context->config->bgp.include[0] != '\0';
+    bool may_reject_file = bgp->config_error[0] != '\0' || (bgp->is_bird_missing && has_include);
+    if (may_reject_file && now_ms >= bgp->reloaded_ms + RELOAD_RETRY_MS) {
+        bgp_file_refresh_included_files(&bgp->file, bgp->context);
         bgp->must_reload = true;
     }
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "base/big_endian.h"
 #include "base/file.h"
 #include "base/fnv.h"
+#include "io/bgp/bird_include.h"
 #include "io/net/gateway.h"
 #include "table/vip_texts.h"
 
@@ -26,12 +28,24 @@
  */
 #define BFD_LINGER_MS 2000
 
-/* The argument of write_file(). */
+/* The argument of write_file() and copy_included_files(). */
 struct write_request
 {
     char path[PATH_MAX];
+    char include[PATH_MAX]; /* the user's file of session options, or "" */
     char text[];
 };
+
+/* Runs on the requester's thread. Returns 0 or a negative errno. */
+static int copy_included_files(void *arg)
+{
+    const struct write_request *request = arg;
+
+    if (request->include[0] == '\0') {
+        return 0;
+    }
+    return bird_include_copy(request->include, dirname(FORMAT_TEMP("%s", request->path)));
+}
 
 /* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
 static int write_file(void *arg)
@@ -45,6 +59,10 @@ static int write_file(void *arg)
     TEXT_PRINT(new_path, "%s.new", request->path);
     if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
         return -errno;
+    }
+    int err = copy_included_files(arg);
+    if (err < 0) {
+        return err;
     }
     AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
@@ -106,7 +124,7 @@ static struct bird_config make_bird_config(const struct context *context,
                                      context->table->settings.bgp_uses_port_179 ? 0 : BIRD_LISTEN_PORT,
                                  .helps_graceful_restart = !context->table->settings.bgp_lacks_extensions,
                                  .password = context->config->bgp.password,
-                                 .include = context->config->bgp.include,
+                                 .include = "",
                                  .communities = context->table->settings.bgp_communities};
 
     FOR_FIRST(neighbor, neighbors, n) {
@@ -175,6 +193,7 @@ static int write_config_if_changed(const char *path, const struct context *conte
         return 0;
     }
     TEXT_COPY(request->path, path);
+    TEXT_COPY(request->include, context->config->bgp.include);
     int err = requester_run_request(context->requester, write_file, request, request_size);
     if (err != 0 && err != REQUESTER_LATE) {
         return err;
@@ -189,7 +208,11 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
     const struct table *table = context->table;
     struct bird_config config = make_bird_config(context, neighbors, n);
     uint64_t now_ms = daemon_now_ms();
+    char copy_name[BIRD_INCLUDE_NAME_SIZE];
 
+    if (context->config->bgp.include[0] != '\0') {
+        config.include = bird_include_format_copy_name(context->config->bgp.include, copy_name);
+    }
     if (file->has_bfd) {
         file->keeps_bfd_until_ms = now_ms + BFD_LINGER_MS;
     }
@@ -220,6 +243,19 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
     file->revision = table->revision;
     file->logged_error = 0;
     return file->text_hash != previous_hash;
+}
+
+void bgp_file_refresh_included_files(const struct bgp_file *file, const struct context *context)
+{
+    struct write_request request;
+
+    if (context->config->bgp.include[0] == '\0') {
+        return;
+    }
+    TEXT_COPY(request.path, file->path);
+    TEXT_COPY(request.include, context->config->bgp.include);
+    /* After an error BIRD's fault remains, so the caller tries again. */
+    (void)!requester_run_request(context->requester, copy_included_files, &request, sizeof request);
 }
 
 void bgp_file_open(struct bgp_file *file, const struct context *context)

@@ -40,4 +40,7 @@ uint32_t bgp_file_get_hold_ms(const struct context *context);
 bool bgp_file_update(struct bgp_file *file, const struct context *context,
                      const struct bgp_neighbor *neighbors, unsigned n);
 
+/* Copies the files of `bgp.include` into BIRD's directory again, as each write of BIRD's file does. */
+void bgp_file_refresh_included_files(const struct bgp_file *file, const struct context *context);
+
 #endif
