@@ -89,6 +89,7 @@ static const struct
     [PROBLEM_SECRET_EXPOSED] = {"secret-exposed", "secrets"},
     [PROBLEM_UNIT_MISCONFIGURED] = {"unit-misconfigured", "units"},
     [PROBLEM_ARBITER_UNUSABLE] = {"arbiter-unusable", "arbiter"},
+    [PROBLEM_TAKEOVER_UNRECORDED] = {"takeover-unrecorded", "takeover"},
     [PROBLEM_OTHER] = {"other", NULL},
 };
 _Static_assert(LENGTH(CAUSES) == PROBLEM_CAUSES_N, "each cause has a word");

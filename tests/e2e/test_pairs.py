@@ -288,7 +288,7 @@ def test_the_leader_takes_over_when_a_failed_arbiter_returns():
 
 
 def owes_claim(node):
-    return "has not recorded the takeover" in node.vipctl_raw("doctor", "-o", "json").stdout
+    return '"takeover-unrecorded"' in node.vipctl_raw("doctor", "-o", "json").stdout
 
 
 def take_over_without_arbiter(pair):

@@ -173,8 +173,8 @@ static void add_owed_claim_problem(const struct api_call *call, const struct api
         api_format(call, "the arbiter %s has not recorded the takeover from %s: %s", claim->arbiter,
                    claim->peer, why),
         &(struct finding){
-            .check = "arbiter",
-            .cause = PROBLEM_ARBITER_UNUSABLE,
+            .check = "takeover",
+            .cause = PROBLEM_TAKEOVER_UNRECORDED,
             .effect = api_format(call, "if %s starts and reaches only the arbiter, both nodes hold the VIPs",
                                  claim->peer),
             .advice = api_format(call, "repair the arbiter; until then, start %s only if it can reach %s",
