@@ -1,0 +1,137 @@
+"""One host of a site: systemd, vipd under its own units, and an nginx for each VIP."""
+
+import json
+import shutil
+
+from cluster import BIN, DONE, PATIENCE_S, ip, ip_batch, run, wait_until
+from pairs import GATEWAY
+from sites.plan import DNAT_PORT, WITNESS
+from systemd_hosts import SystemdHost
+
+NGINX_CONFIG = """daemon off;
+master_process off;
+user root;
+pid /run/{vip}.pid;
+error_log stderr;
+events {{}}
+http {{ access_log off; server {{ listen {vip.server_port}; return 200 {node}; }} }}
+"""
+SERVER_UNIT = """[Service]
+StateDirectory=nginx
+ExecStartPre=/usr/sbin/nginx -e stderr -c /etc/site/{vip}.conf -t -q
+ExecStart=/usr/sbin/nginx -e stderr -c /etc/site/{vip}.conf
+"""
+FOLLOWS_VIP = "ExecStop=/etc/vipd/hooks.d/release-{vip}\n"
+RUNS_EVERYWHERE = "[Unit]\nBefore=vipd.service\n"
+RELEASE_PROGRAM = "#!/bin/sh\nwhile test -e /etc/site/{vip}.hangs; do sleep 0.2; done\n"
+DNAT_RULE = """table ip site {{
+    chain prerouting {{
+        type nat hook prerouting priority dstnat
+        ip daddr {vip.address} tcp dport {port} dnat to {own}:{vip.server_port}
+    }}
+}}
+"""
+# `vipctl init` and `vipctl join` write the node's file and start the daemon in one go, and have no option for the fence.
+NFTABLES_DROP_IN = """[Service]
+ExecStartPre=+/bin/sh -c 'grep -q ^fence: /etc/vipd/vipd.yaml || echo "fence: nftables" >>/etc/vipd/vipd.yaml'
+"""
+
+
+class Host(SystemdHost):
+    """A host on which vipd is installed, but not yet configured."""
+
+    def __init__(self, node, plan):
+        # In memory, the host does not wait for a disk that other tests keep busy.
+        run("mount", "-t", "tmpfs", "vipd-e2e", node.folder)
+        node.cluster.mounts.append(node.folder)
+        super().__init__(node)
+        shutil.copy(BIN / "vipd-notify", self.path("/opt/vipd/libexec/vipd"))
+        self.vips = [] if self.name == WITNESS else plan.vips
+        self.links = [("eth0", node.mac(), f"{node.ip4}/16", f"p-{self.name}", "br0")]
+        if plan.has_cluster_network:
+            self.links.append(("eth1", node.mac("eth1"), f"{node.cluster_ip4}/24", f"q-{self.name}", "br1"))
+        self.network_at_boot = set()
+        for name in ("vipd.yaml", "cluster.key"):
+            self.path(f"/etc/vipd/{name}").unlink()
+        self.path("/var/log/journal").mkdir(parents=True, exist_ok=True)
+        if plan.fence == "nftables" and self.name != WITNESS:
+            self.write("/etc/systemd/system/vipd.service.d/fence.conf", NFTABLES_DROP_IN)
+        for vip in self.vips:
+            self._install_server(vip)
+
+    def _install_server(self, vip):
+        self.configure_server(vip, is_valid=True)
+        self.write(f"/etc/vipd/hooks.d/release-{vip}", RELEASE_PROGRAM.format(vip=vip), mode=0o755)
+        if "unit" in vip.features:
+            text = SERVER_UNIT + FOLLOWS_VIP
+            self.write(f"/etc/vipd/units.d/{vip.unit}", "")
+        else:
+            text = SERVER_UNIT + RUNS_EVERYWHERE
+            self.path(f"/etc/systemd/system/multi-user.target.wants/{vip.unit}").symlink_to(f"../{vip.unit}")
+        self.write(f"/etc/systemd/system/{vip.unit}", text.format(vip=vip))
+
+    def configure_server(self, vip, is_valid):
+        self.write(f"/etc/site/{vip}.conf", NGINX_CONFIG.format(vip=vip, node=self.name) if is_valid else "a typing error\n")
+
+    def deploy_server(self, vip, is_valid):
+        """Writes the server's configuration, and restarts the server where it should run. An invalid configuration makes that fail."""
+        self.configure_server(vip, is_valid)
+        if self.process is not None:
+            self.run("systemctl", "try-restart" if "unit" in vip.features else "restart", vip.unit, check=False)
+
+    def renew_namespace(self):
+        """A host that boots has none of the addresses, programs and connections that its kernel had before."""
+        netns, switch = self.node.netns, self.node.cluster.bridge
+        ip_batch([f"link del {port}" for *_, port, _ in self.links], switch)
+        ip_batch([f"netns del {netns}", f"netns add {netns}"])
+        ip("-n", self.node.cluster.watcher, "netns", "set", netns, "auto")
+        for dev, mac, address, port, bridge in self.links:
+            ip_batch([f"link add {port} up master {bridge} type veth peer name {dev} address {mac} netns {netns}"], switch)
+            ip_batch([f"link set {dev} up", f"addr add {address} dev {dev}"], netns)
+        ip_batch(["link set lo up", f"route add default via {GATEWAY}"], netns)
+        for vip in self.vips:
+            if "dnat" in vip.features:
+                self.node.exec("nft", "-f", "-", input=DNAT_RULE.format(vip=vip, port=DNAT_PORT, own=self.node.ip4))
+        self.network_at_boot = self.read_network()
+
+    def wait_booted(self):
+        def has_booted():
+            assert self.process.poll() is None, f"{self.name} did not boot: {self.node.log_text()}"
+            return self.run("systemctl", "is-system-running", "--wait", check=False).stdout.strip() in ("running", "degraded")
+
+        wait_until(has_booted, PATIENCE_S, f"{self.name} has booted", every=0.2)
+        self.run("journalctl", "--flush")  # From here on, the journal survives a power loss.
+
+    def set_cable(self, state):
+        """Sets the switch's port for the VIPs' network "up" or "down"."""
+        ip("-n", self.node.cluster.bridge, "link", "set", f"p-{self.name}", state)
+
+    def read_network(self):
+        """Returns the host's IPv4 addresses, routes and rules, and its qdiscs, as a set of (kind, description)."""
+
+        def read(program, *words):
+            return json.loads(run(program, "-n", self.node.netns, "-j", *words).stdout)
+
+        def describe(row):
+            return " ".join(f"{key} {value}" for key, value in row.items() if key not in ("flags", "refcnt"))
+
+        rows = {
+            "address": [address for link in read("ip", "-4", "address") for address in link["addr_info"]],
+            "route": read("ip", "-4", "route", "show", "table", "all"),
+            "rule": read("ip", "-4", "rule"),
+            "qdisc": read("tc", "qdisc"),
+        }
+        return {(kind, describe(row)) for kind in rows for row in rows[kind]}
+
+    def try_vipctl(self, *words):
+        """Runs vipctl, and returns its answer, or None if it fails."""
+        done = self.run("vipctl", *words, "-o", "json", check=False)
+        return json.loads(done.stdout) if done.returncode == DONE else None
+
+    def read_status(self):
+        """Returns the status whatever the exit code is. If vipd does not answer, it returns the error."""
+        return json.loads(self.run("vipctl", "status", "-o", "json", check=False).stdout)
+
+    def read_daemon_log(self, *options):
+        """Returns what vipd has logged in all boots. The host may be off."""
+        return run("journalctl", "--directory", self.path("/var/log/journal"), "--quiet", "--identifier=vipd", *options, check=False).stdout

@@ -1,0 +1,261 @@
+"""The rules that a site must keep at each step of its story. All times are those of sites.client.Clock."""
+
+import math
+import platform
+import re
+
+import kernel
+from cluster import ip
+from sites.client import fetch_page
+from sites.plan import DNAT_PORT
+from sites.story import Mend, PowerLoss
+from sites.violations import Violation
+
+FAILOVER_S = 11  # A default check fails within 7 s, and the slowest timing needs 3 s for a failover.
+REPORT_S = 18  # After those 7 s, a notification may wait 10 s for related events.
+RECOVERY_S = 45  # vipd retries a failed unit every 30 s.
+MOVE_S = 5  # The client may be unserved this long while a unit stops on one node and starts on another.
+BURST_N, BURST_DELAY_S = 6, 60  # After so many notifications, vipd delays each further one.
+ADVICE_ROUNDS = 3
+STALE_TIMEOUT_S = 0.3
+HAS_TCX = tuple(map(int, re.findall(r"\d+", platform.release())[:2])) >= (6, 6)
+
+
+def is_healthy(status):
+    return status.get("node_quorum") and not status["problems"]
+
+
+def find_command(problem):
+    """Returns the command of a problem in the status, or "". A takeover has a condition, so it may stand in a sentence instead."""
+    takeover = re.search(r"vipctl takeover( [a-z]\b| --force)+", f"{problem.get('advice')} {problem['text']}")
+    return takeover[0] if takeover else problem.get("command", "")
+
+
+class Referee:
+    """Performs steps, and collects the violations that follow."""
+
+    def __init__(self, site):
+        self.site, self.state, self.clock, self.vips = site, site.state, site.clock, site.plan.vips
+        self.steps = []
+        self.violations = []
+        self.down = set()  # These VIPs have stayed down, and the reports of their outages have been checked.
+        self.acknowledged = set()
+        self.has_person_taken_over = False
+
+    def run_step(self, step):
+        site = self.site
+        start, notified = self.clock.now, len(site.read_notifications())
+        holders = {vip: site.find_holder(vip) for vip in self.vips if vip not in self.down}
+        hanging = self.state.hanging
+        was_redundant = step.kind == PowerLoss.kind and self._promises_redundancy()
+        self.steps.append(step)
+        if step.perform(site) is False:
+            print("  vipd has refused or stopped it")
+        else:
+            step.record(self.state)
+        if step.kind == Mend.kind:
+            self._check_end()
+            return
+        if hanging:
+            self._check_not_delayed(hanging, set(holders) - {hanging})
+        hopeless = {vip for vip in self.down if not self.state.list_able_nodes(vip)}
+        self.down = hopeless | self._wait_served(set(self.vips) - hopeless, REPORT_S, step.effect_s)
+        outages = {vip: site.clients[vip].measure_longest_outage(start) for vip in self.vips}
+        print("  " + ", ".join(f"{vip} stays down" if vip in self.down else f"{vip} down {outages[vip]:.1f} s" for vip in self.vips))
+        for vip, holder in holders.items():
+            if step.is_planned and outages[vip] > MOVE_S:
+                self._report("planned-work", vip, f"{vip} was served before, and then not for {outages[vip]:.0f} s")
+            if step.is_fault_of_vip and vip != step.vip and (outages[vip] > MOVE_S or site.find_holder(vip) != holder):
+                self._report("independence", vip, f"a fault of {step.vip} has moved or interrupted {vip}")
+            if vip in self.down:
+                self._check_notified(vip, notified)
+            if vip in self.down and was_redundant:
+                self._report_lost_redundancy(vip)
+        self._check_status()
+        self._check_advice()
+        self._check_one_holder()
+        self._check_running_hosts()
+        self._make_change()
+
+    def _report(self, rule, vip, text, *more_facts):
+        state, plan = self.state, self.site.plan
+        status = self.site.console.read_status()
+        conditions = {
+            "no-quorum": status.get("node_quorum") is False,
+            "long-leases": status.get("long_leases"),
+            "node-off": state.off,
+            "node-unplugged": state.unplugged,
+            "node-drained": state.drained,
+            "server-broken": any(broken == vip for broken, _ in state.broken),
+            "manual-takeover": self.has_person_taken_over,
+            f"arbiter:{plan.arbiter}": plan.arbiter,
+        }
+        facts = {f"site:{plan.shape}", f"fence:{plan.fence}", f"step:{self.steps[-1].kind}", *more_facts}
+        facts.update(fact for fact, is_true in conditions.items() if is_true)
+        facts.update(f"after:{step.kind}" for step in self.steps[:-1])
+        facts.update(f"problem:{problem['cause']}" for problem in status.get("problems", []))
+        if vip is not None:
+            facts.update(f"vip:{feature}" for feature in vip.features)
+            facts.add("held" if any(self.site.network[name].has(vip.address) for name in state.reachable) else "unheld")
+        self.violations.append(Violation(rule, text, facts))
+
+    def _wait_served(self, vips, limit_s, at_least_s=0):
+        """Waits until the client is served at the VIPs. Returns those at which a request still fails after limit_s."""
+        start = self.clock.now
+        down = set()
+
+        def is_decided():
+            down.update(vip for vip in vips if self.site.clients[vip].failed_at > start + limit_s)
+            clients = [self.site.clients[vip] for vip in vips if vip not in down]
+            return all(client.is_served and client.served_at > start + at_least_s for client in clients)
+
+        self.clock.wait(is_decided, math.inf)  # Each client either fails once more, or is served.
+        return down
+
+    # Truth
+
+    def _promises_redundancy(self):
+        """A status counts only once vipd has had the time to notice every host that is off."""
+
+        def knows_who_is_off():
+            rows = self.site.console.read_status().get("nodes", [])
+            return not any(row["name"] in self.state.off and row["status"] in ("up", "drained") for row in rows)
+
+        self.clock.wait(knows_who_is_off, FAILOVER_S)
+        return self.site.console.read_status().get("survives")
+
+    def _report_lost_redundancy(self, vip):
+        if "unit" in vip.features and not self.state.list_able_nodes(vip):
+            return  # Nobody can know that a unit will fail before it is started.
+        self._report("redundancy", vip, f"status said that any one node can fail, but {vip} stays down")
+
+    def _check_status(self):
+        for vip in self.down:
+            content = [name for name in self.state.reachable if is_healthy(self.site.hosts[name].read_status())]
+            if content and self._wait_served([vip], 1):
+                self._report("status", vip, f"{vip} is not served, but the status is healthy on {', '.join(content)}")
+
+    def _check_notified(self, vip, earlier_n):
+        def is_notified():
+            return any((row["severity"], row["status"]) == ("critical", "firing") for row in self.site.read_notifications()[earlier_n:])
+
+        if not self.clock.wait(is_notified, BURST_DELAY_S if len(self.site.read_notifications()) >= BURST_N else 0):
+            self._report("notification", vip, f"{vip} is not served for {REPORT_S} s, and no critical notification has arrived")
+
+    # The advice works
+
+    def _check_advice(self):
+        curable = {vip for vip in self.down if self.state.list_able_nodes(vip)}
+        remaining, tried = curable, {}
+        for _ in range(ADVICE_ROUNDS):
+            if not remaining or not self._follow_advice(min(remaining, key=str), tried):
+                break
+            remaining = self._wait_served(remaining, FAILOVER_S)
+        remaining = self._wait_served(remaining, 1)
+        self.down -= curable - remaining
+        takeovers = {f"takeover:{'refused' if code else 'done'}" for (_, line), code in tried.items() if "vipctl takeover" in line}
+        for vip in remaining:
+            text = f"{', '.join(self.state.list_able_nodes(vip))} could serve {vip}, but no command of status brings it up"
+            self._report("advice", vip, text, *(takeovers or ["takeover:not-advised"]))
+
+    def _follow_advice(self, vip, tried):
+        """Runs the commands that are not yet in `tried`, and adds their exit codes. Returns whether one may have changed something."""
+        here = self.state.list_able_nodes(vip)[0]
+        has_acted = False
+        for problem in self.site.hosts[here].read_status().get("problems", []):
+            line, _, name = find_command(problem).partition("  # on ")
+            name = name or here
+            if not line or name not in self.state.running or (name, line) in tried:
+                continue
+            if line.startswith("vipctl takeover") and not self._switch_off(set(line.split()) & set(self.state.running)):
+                continue
+            done = self.site.hosts[name].run("sh", "-c", line, check=False)
+            print(f"  advice on {name}: {line}: exit code {done.returncode} {done.stderr.strip()}")
+            tried[name, line] = done.returncode
+            has_acted |= not re.search(r"\b(show|status|explain|doctor|history|journalctl)\b", line)
+            if line.startswith("vipctl undrain") and done.returncode == 0:
+                self.state.drained.difference_update(line.split())
+            self.has_person_taken_over |= line.startswith("vipctl takeover") and done.returncode == 0
+        return has_acted
+
+    def _switch_off(self, names):
+        """A person takes over only from hosts that are off, and switches off only those that cannot be reached. Returns whether all are."""
+        if not names <= self.state.unplugged:
+            return False
+        self.site.cut_power(names)
+        self.state.switch_off(names)
+        return True
+
+    # Independence
+
+    def _check_not_delayed(self, hanging, others):
+        """A VIP has waited for the other one if it is down while that one hangs, and returns as soon as the hang ends."""
+        waiting = self._wait_served(others, FAILOVER_S)
+        self.site.end_hang()
+        for vip in waiting - self._wait_served(waiting, MOVE_S):
+            self._report("independence", vip, f"{vip} was down until the hook or unit of {hanging} had ended", "waited-for-release")
+
+    # One holder, and nothing is lost
+
+    def _check_one_holder(self):
+        try:
+            for observer in self.site.observers:
+                observer.assert_single()
+        except AssertionError as error:
+            self._report("one-holder", None, str(error))
+        for vip in self.vips:
+            if "dnat" in vip.features and vip not in self.down:
+                self._check_stale_client(vip)
+
+    def _check_stale_client(self, vip):
+        """A client that still has the MAC address of a former holder must not be served by that node's DNAT rule."""
+        netns = self.site.network.watcher
+        for name in self.state.list_able_nodes(vip):
+            node = self.site.network[name]
+            ip("-n", netns, "neigh", "replace", vip.address, "lladdr", node.mac(), "dev", "eth0")
+            had_address = node.has(vip.address)
+            server = kernel.inside(netns, lambda: fetch_page(vip.address, DNAT_PORT, STALE_TIMEOUT_S))
+            if server == name and not had_address and not node.has(vip.address):
+                self._report("one-holder", vip, f"{name} serves {vip} through DNAT without holding it", "stale-client")
+
+    def _make_change(self):
+        number = len(self.steps)
+        name = f"change-{number}"
+        if self.site.console.try_vipctl("vip", "add", f"10.77.2.{number}/16", "--name", name, "--disabled", "--timeout", "1s"):
+            self.acknowledged.add(name)
+
+    def _check_end(self):
+        def are_all_up():
+            statuses = (host.read_status() for host in self.site.hosts.values())
+            return all(status.get("node_quorum") and all(row["status"] == "up" for row in status["nodes"]) for status in statuses)
+
+        if self.clock.wait(are_all_up, RECOVERY_S):
+            lost = self.acknowledged - {row["name"] for row in self.site.console.vipctl("vip", "list")}
+            if lost:
+                self._report("nothing-lost", None, f"acknowledged changes are lost: {', '.join(sorted(lost))}")
+        else:
+            self._report("recovery", None, "everything is mended, but not all nodes are up")
+        for vip in self._wait_served(self.vips, RECOVERY_S):
+            self._report("recovery", vip, f"everything is mended, but {vip} is not served")
+        self._check_one_holder()
+        self._check_stopped_hosts()
+
+    # The host is left as found
+
+    def _check_running_hosts(self):
+        for name in self.state.running:
+            host = self.site.hosts[name]
+            network = host.read_network()
+            qdiscs = {item for item in network - host.network_at_boot if item[0] == "qdisc" and HAS_TCX}
+            self._report_host(host, host.network_at_boot - network, qdiscs)
+
+    def _check_stopped_hosts(self):
+        for host in self.site.hosts.values():
+            host.systemctl("stop", "vipd")
+            network = host.read_network()
+            self._report_host(host, host.network_at_boot - network, network - host.network_at_boot)
+
+    def _report_host(self, host, lost, gained):
+        for verb, items in (("lost", lost), ("gained", gained)):
+            for kind, description in sorted(items):
+                self._report("host", None, f"{host.name} has {verb} this {kind}: {description}", f"{verb}:{kind}")

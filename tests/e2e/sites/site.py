@@ -1,0 +1,169 @@
+"""Builds the site of a Plan with the commands of the manual, and operates it."""
+
+import json
+import shutil
+import sys
+
+import inbox
+from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
+from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
+from sites.client import Client, Clock
+from sites.host import Host
+from sites.plan import SERVICE_PORT, WITNESS, State
+from witness import spawn
+
+WEBHOOK_PORT, SMTP_PORT = 8080, 8025
+PROBE_PERIOD_MS = 20
+VIPD_UID = 900
+ARBITER_FOLDER = "/mnt/vipd-arbiter"
+
+
+class Site:
+    """The hosts, the client, the pager and the observer. The ExitStack `stack` removes them."""
+
+    def __init__(self, plan, stack):
+        self.plan, self.stack, self.state = plan, stack, State(plan)
+        options = {"names": plan.nodes, "separate": plan.has_cluster_network}
+        self.network = stack.enter_context(Pair(plan.arbiter, **options) if plan.arbiter else Cluster(len(plan.nodes), **options))
+        self.hosts = {node.name: Host(node, plan) for node in self.network}
+        for host in self.hosts.values():
+            stack.callback(host.power_off)
+        self.clock = Clock()
+        stack.callback(self.clock.close)
+        self.inbox = self.network.folder / "inbox"
+        self.observers = self.network.witnesses  # Only the last one runs.
+        self.clients = {}
+
+    def start(self, profile):
+        """Returns when the cluster is complete and the client is served. Without a `profile`, the timing is vipd's default."""
+        self._start_inbox()
+        self._install_arbiter()
+        self.boot(self.plan.nodes)
+        first, *others = self.hosts.values()
+        # Each join takes as long as a lease, so a slow profile is set afterwards.
+        token = first.vipctl("init", "--address", first.node.endpoint, *(["--timing", "default"] if profile else []))["token"]
+        for host in others:
+            self.join(host, token)
+        if profile:
+            first.vipctl("settings", "set", f"timing={profile}", "--wait")
+        if self.plan.arbiter:
+            first.vipctl("settings", "set", f"arbiter={self.plan.arbiter}")
+        for vip in self.plan.vips:
+            self._add_vip(first, vip)
+            self.clients[vip] = Client(self.network.client, vip, self.clock)
+            self.stack.callback(self.clients[vip].close)
+        wait_until(self._is_ready, PATIENCE_S, "the new site is healthy, and serves each VIP at its home", every=0.3)
+        first.vipctl("notify", "add", "pager", "--webhook", f"http://{GATEWAY}:{WEBHOOK_PORT}/", "--severity", "critical")
+        first.vipctl("notify", "test", "pager")
+        assert self.read_notifications(), "the test message has not arrived"
+
+    def _start_inbox(self):
+        with open(self.inbox, "wb") as file:
+            command = ["ip", "netns", "exec", self.network.client, sys.executable, inbox.__file__, GATEWAY, WEBHOOK_PORT, SMTP_PORT]
+            process = self.stack.enter_context(spawn(command, stdout=file))
+        self.stack.callback(process.kill)
+        wait_until(self.inbox.read_text, PATIENCE_S, "the inbox listens")
+
+    def _install_arbiter(self):
+        arbiter = self.plan.arbiter
+        if arbiter == "etcd":
+            self.network.start_etcd()
+            settings = f"ETCDCTL_ENDPOINTS={ETCD_URL}\n"
+        elif arbiter == "shared-folder":
+            self._share_folder(self.network.shared_folder)
+            settings = f"folder={ARBITER_FOLDER}\n"
+        else:
+            return
+        for host in self.hosts.values():
+            host.write(f"/etc/vipd/hooks.d/{arbiter}", (PROGRAMS / arbiter).read_text(), mode=0o755)
+            host.write(f"/etc/vipd/hooks.d/{arbiter}.conf", settings)
+
+    def _share_folder(self, folder):
+        folder.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "mode=0755", "vipd-e2e", folder)
+        self.network.mounts.append(folder)
+        shutil.chown(folder, VIPD_UID)
+        (folder / "vipd-arbiter").touch()
+        for host in self.hosts.values():
+            host.path(ARBITER_FOLDER).mkdir(parents=True)
+            run("mount", "--bind", folder, host.path(ARBITER_FOLDER))
+            host.write("/etc/systemd/system/vipd.service.d/arbiter.conf", f"[Service]\nReadWritePaths={ARBITER_FOLDER}\n")
+
+    def _add_vip(self, host, vip):
+        options = {
+            "hook": ["--hook", f"before-release=release-{vip},timeout=60s"],
+            "unit": ["--unit", vip.unit],
+            "check": ["--require", vip],
+            "nodes": ["--nodes", ",".join(self.plan.holders)],
+        }
+        if vip.features >= {"check", "unit"}:
+            host.vipctl("check", "add", vip, "--file", f"/etc/site/{vip}.conf")  # The manual forbids a check of the unit's own server.
+        elif "check" in vip.features:
+            host.vipctl("check", "add", vip, "--http", f"http://127.0.0.1:{vip.server_port}/")
+        words = [word for feature in options if feature in vip.features for word in options[feature]]
+        host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", *words)
+        if "service" in vip.features:
+            backends = ",".join(f"{self.network[name].ip4}:{vip.server_port}" for name in self.plan.holders)
+            host.vipctl("service", "add", vip, "--vip", vip, "--port", SERVICE_PORT, "--to", backends)
+
+    def _is_ready(self):
+        if not all(client.is_served for client in self.clients.values()):
+            return False
+        if any(self.find_holder(vip) != vip.home for vip in self.plan.vips):
+            self.console.try_vipctl("rebalance")  # Another node has passed the check first.
+            return False
+        status = self.console.read_status()
+        is_complete = "pair" in status if self.plan.arbiter == "none" else status.get("survives")
+        return is_complete and not status["problems"]
+
+    @property
+    def console(self):
+        """The host on which the administrator types."""
+        return self.hosts[self.state.reachable[0]]
+
+    @staticmethod
+    def join(host, token, *options):
+        role = ["--witness"] if host.name == WITNESS else []
+        host.vipctl("join", token, "--address", host.node.endpoint, *role, *options)
+
+    def _renew_observer(self):
+        """An observer knows only the namespaces that existed when it started. The new one starts first, so that no time is unobserved."""
+        self.network.witness(*(vip.address for vip in self.plan.vips), period_ms=PROBE_PERIOD_MS)
+        for observer in self.observers[:-1]:
+            observer.stop()
+
+    def boot(self, names):
+        for name in names:
+            self.hosts[name].renew_namespace()
+        self._renew_observer()
+        for name in names:
+            self.hosts[name].power_on()
+        for name in names:
+            self.hosts[name].wait_booted()
+
+    def cut_power(self, names):
+        """All the hosts fall silent at one instant, before any daemon can notice."""
+        ip_batch([f"link set {port} nomaster" for name in names for *_, port, _ in self.hosts[name].links], self.network.bridge)
+        for name in names:
+            self.hosts[name].power_off()
+
+    def shut_down(self, name):
+        host = self.hosts[name]
+        # This is what `poweroff` asks of systemd. The shutdown may end the command itself.
+        host.run("systemctl", "start", "--no-block", "--job-mode=replace-irreversibly", "poweroff.target", check=False)
+        host.process.wait(PATIENCE_S)
+        self.cut_power([name])
+
+    def end_hang(self):
+        for host in self.hosts.values():
+            host.path(f"/etc/site/{self.state.hanging}.hangs").unlink(missing_ok=True)
+        self.state.hanging = None
+
+    def find_holder(self, vip):
+        """Returns the node that has last answered the observer for the address, or None."""
+        seen = self.observers[-1].of(vip.address)
+        return max(seen.nodes(), key=lambda name: seen.last_answer(name) or 0, default=None)
+
+    def read_notifications(self):
+        lines = self.inbox.read_text().split("\n")[1:-1]  # The first line is no message, and the last one may be incomplete.
+        return [json.loads(json.loads(line)["body"]) for line in lines]

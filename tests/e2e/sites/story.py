@@ -1,0 +1,367 @@
+"""The steps of which a story is drawn. A fault stays until a later step happens to mend it."""
+
+import concurrent.futures
+
+from sites.plan import WITNESS, State
+
+STEPS_MIN, STEPS_MAX = 2, 6
+CHECK_VERDICT_S = 8  # A default check has reached a new verdict by then.
+REMOVAL_S = 15
+
+
+class Step:
+    """Something that happens to one node, to one VIP's server, or to the whole site."""
+
+    kind = None
+    text = None
+    weight = 2
+    is_planned = False  # The step must not harm the client.
+    is_fault_of_vip = False  # The step must not disturb any VIP but its own.
+    may_follow_hang = False  # The step can move VIPs, and does not itself wait for a hook or unit.
+    effect_s = 1  # vipd may need this long to notice the step, even if the client notices nothing.
+
+    def __init__(self, rng, state):
+        names = state.plan.nodes
+        (self.node,) = rng.choices(names, [2 if name == state.running[0] else 1 for name in names])
+        self.vip = rng.choice(state.plan.vips)
+
+    def __str__(self):
+        return self.text.format(**vars(self))
+
+    def is_possible(self, state):
+        """It is asked when the story is drawn, and again before the step, because following vipd's advice changes the state too."""
+        raise NotImplementedError
+
+    def perform(self, site):
+        """Returns False if vipd has refused the step."""
+        raise NotImplementedError
+
+    def record(self, state):
+        """Notes the step's lasting effect."""
+
+
+class PowerLoss(Step):
+    kind, text = "power-loss", "{node} loses power"
+    weight = 6
+
+    def is_possible(self, state):
+        return self.node in state.running and state.reachable != [self.node]
+
+    def perform(self, site):
+        site.cut_power([self.node])
+
+    def record(self, state):
+        state.switch_off([self.node])
+
+
+class Shutdown(PowerLoss):
+    kind, text = "shutdown", "{node} is shut down"
+    weight = 3
+
+    def perform(self, site):
+        site.shut_down(self.node)
+
+
+class Boot(Step):
+    kind, text = "boot", "{node} boots"
+    weight = 6
+    effect_s = 4
+
+    def is_possible(self, state):
+        return self.node in state.off
+
+    def perform(self, site):
+        site.boot([self.node])
+
+    def record(self, state):
+        state.off.remove(self.node)
+
+
+class Blackout(Step):
+    kind, text = "blackout", "all hosts lose power"
+    weight = 1
+    effect_s = Boot.effect_s
+
+    def __init__(self, rng, state):
+        super().__init__(rng, state)
+        names = state.plan.nodes
+        self.returning = sorted(rng.sample(names, rng.randint(1, len(names))))
+
+    def __str__(self):
+        return f"{super().__str__()}; power returns for {', '.join(self.returning)}"
+
+    def is_possible(self, state):
+        return True
+
+    def perform(self, site):
+        site.cut_power(site.state.running)
+        site.boot(self.returning)
+
+    def record(self, state):
+        state.switch_off(state.plan.nodes)
+        state.off.difference_update(self.returning)
+
+
+class BlackoutWithUps(Blackout):
+    kind, text = "ups", "a UPS shuts all hosts down, {node} last"
+
+    def is_possible(self, state):
+        return self.node in state.running
+
+    def perform(self, site):
+        for name in sorted(site.state.running, key=lambda name: name == self.node):
+            site.shut_down(name)
+        site.boot(self.returning)
+
+
+class Unplug(Step):
+    kind, text = "unplug", "the cable of {node} to the VIPs' network is pulled"
+    may_follow_hang = True
+    effect_s = 4
+
+    def is_possible(self, state):
+        return self.node in state.reachable and len(state.reachable) > 1
+
+    def perform(self, site):
+        site.hosts[self.node].set_cable("down")
+
+    def record(self, state):
+        state.unplugged.add(self.node)
+
+
+class Plug(Step):
+    kind, text = "plug", "the cable of {node} is plugged in"
+    weight = 4
+    effect_s = Boot.effect_s
+
+    def is_possible(self, state):
+        return self.node in state.unplugged
+
+    def perform(self, site):
+        site.hosts[self.node].set_cable("up")
+
+    def record(self, state):
+        state.unplugged.remove(self.node)
+
+
+class Restart(Step):
+    kind, text = "restart", "vipd is restarted on {node}"
+    weight = 1
+    effect_s = Boot.effect_s
+
+    def is_possible(self, state):
+        return self.node in state.running
+
+    def perform(self, site):
+        site.hosts[self.node].systemctl("restart", "vipd")
+
+
+class Break(Step):
+    kind, text = "break", "the server of {vip} gets an invalid configuration on {node}"
+    weight = 5
+    is_fault_of_vip = may_follow_hang = True
+
+    @property
+    def effect_s(self):
+        return Step.effect_s if "unit" in self.vip.features else CHECK_VERDICT_S
+
+    def list_targets(self, plan):
+        return [self.node]
+
+    def is_possible(self, state):
+        return self.vip.is_monitored and self.vip != state.hanging and self.node in state.list_able_nodes(self.vip)
+
+    def perform(self, site):
+        for name in self.list_targets(site.plan):
+            site.hosts[name].deploy_server(self.vip, is_valid=False)
+
+    def record(self, state):
+        state.broken.update((self.vip, name) for name in self.list_targets(state.plan))
+
+
+class BreakEverywhere(Break):
+    kind, text = "break-everywhere", "the server of {vip} gets an invalid configuration on all nodes"
+    weight = 2
+    may_follow_hang = False
+
+    def list_targets(self, plan):
+        return plan.holders
+
+
+class Repair(Step):
+    kind, text = "repair", "the server of {vip} is repaired on {node}"
+    weight = 6
+    effect_s = CHECK_VERDICT_S
+
+    def is_possible(self, state):
+        return (self.vip, self.node) in state.broken
+
+    def perform(self, site):
+        site.hosts[self.node].deploy_server(self.vip, is_valid=True)
+        if "unit" in self.vip.features:
+            site.console.try_vipctl("vip", "set", self.vip, "--unit", self.vip.unit)  # The manual asks for this after a repair.
+
+    def record(self, state):
+        state.broken.remove((self.vip, self.node))
+
+
+class Hang(Step):
+    kind, text = "hang", "the hook or unit of {vip} will hang if the next step releases that VIP"
+    effect_s = 0
+
+    def is_possible(self, state):
+        return bool(self.vip.features & {"hook", "unit"}) and len(state.reachable) > 1
+
+    def perform(self, site):
+        for host in site.hosts.values():
+            host.write(f"/etc/site/{self.vip}.hangs", "")
+
+    def record(self, state):
+        state.hanging = self.vip
+
+
+class Drain(Step):
+    kind, text = "drain", "{node} is drained"
+    weight = 4
+    is_planned = True
+
+    def is_possible(self, state):
+        return self.node in state.reachable and self.node not in state.drained and self.node != WITNESS
+
+    def perform(self, site):
+        def has_released():
+            return not any(site.network[self.node].has(vip.address) for vip in site.plan.vips)
+
+        if site.console.try_vipctl("drain", self.node) is None:
+            return False
+        site.clock.wait(has_released, CHECK_VERDICT_S)  # The node may keep a VIP that would not work elsewhere.
+        return True
+
+    def record(self, state):
+        state.drained.add(self.node)
+
+
+class Undrain(Step):
+    kind, text = "undrain", "{node} is undrained"
+    is_planned = True
+
+    def is_possible(self, state):
+        return self.node in state.drained
+
+    def perform(self, site):
+        return site.console.try_vipctl("undrain", self.node) is not None
+
+    def record(self, state):
+        state.drained.remove(self.node)
+
+
+class Maintenance(Step):
+    kind, text = "maintenance", "a rolling maintenance restarts the server of {vip}"
+    weight = 1
+    is_planned = True
+    is_valid = True
+
+    # The hosts have no SSH. The command leaves the node's name in a file, and the test does the work.
+    COMMAND = ["sh", "-c", "touch /root/{node}.turn; while test -e /root/{node}.turn; do sleep 0.1; done"]
+    OPTIONS = ["--yes", "--drain-timeout", "20s", "--return-timeout", "20s"]
+    TIMEOUT_S = 600
+
+    def is_possible(self, state):
+        return state.reachable == state.plan.nodes and (self.is_valid or self.vip.is_monitored)
+
+    def perform(self, site):
+        words = ["vipctl", "maintenance", "run", *self.OPTIONS, "--", *self.COMMAND]
+        pool = concurrent.futures.ThreadPoolExecutor(1)
+        running = pool.submit(site.console.run, *words, check=False, timeout=self.TIMEOUT_S)
+        pool.shutdown(wait=False)
+        while concurrent.futures.wait([running], timeout=0.1).not_done:
+            for turn in site.console.path("/root").glob("*.turn"):
+                self._work_on(site, turn.stem)
+                turn.unlink()
+        if running.result().returncode == 0:
+            return True
+        site.console.try_vipctl("maintenance", "abort")
+        site.state.drained.update(row["name"] for row in site.console.vipctl("node", "list") if row["status"] in ("draining", "drained"))
+        return False
+
+    def _work_on(self, site, name):
+        if name == WITNESS:
+            return
+        site.hosts[name].deploy_server(self.vip, self.is_valid)
+        if self.is_valid:
+            site.state.broken.discard((self.vip, name))
+        else:
+            site.state.broken.add((self.vip, name))
+
+
+class BadMaintenance(Maintenance):
+    kind, text = "bad-maintenance", "a rolling maintenance gives the server of {vip} an invalid configuration"
+    weight = 2
+    is_valid = False
+
+
+class Replace(Step):
+    """Follows docs/recovery.md."""
+
+    kind, text = "replace", "{node} is replaced by a new node of that name"
+    effect_s = Boot.effect_s
+
+    def is_possible(self, state):
+        return state.reachable == state.plan.nodes and not state.drained
+
+    def perform(self, site):
+        host = site.hosts[self.node]
+        other = next(other for other in site.hosts.values() if other is not host)
+        host.systemctl("stop", "vipd")
+        if site.plan.arbiter:
+            other.try_vipctl("takeover", self.node, "--force")
+        if not site.clock.wait(lambda: other.try_vipctl("node", "remove", self.node, "--force", "--wait"), REMOVAL_S):
+            host.systemctl("start", "vipd")
+            return False
+        site.join(host, other.vipctl("invite")["token"], "--replace")
+        return True
+
+
+class Mend(Step):
+    """Ends every story."""
+
+    kind, text = "mend", "everything is mended"
+    effect_s = 0
+
+    def is_possible(self, state):
+        return True
+
+    def perform(self, site):
+        state = site.state
+        site.end_hang()
+        for vip, name in state.broken:
+            site.hosts[name].deploy_server(vip, is_valid=True)
+        for name in state.unplugged:
+            site.hosts[name].set_cable("up")
+        site.boot(sorted(state.off))
+        for vip in {vip for vip, _ in state.broken if "unit" in vip.features}:
+            site.console.try_vipctl("vip", "set", vip, "--unit", vip.unit)
+        for name in state.drained:
+            site.console.try_vipctl("undrain", name)
+
+    def record(self, state):
+        for faults in (state.off, state.unplugged, state.drained, state.broken):
+            faults.clear()
+
+
+KINDS = [PowerLoss, Shutdown, Boot, Blackout, BlackoutWithUps, Unplug, Plug, Restart, Break, BreakEverywhere, Repair, Hang, Drain, Undrain,
+         Maintenance, BadMaintenance, Replace]  # fmt: skip
+
+
+def draw_story(rng, plan):
+    """Returns a list of steps."""
+    state, story = State(plan), []
+    length = rng.randint(STEPS_MIN, STEPS_MAX)
+    while len(story) < length or state.hanging:
+        (kind,) = rng.choices(KINDS, [kind.weight for kind in KINDS])
+        step = kind(rng, state)
+        if step.is_possible(state) and (step.may_follow_hang or not state.hanging):
+            state.hanging = None
+            step.record(state)
+            story.append(step)
+    return [*story, Mend(rng, state)]

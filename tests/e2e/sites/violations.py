@@ -1,0 +1,33 @@
+"""A violation of a rule, and the list of those that vipd is known to commit."""
+
+import dataclasses
+import tomllib
+
+from cluster import TOP
+
+KNOWN_FILE = TOP / "tests" / "known-violations.toml"
+# A stall of the machine costs leases, and so can explain a violation of these rules. Nothing excuses the other rules.
+TIMED_RULES = {"status", "notification", "redundancy", "advice", "planned-work", "independence", "recovery"}
+RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host"}
+
+
+@dataclasses.dataclass
+class Violation:
+    rule: str
+    text: str
+    facts: set  # These words describe the circumstances, so that a known violation does not hide others of the same rule.
+
+    def __post_init__(self):
+        assert self.rule in RULES
+
+    def __str__(self):
+        return f"{self.rule}: {self.text} [{' '.join(sorted(self.facts))}]"
+
+    def find_entry(self, known):
+        """Returns the name of the first entry of `known` that covers this violation, or None."""
+        return next((name for name, entry in known.items() if self.rule in entry["rules"] and self.facts >= set(entry["when"])), None)
+
+
+def read_known():
+    """Returns the entries by their names."""
+    return tomllib.loads(KNOWN_FILE.read_text()) if KNOWN_FILE.exists() else {}
