@@ -425,7 +425,7 @@ static bool has_any_fence(const struct place *place)
 
 bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting)
 {
-    struct place place;
+    struct place place = {0};
     if (fence->allows_downgrade || find_place(dev, &place) != 0) {
         return false;
     }
