@@ -83,7 +83,7 @@ def wait_for_cause(node, name, cause):
     wait_until(has_cause, 30, f"the maintenance waits with the cause {cause}", every=0.1)
 
 
-@pytest.mark.parametrize("options", [(), ("--every", "1h", "--rise", "1")], ids=["default", "hourly"])
+@pytest.mark.parametrize("options", [(), ("--every", "1h")], ids=["default", "hourly"])
 def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk, options):
     add_passing_check(site, "--http", "http://127.0.0.1/", *options)
     site.add_vip(f"{VIP}/16")
@@ -101,14 +101,27 @@ def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk
 
 
 def test_hourly_check_does_not_delay_a_successful_maintenance(site, proxies):
-    add_passing_check(site, "--http", "http://127.0.0.1/", "--every", "1h", "--rise", "1")
-    site.any().vipctl("check", "set", "site", "--rise", "2")
+    add_passing_check(site, "--http", "http://127.0.0.1/", "--every", "1h")
     assert site.any().vipctl("maintenance", "run", *SETTLE, "--", "true")["state"] == "done"
+
+
+def test_restarted_nodes_with_an_hourly_check_can_take_a_vip(site, proxies):
+    add_passing_check(site, "--http", "http://127.0.0.1/", "--every", "1h", "--rise", "1")
+    owner = site.add_vip(f"{VIP}/16")
+    owner.vipctl("check", "set", "site", "--rise", "2")
+    for node in site:
+        if node is not owner:
+            node.terminate()
+            start_on_same_boot(node)
+            site.wait_formed()
+    owner.terminate()
+    site.wait_held(VIP, but=[owner.name])
+    assert is_served(site, VIP)
 
 
 def test_check_without_a_result_before_the_command_must_pass(site, proxies, desk):
     leader = site.leader()
-    leader.vipctl("check", "add", "site", "--scope", "node", "--http", "http://127.0.0.1/", "--every", "1h")
+    leader.vipctl("check", "add", "site", "--scope", "node", "--http", "http://127.0.0.1/", "--rise", "100")
     with vipctl(leader, "maintenance", "run", *SETTLE, "--", desk.command):
         name = desk.asks()
         proxies[name].kill()

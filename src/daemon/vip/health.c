@@ -10,7 +10,7 @@
 
 #include "io/check/check.h"
 
-/* While a maintenance waits for this node, a check's interval is at most its timeout plus this pause. */
+/* While the cluster waits for a check's verdict, its interval is at most its timeout plus this pause. */
 #define RECHECK_PAUSE_MS 1000u
 
 struct health_watch
@@ -22,6 +22,7 @@ struct health_watch
     uint64_t changed; /* the definition that is watched */
     struct check_run *run;
     uint64_t return_index; /* that of `health` when the run began */
+    uint8_t first_runs;    /* the successful runs that are missing for the first verdict; 0 after a failure */
     char detail[CHECK_DETAIL_SIZE];
 };
 
@@ -35,12 +36,29 @@ struct health_checks
     uint64_t return_index;                    /* maintenance_get_return_index() as of the last poll */
 };
 
+static void on_due(uv_timer_t *timer);
+static uint32_t choose_interval_ms(const struct health_watch *watch);
+
+/* Returns to the configured interval once the check has its first verdict, or as soon as a run fails. */
+static void count_first_run(struct health_watch *watch, bool passed)
+{
+    if (watch->first_runs == 0) {
+        return;
+    }
+    watch->first_runs = passed ? (uint8_t)(watch->first_runs - 1) : 0;
+    uint32_t interval_ms = choose_interval_ms(watch);
+    if (interval_ms != uv_timer_get_repeat(&watch->timer)) {
+        uv_timer_start(&watch->timer, on_due, interval_ms, interval_ms);
+    }
+}
+
 static void on_result(void *ud, bool passed, const char *detail)
 {
     struct health_watch *watch = ud;
     struct health_checks *health = watch->health;
     struct api_check_counters *count = api_get_check_counters(health->context->metrics, health->context->table, watch->check);
 
+    count_first_run(watch, passed);
     count->runs++;
     count->failures += !passed;
     TEXT_COPY(watch->detail, detail);
@@ -75,7 +93,7 @@ static uint32_t choose_interval_ms(const struct health_watch *watch)
 {
     const struct check_spec *spec = &watch->health->context->table->checks[watch->check].spec;
 
-    if (watch->health->return_index == 0) {
+    if (watch->health->return_index == 0 && watch->first_runs == 0) {
         return spec->every_ms;
     }
     return MIN(spec->every_ms, spec->timeout_ms + RECHECK_PAUSE_MS);
@@ -128,6 +146,9 @@ static void follow(struct health_checks *health, uint8_t check, uint64_t changed
         watch->health = health;
         watch->check = check;
         watch->changed = changed;
+        if (core_own_check(health->context->core, check) == DAMPING_UNKNOWN) {
+            watch->first_runs = health->context->table->checks[check].spec.rise;
+        }
         handles_add_timer(watch, &watch->timer);
         uv_timer_start(&watch->timer, on_due, 0, choose_interval_ms(watch));
     }
