@@ -110,24 +110,6 @@ void owed_claim_record_takeover(struct owed_claim *claim, const struct pair_peer
     set_owed(claim, !is_claimed && pair_get_arbiter_kind(&peer->terms) == ARBITER_PROGRAM);
 }
 
-/* Makes the record of a takeover by vipd 0.6, which stored none. A repeated claim does no harm. */
-static void derive_record_from_table(struct owed_claim *claim)
-{
-    const struct table *table = claim->context->table;
-    struct pair_peer peer = {.terms.number = table->takeover.number};
-
-    TEXT_COPY(peer.terms.arbiter, table->settings.arbiter);
-    FOR_OTHERS(slot, node, claim->context) {
-        /* Nodes that have joined since have higher ids. */
-        if (peer.id == 0 || node->id < peer.id) {
-            peer.id = node->id;
-            TEXT_COPY(peer.name, node->name);
-        }
-    }
-    /* The program cannot be run without the other node's name. */
-    owed_claim_record_takeover(claim, &peer, peer.id == 0);
-}
-
 /* ---------------------------------------------------------------- Running the arbiter program */
 
 /* Returns whether the claim is owed for a takeover that has really happened. */
@@ -200,11 +182,7 @@ void owed_claim_poll(struct owed_claim *claim)
     }
     if (!claim->has_record) {
         claim->has_record = true;
-        /* After an error, the record is derived from the table. */
-        (void)log_error(LOG_STORE, "loading the claim that is owed to the arbiter", load_record(claim));
-        if (claim->peer.terms.number < context->table->takeover.number) {
-            derive_record_from_table(claim);
-        }
+        storage_fail_on_error(claim->storage, load_record(claim));
     }
     if (!is_pending(claim)) {
         return;
