@@ -18,7 +18,7 @@ from test_address_form import add_address_as_vipd_0_5_did, list_addresses, wait_
 BUILD_S = 280
 CONVERSION_DELAY_S = 30  # docs/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
-LAST = 6  # the format of this version
+LAST = 7  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"
 OF_THE_MACHINE = ("clock", "disk", "timing")  # its clock may be set just now, its disk be slow, and it be busy
 
