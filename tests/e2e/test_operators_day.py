@@ -217,16 +217,19 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
     cluster.wait_formed()
     cluster.wait_held(*VIPS, timeout=60)
 
-    def find_outage_event():
-        return next((row for row in cluster.any().rows("history") if row["kind"] == "outage"), None)
+    def find_outage_events():
+        """A VIP whose owner starts more than a second after the others gets an event of its own."""
+        events = [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage"]
+        return events if sum(event["vips"] for event in events) == len(VIPS) else None
 
-    event = wait_until(find_outage_event, WAIT_S, "history has it")
-    say(event["text"])
-    assert event["vips"] == len(VIPS) and first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
+    events = wait_until(find_outage_events, WAIT_S, "the history has the outage of every VIP")
+    for event in events:
+        say(event["text"])
+        assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
     assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
     for node in (left, lost[-1]):
         assert "no quorum from" in node.vipctl_raw("events").stdout
-    assert_page_shows(cluster, left, ["no quorum from", "Outages, last day 1"])
+    assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {len(events)}"])
     assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))
     wait_until(lambda: cluster.inbox.exists() and len(cluster.inbox.read_text().splitlines()) >= 2, WAIT_S, "two messages")
     first, second = cluster.inbox.read_text().splitlines()[:2]
