@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/phrases.h"
+#include "cli/output/phrases.h"
 
 #define BUSY_MS 20 /* from one try to connect to the next */
 

@@ -1,8 +1,8 @@
-/* Describes the attributes of VIPs and health checks (table/attribute.h) to users of the client library. */
+/* Describes the attributes of VIPs and health checks (table/attribute/attribute.h) to users of the client library. */
 
 #include <stdlib.h>
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 #include "vipd/client.h"
 

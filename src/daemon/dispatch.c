@@ -9,7 +9,7 @@
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
-#include "ownership/roll_call.h"
+#include "ownership/lease/roll_call.h"
 
 /* The actions that result from one event cannot cause more events than this. */
 #define QUEUED_EVENTS_MAX 2048

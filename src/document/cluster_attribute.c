@@ -1,7 +1,7 @@
 /* Parses and validates the values of attributes. This is the only place that decides which values are valid,
  * for the options of vipctl, for requests and for cluster documents.
  *
- * Each attribute is described by a row (struct attribute, table/attribute.h). A parser finds its row in
+ * Each attribute is described by a row (struct attribute, table/attribute/attribute.h). A parser finds its row in
  * reader->key, and stores the value in `object`, the struct that the row's offset refers to. It returns 0, or
  * a negative errno after writing the message to reader->error. */
 

@@ -2,7 +2,7 @@
 #define VIPD_DAEMON_CLUSTER_DOCUMENT_H
 
 /* The cluster's document (docs/cluster-document.md): read from YAML into what the table shall say, compared with what it
- * says, written from it. The keys are the rows of table/attribute.c. What a request gives is read by the same functions.
+ * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
  * Files: cluster_attribute.c what a value may be; cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
  * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about

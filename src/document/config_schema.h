@@ -7,7 +7,7 @@
 
 #include "document/config.h"
 #include "document/document.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "wire/value.h"
 
 struct config_key;

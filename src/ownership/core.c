@@ -1,9 +1,9 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
-#include "ownership/long_lease.h"
-#include "ownership/pair.h"
-#include "ownership/roll_call.h"
+#include "ownership/lease/long_lease.h"
+#include "ownership/lease/roll_call.h"
+#include "ownership/pair/pair.h"
 
 size_t core_size(void)
 {

@@ -24,10 +24,10 @@
 
 #include "base/histogram.h"
 #include "ownership/action.h"
-#include "ownership/damping.h"
 #include "ownership/event.h"
+#include "ownership/leader/damping.h"
 #include "ownership/message.h"
-#include "ownership/vip_cause.h"
+#include "ownership/view/vip_cause.h"
 #include "table/command.h"
 #include "table/limits.h"
 #include "table/table.h"
@@ -313,7 +313,7 @@ bool core_heard_log(const struct core *core, uint64_t id, uint64_t *ret_run, uin
 uint32_t core_hold_down_ms(const struct core *core, int node, time_ns now);
 /* Whether the leader waits in vain for the node to hold what it could (L1): it is given nothing more. */
 bool core_stuck(const struct core *core, int node, time_ns now);
-/* Where VIPs were before the whole cluster was started, by slot, as far as they are to go back; NULL: none (ownership/homes.c). */
+/* Where VIPs were before the whole cluster was started, by slot, as far as they are to go back; NULL: none (ownership/leader/homes.c). */
 const int8_t *core_homes(const struct core *core);
 /* Returns the nodes that own at least one VIP. */
 uint64_t core_owners(const struct core *core);

@@ -5,7 +5,7 @@
 
 #include "base/rule.h"
 #include "ownership/core_state.h"
-#include "ownership/standing.h"
+#include "ownership/view/standing.h"
 #include "table/upgrade.h"
 
 /* core.c */

@@ -4,7 +4,7 @@ include(GNUInstallDirs)
 
 # The client library, for other programs. Its file keeps its name, libvipd.so.0.2.0, as long as they can use it. It is of the same sources as vipctl's, with nothing to be seen of it but vipd_*.
 file(GLOB libvipd_sources CONFIGURE_DEPENDS src/client/*.c)
-list(APPEND libvipd_sources src/wire/control.c src/wire/value.c src/wire/value_bytes.c src/table/attribute.c src/base/error_cause.c src/base/near.c src/base/duration.c
+list(APPEND libvipd_sources src/wire/control.c src/wire/value.c src/wire/value_bytes.c src/table/attribute/attribute.c src/base/error_cause.c src/base/near.c src/base/duration.c
   src/base/buffer.c)
 add_library(libvipd_objects OBJECT ${libvipd_sources})
 target_link_libraries(libvipd_objects PRIVATE vipd_options ${MSGPACK})

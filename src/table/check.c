@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/community.h"
 #include "table/detail.h"
 #include "table/target.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/community.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/detail.h"
 #include "table/route.h"
 #include "table/target.h"

@@ -114,7 +114,7 @@ struct vip_spec
     struct vip_texts texts;
 };
 
-/* Which attributes a COMMAND_VIP_SET changes: each has a row in table/attribute.c. One that no code asks for
+/* Which attributes a COMMAND_VIP_SET changes: each has a row in table/attribute/attribute.c. One that no code asks for
  * needs no name here. */
 enum vip_set
 {

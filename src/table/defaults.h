@@ -7,7 +7,7 @@
  * In memory, table->settings has the right values even while the data format cannot store them. Code that
  * uses such a setting therefore does not test the format. */
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 struct changed_default
 {

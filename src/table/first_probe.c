@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/vmac.h"
 
 bool first_probe_conflict_blocks_any_vip(const struct table *table)

@@ -2,7 +2,7 @@
 
 #include "table/long_lease.h"
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/detail.h"
 
 void apply_long_lease(const struct apply *apply)

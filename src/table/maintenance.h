@@ -8,7 +8,7 @@
  *     waiting -> draining -> drained -> running -> returning -> done
  *
  * drained -> running is the runner's, by an entry of the log, so that a command is begun once; running -> returning is the
- * runner's word that the command ended; all else is the leader's (ownership/maintenance.c). A failure ends in `failed`, and
+ * runner's word that the command ended; all else is the leader's (ownership/leader/maintenance.c). A failure ends in `failed`, and
  * nothing goes on before a person says so. Applied by apply_maintenance.c, which is the one writer. */
 
 #include <stdbool.h>
@@ -150,7 +150,7 @@ struct maintenance_command
 
 #define MAINTENANCE_REBOOT_FORMAT 7u
 #define MAINTENANCE_TIME_MAX_MS 86400000u /* of settle, drain and return */
-#define MAINTENANCE_LOST_MS 20000u        /* a runner is lost after so long without a sign of life; cli/runner.c gives four in that time */
+#define MAINTENANCE_LOST_MS 20000u        /* a runner is lost after so long without a sign of life; cli/commands/runner.c gives four in that time */
 
 /* The table of states: whether a step may go from one to the other. */
 bool maintenance_may(enum step_state from, enum step_state to);

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 
 enum arbiter_kind pair_get_arbiter_kind(const struct pair_terms *terms)
 {

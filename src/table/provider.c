@@ -2,7 +2,7 @@
 
 #include "table/provider.h"
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/lookup.h"
 
 bool provider_is_unconfirmed(enum conflict_kind kind)

@@ -7,7 +7,7 @@
 
 #include "base/secret.h"
 #include "base/url.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/target.h"
 
 #define MAIL_ADDRESS_SIZE 256

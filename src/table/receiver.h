@@ -87,7 +87,7 @@ struct delivery_item
 };
 
 /*
- * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute.h). The keys for mail,
+ * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute/attribute.h). The keys for mail,
  * webhook and exec have the same values as their counterparts in enum receiver_method.
  */
 enum receiver_key

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 
 static void leave_out(const struct apply *apply, int node)
 {

@@ -9,7 +9,7 @@
  * elsewhere in the replicated table.
  */
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 /* These constants are the indexes of the rows in SERVICE_ATTRIBUTES. The functions of this header take one of
  * them as their parameter `attribute`. */

@@ -32,7 +32,7 @@ enum node_role
     ROLE_SPARE,     /* replicates only */
 };
 
-/* What people want a node to be; who else votes the leader sees to (ownership/roster.c). */
+/* What people want a node to be; who else votes the leader sees to (ownership/leader/roster.c). */
 enum node_wish
 {
     WISH_AUTO = 0, /* a voter when one is needed */

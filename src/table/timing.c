@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "base/buffer.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 #define STEP_FAST 2
 #define STEP_DEFAULT 4

@@ -8,7 +8,7 @@
  */
 
 #include "base/unit_message.h"
-#include "table/apply.h"
+#include "table/apply/apply.h"
 
 /* A VIP's move waits up to this long for its systemd units to stop. By default, systemd needs less time to
  * stop a unit with SIGTERM and then SIGKILL. */

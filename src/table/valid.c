@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/track.h"
 #include "table/units.h"
 #include "table/vip_texts.h"

@@ -69,7 +69,7 @@ ASSERT_ENUM_COUNT(check_kind, CHECK_KINDS_N);
 
 /* What a user can say of a health check, its name and what it looks at aside: one row each. The member of struct check_spec, its bytes, documents,
  * requests, answers, diff, options, their completion and help follow from the row:
- *      the format that it came with (0 = the first one), type, member, then the rest of struct attribute (table/attribute.h) */
+ *      the format that it came with (0 = the first one), type, member, then the rest of struct attribute (table/attribute/attribute.h) */
 #define CHECK_ROWS(ROW)                                                                                                                            \
     ROW(0, uint32_t, every_ms, "every", ATTRIBUTE_TIME, .min = 100, .max = TARGET_EVERY_MAX_MS, .standard = 2000, .value = "TIME",                \
         .help = "time between two runs: 100ms (with --exec: 1s) to 1h (default: 2s)")                                                                             \
@@ -205,7 +205,7 @@ enum first_probe
     FIRST_PROBE_MET_HOST,      /* it may not: another host has replied to the first probe */
 };
 
-/* What a user says of a VIP, its name, address, group, hooks and texts aside. Each has a row in table/attribute.c, from which
+/* What a user says of a VIP, its name, address, group, hooks and texts aside. Each has a row in table/attribute/attribute.c, from which
  * follows what is done with it. */
 struct vip_settings
 {

@@ -7,7 +7,7 @@
  * Few VIPs have any, so the strings are packed into one buffer outside struct vip (docs/design/process.md).
  * They are addressed by offsets, which stay valid in a copy of the whole table. */
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 /* Returns the string attribute of a VIP that `bit` selects, such as VIP_SET_TRACK. Returns "" if the
  * attribute is not set, or if `vip` does not point into the table. The string is valid until the table

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/big_endian.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/vmac.h"
 
 #define MAC_NUMBER_MAX 0xffffffffffffull

@@ -20,7 +20,7 @@ from cluster import (
 )  # fmt: skip
 
 # Without those that only a build has which pretends to be the next version.
-SOURCE = re.sub(r"^#if VIPD_PRETEND_FORMAT$.*?^#endif$", "", (TOP / "src/cli/commands.c").read_text(), flags=re.M | re.S)
+SOURCE = re.sub(r"^#if VIPD_PRETEND_FORMAT$.*?^#endif$", "", (TOP / "src/cli/parse/commands.c").read_text(), flags=re.M | re.S)
 COMMANDS = re.findall(r'^        "([a-z ]+)", "', SOURCE, re.MULTILINE)
 ADDRESS, ADDRESS6 = "10.77.1.1", "fd77::1:5"
 DOCUMENT = """\

@@ -223,7 +223,7 @@ def test_tables_use_plain_words_and_json_uses_codes(cluster):
 def test_every_kind_has_a_phrase_for_tables():
     kinds = set(re.findall(r'case HISTORY_\w+:\n +return "([\w-]+)"', TEXTS.read_text()))
     assert len(kinds) > 30
-    assert kinds - set(re.findall(r'\{"([\w-]+)", "', (TOP / "src/cli/phrases.c").read_text())) == set()
+    assert kinds - set(re.findall(r'\{"([\w-]+)", "', (TOP / "src/cli/output/phrases.c").read_text())) == set()
 
 
 def test_every_kind_has_a_sentence():

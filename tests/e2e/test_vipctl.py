@@ -15,7 +15,7 @@ import pytest
 from cluster import BIN, CONFLICT, DONE, FAILED, NOT_FOUND, PATIENCE_S, TOP, USAGE, VIPCTL, VIPD, run
 
 # Without those that only a build has which pretends to be the next version.
-SOURCE = re.sub(r"^#if VIPD_PRETEND_FORMAT$.*?^#endif$", "", (TOP / "src/cli/commands.c").read_text(), flags=re.M | re.S)
+SOURCE = re.sub(r"^#if VIPD_PRETEND_FORMAT$.*?^#endif$", "", (TOP / "src/cli/parse/commands.c").read_text(), flags=re.M | re.S)
 COMMANDS = re.findall(r'^        "([a-z ]+)", "', SOURCE, re.MULTILINE)
 
 

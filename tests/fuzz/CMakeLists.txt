@@ -5,7 +5,7 @@ option(VIPD_LIBFUZZER "Link the fuzz targets with libFuzzer (clang)" OFF)
 
 if(VIPD_LIBFUZZER)
   set(sanitizers address,undefined)
-  file(GLOB fuzz_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
+  file(GLOB_RECURSE fuzz_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
     ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
     ${PROJECT_SOURCE_DIR}/src/base/*.c ${PROJECT_SOURCE_DIR}/src/document/*.c ${PROJECT_SOURCE_DIR}/src/import/*.c)
   list(FILTER fuzz_product EXCLUDE REGEX base/log.c) # the journal's library has no part in reading

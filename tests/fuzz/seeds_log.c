@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "seeds.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/format.h"
 #include "table/service_text.h"
 #include "table/zone.h"

@@ -60,14 +60,26 @@ LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {
     "api": ("request", "vip", "cluster", "service", "document", "problems", "events"),
-    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools"),
+    "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools", "bgp", "programs", "checks", "connections"),
+    "ownership": ("lease", "holder", "leader", "pair", "view"),
+    "table": ("apply", "attribute"),
+    "cli": ("parse", "output", "setup", "commands"),
+    "import": ("keepalived", "pacemaker"),
 }
 LAYER_OF_FOLDER = {layer: layer for layer in LAYERS} | {f"{layer}/{name}": layer for layer, names in SUBFOLDERS.items() for name in names}
 
 # A folder of daemon/ may include those of a lower level, and its own. The base is what every module uses; the rest of daemon/ itself
 # connects the modules.
 DAEMON_BASE = ("context", "timer", "own_report")
-DAEMON_LEVELS = {"base": 0, "fence": 1, "vip": 2, "cluster": 2, "reach": 3, "pair": 3, "services": 3, "control": 4, "tools": 4, "top": 5}
+DAEMON_LEVELS = {
+    "base": 0,
+    "fence": 1, "programs": 1,
+    "vip": 2, "cluster": 2,
+    "checks": 3, "connections": 3, "reach": 3, "pair": 3,
+    "services": 4,
+    "control": 5, "tools": 5,
+    "top": 6,
+}  # fmt: skip
 
 # Third-party headers: pattern -> (what it is, which files may include it; None: any one file).
 THIRD_PARTY = {
@@ -189,6 +201,8 @@ def daemon_part(module):
     """Returns the key of DAEMON_LEVELS to which a module belongs."""
     if module in DAEMON_BASE:
         return "base"
+    if module.startswith("bgp/"):
+        return "vip"  # BGP uses the routes of vip/, and the addresses of vip/ use BGP.
     return module.rpartition("/")[0] or "top"
 
 

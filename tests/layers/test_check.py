@@ -19,7 +19,7 @@ def tree(tmp_path):
         path.write_text(text)
         return tmp_path
 
-    write("src/ownership/lease.c", '#include "base/addr.h"\n#include "ownership/lease.h"\n#include <string.h>\n')
+    write("src/ownership/lease/lease.c", '#include "base/addr.h"\n#include "ownership/lease.h"\n#include <string.h>\n')
     write("src/io/store/store.c", "#include <sqlite3.h>\n")
     write("src/io/process/loop.c", '#include <uv.h>\n#include "wire/heartbeat.h"\n')
     return write
@@ -67,7 +67,7 @@ def test_a_planted_violation_is_found(tree, tmp_path, name, text, word):
 @pytest.fixture
 def ruled(tree, tmp_path):
     """A tree with one rule that is noticed and one that is explained."""
-    tree("src/ownership/lease.c", "int f(void)\n{\n    return RULE(N1) && RULE(L6);\n}\n")
+    tree("src/ownership/lease/lease.c", "int f(void)\n{\n    return RULE(N1) && RULE(L6);\n}\n")
     tree("tests/sim/rules.h", '#define SIM_RULES(X) \\\n    X(N1, "no lease") \\\n    X(L6, "too early")\n')
     tree("tests/sim/broken.txt", "# a comment\nN1   16   1  safety  two holders\nL6,N1   16   1  safety  two holders\n")
     tree("tests/sim/README.md", "Not noticed, and why:\n\n| rule | |\n|---|---|\n| `L6` | N1 covers for it |\n\nMore.\n| `X9` | |\n")
@@ -85,7 +85,7 @@ def test_rules_in_order_are_green(ruled, tmp_path):
         ("tests/sim/broken.txt", "L6,N1   16   1  safety  two holders\n", "RULE(N1): the simulator has to notice"),
         ("tests/sim/README.md", "Not noticed, and why:\n\n| rule | |\n|---|---|\n\nMore about `L6`.\n",
          "RULE(L6): the simulator has to notice"),  # fmt: skip
-        ("src/ownership/lease.c", "int f = RULE(N1);\n", "L6: no RULE()"),
+        ("src/ownership/lease/lease.c", "int f = RULE(N1);\n", "L6: no RULE()"),
         ("tests/sim/broken.txt", "N1 16 1 safety two\nL6 16 1 safety two\n", "L6 is noticed"),
     ],
 )

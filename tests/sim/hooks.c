@@ -1,5 +1,5 @@
 /* What hooks and the resetting of connections do to a node's time: they end after a while, too late, or never
- * (daemon/vip/hooks.c and daemon/vip/resets.c do no more to it). In a sixth of the seeds. */
+ * (daemon/programs/hooks.c and daemon/connections/resets.c do no more to it). In a sixth of the seeds. */
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /*
  * The mode --reach: simulates the clients' subnet, in which the nodes probe each other's VIPs
- * (ownership/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report false
+ * (ownership/leader/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report false
  * results. The mode has its own random generator, so that it does not change the random sequence of other
  * modes.
  *

@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ownership/standing.h"
+#include "ownership/view/standing.h"
 #include "sim.h"
 
 #define VIPS_N 8

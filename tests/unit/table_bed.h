@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/command.h"
 #include "table/format.h"
 #include "table/vmac.h"

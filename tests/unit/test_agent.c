@@ -1,4 +1,4 @@
-/* ownership/agent.c, lease.c, beat.c, report.c: the lease (N1), what the kernel is asked to have (N2, N3), heartbeats, the report, the
+/* ownership/holder/agent.c, lease.c, beat.c, report.c: the lease (N1), what the kernel is asked to have (N2, N3), heartbeats, the report, the
  * orderly end. */
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* api/cluster/maintenance.c, and with it ownership/maintenance.c: a rolling maintenance as a client and a runner ask for it, led by a
+/* api/cluster/maintenance.c, and with it ownership/leader/maintenance.c: a rolling maintenance as a client and a runner ask for it, led by a
  * real core. The leader is a, which hands over to nobody here. */
 
 #include <setjmp.h>

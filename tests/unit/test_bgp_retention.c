@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/vip/bgp_retention.h"
+#include "daemon/bgp/bgp_retention.h"
 
 #define SELF 0
 #define PEER 1

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "cli/cli.h"
-#include "cli/maintenance.h"
+#include "cli/commands/maintenance.h"
 
 static void assert_sanitized_text(const char *text, const char *wanted)
 {

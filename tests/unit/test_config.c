@@ -16,7 +16,7 @@
 #include "document/config.h"
 #include "document/config_schema.h"
 #include "document/document.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/timing.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

@@ -1,4 +1,4 @@
-/* ownership/contest.c: probes before a VIP is taken, and hosts that announce what this node holds (N6). */
+/* ownership/holder/contest.c: probes before a VIP is taken, and hosts that announce what this node holds (N6). */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* ownership/election.c: who starts an election at once when a majority misses the leader. */
+/* ownership/leader/election.c: who starts an election at once when a majority misses the leader. */
 
 #include <setjmp.h>
 #include <stdarg.h>

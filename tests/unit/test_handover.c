@@ -1,6 +1,6 @@
 /*
  * Tests how long node a keeps a VIP that a planned move has given to another node: for the next owner
- * (ownership/handover.c), for a before-release hook (hook.c) and for units (units.c).
+ * (ownership/holder/handover.c), for a before-release hook (hook.c) and for units (units.c).
  */
 
 #include <setjmp.h>

@@ -16,7 +16,7 @@
 
 #include "api/cluster/metrics.h"
 #include "api/events/notices.h"
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "table/history.h"
 #include "table_digest.h"
 #include "wire/snapshot.h"

@@ -1,4 +1,4 @@
-/* ownership/homes.c: after a start of the whole cluster, VIPs go back where they were. */
+/* ownership/leader/homes.c: after a start of the whole cluster, VIPs go back where they were. */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* ownership/leader.c: fences, clears, admissions, moves, and to whom it hands over (L1-L4, L6). */
+/* ownership/leader/leader.c: fences, clears, admissions, moves, and to whom it hands over (L1-L4, L6). */
 
 #include <setjmp.h>
 #include <stdarg.h>

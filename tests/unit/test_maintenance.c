@@ -1,4 +1,4 @@
-/* table/apply_maintenance.c: what entries make of a rolling maintenance; ownership/maintenance.c: how the leader leads it. */
+/* table/apply/apply_maintenance.c: what entries make of a rolling maintenance; ownership/leader/maintenance.c: how the leader leads it. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "table/apply.h"
+#include "table/apply/apply.h"
 #include "core_bed.h"
 
 #define RUNNER 4242u

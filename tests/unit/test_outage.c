@@ -1,5 +1,5 @@
 /*
- * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/outage.c). The
+ * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/leader/outage.c). The
  * cluster has the nodes a, b and c, and the ownership state machine under test runs on node a.
  */
 

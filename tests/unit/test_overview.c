@@ -1,4 +1,4 @@
-/* ownership/overview.c: which moves are settled, who does not hold what it could, who can be given a VIP. */
+/* ownership/leader/overview.c: which moves are settled, who does not hold what it could, who can be given a VIP. */
 
 #include <setjmp.h>
 #include <stdarg.h>

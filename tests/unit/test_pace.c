@@ -1,5 +1,5 @@
 /*
- * Tests ownership/pace.c and table/timing.c: a change of the timing, which is the profile of heartbeat and
+ * Tests ownership/lease/pace.c and table/timing.c: a change of the timing, which is the profile of heartbeat and
  * lease times. During the change, some nodes use the new timing and others the previous one.
  */
 

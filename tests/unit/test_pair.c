@@ -1,4 +1,4 @@
-/* Tests the rules of a pair (ownership/pair.h) that the simulator seldom reaches. */
+/* Tests the rules of a pair (ownership/pair/pair.h) that the simulator seldom reaches. */
 
 #include <setjmp.h>
 #include <stdarg.h>

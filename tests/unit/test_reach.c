@@ -1,4 +1,4 @@
-/* Tests ownership/reach.c: which nodes probe a VIP, and what the leader concludes from their results. */
+/* Tests ownership/leader/reach.c: which nodes probe a VIP, and what the leader concludes from their results. */
 
 #include <setjmp.h>
 #include <stdarg.h>

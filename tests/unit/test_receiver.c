@@ -20,7 +20,7 @@
 #include "io/process/child.h"
 #include "notify/delivery_request.h"
 #include "ownership/core_state.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/command.h"
 #include "table/table.h"
 

@@ -1,4 +1,4 @@
-/* ownership/request.c: what the leader is asked for: nodes' reports, and clients' changes with their refusals. */
+/* ownership/leader/request.c: what the leader is asked for: nodes' reports, and clients' changes with their refusals. */
 
 #include <setjmp.h>
 #include <stdarg.h>

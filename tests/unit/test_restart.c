@@ -1,4 +1,4 @@
-/* Tests ownership/restart.c: a node that has announced its restart gets a grace period and a longer lease. */
+/* Tests ownership/lease/restart.c: a node that has announced its restart gets a grace period and a longer lease. */
 
 #include <setjmp.h>
 #include <stdarg.h>

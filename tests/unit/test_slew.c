@@ -1,4 +1,4 @@
-/* ownership/slew.c: what a slewed clock does to leases and promises (docs/design/leases.md has the arithmetic). */
+/* ownership/lease/slew.c: what a slewed clock does to leases and promises (docs/design/leases.md has the arithmetic). */
 
 #include <setjmp.h>
 #include <stdarg.h>

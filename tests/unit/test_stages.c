@@ -1,4 +1,4 @@
-/* What ownership/stages.c measures, on a cluster whose other nodes do at once whatever they ought to, or nothing. */
+/* What ownership/view/stages.c measures, on a cluster whose other nodes do at once whatever they ought to, or nothing. */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /*
- * Tests ownership/tune.c and delay.c: which delays the nodes measure, and which timing (the profile of
+ * Tests ownership/leader/tune.c and delay.c: which delays the nodes measure, and which timing (the profile of
  * heartbeat and lease times) the leader chooses for those delays.
  */
 
@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "ownership/tune.h"
+#include "ownership/leader/tune.h"
 #include "table/timing.h"
 
 #define MESSAGE_SIZE 192

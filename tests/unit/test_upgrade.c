@@ -1,4 +1,4 @@
-/* ownership/upgrade.c: the cluster's format, who is in the way of a newer one, and when the leader takes the cluster to it. */
+/* ownership/leader/upgrade.c: the cluster's format, who is in the way of a newer one, and when the leader takes the cluster to it. */
 
 #include <setjmp.h>
 #include <stdarg.h>

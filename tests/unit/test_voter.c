@@ -1,4 +1,4 @@
-/* ownership/voter.c: promises, acks and their reports (V1-V4). */
+/* ownership/lease/voter.c: promises, acks and their reports (V1-V4). */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -17,7 +17,7 @@
 #include "api/request/vip_cause.h"
 #include "api/service/service_status.h"
 #include "ownership/core.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "wire/value.h"
 
 #define UNHELD_MAX 100 /* VIPs that `status` names; its counters have all */

@@ -7,7 +7,7 @@
 #include "api/api.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
-#include "ownership/standing.h"
+#include "ownership/view/standing.h"
 #include "wire/value.h"
 
 bool api_has_survey(const char *op)

@@ -11,7 +11,7 @@
 #include "api/request/object.h"
 #include "api/request/row_cause.h"
 #include "ownership/core.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/timing.h"
 #include "wire/value.h"
 

@@ -12,7 +12,7 @@
 #include "api/vip/group.h"
 #include "document/cluster_document.h"
 #include "document/cluster_warning.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 

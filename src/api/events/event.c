@@ -3,7 +3,7 @@
 #include "api/events/event.h"
 
 #include "base/buffer.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/history.h"
 
 #define VIP_ON_NODE (EVENT_NOTIFIED | EVENT_OF_VIP | EVENT_ON_NODE)

@@ -13,7 +13,7 @@
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "base/buffer.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "table/history.h"
 #include "table/upgrade.h"
 #include "wire/value.h"

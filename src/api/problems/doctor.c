@@ -29,7 +29,7 @@
 #include "api/vip/group.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
-#include "ownership/standing.h"
+#include "ownership/view/standing.h"
 #include "table/history.h"
 #include "table/role.h"
 #include "wire/value.h"

@@ -7,7 +7,7 @@
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "document/cluster_document.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "wire/value.h"
 
 struct value *api_list_check_names(const struct api_call *call, uint64_t checks)

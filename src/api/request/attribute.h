@@ -2,12 +2,12 @@
 #define VIPD_API_REQUEST_ATTRIBUTE_H
 
 /*
- * Converts the configuration attributes of VIPs, health checks and other objects (table/attribute.h) into
+ * Converts the configuration attributes of VIPs, health checks and other objects (table/attribute/attribute.h) into
  * values for a reply.
  */
 
 #include "api/request/call.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 
 /* Puts the value of `attribute` into the map `row`. `object` is the struct to which the attribute's offset
  * refers. */

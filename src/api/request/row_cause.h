@@ -4,7 +4,7 @@
 /* Defines the stable codes that rows carry in the key `cause`, next to a message for people. Scripts rely on
  * the codes, so they must never be renamed. docs/causes.md describes each of them. */
 
-#include "ownership/vip_cause.h"
+#include "ownership/view/vip_cause.h"
 
 /* Identifies why a node is not simply up. */
 enum node_cause

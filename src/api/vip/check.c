@@ -7,7 +7,7 @@
 #include "api/request/attribute.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ rows */

@@ -22,7 +22,7 @@
 #include "api/vip/group.h"
 #include "document/cluster_document.h"
 #include "ownership/core.h"
-#include "ownership/standing.h"
+#include "ownership/view/standing.h"
 #include "placement/plan.h"
 #include "table/bgp.h"
 #include "table/track.h"

@@ -10,7 +10,7 @@
 #include "api/request/object.h"
 #include "api/vip/provider.h"
 #include "document/cluster_document.h"
-#include "table/attribute.h"
+#include "table/attribute/attribute.h"
 #include "wire/value.h"
 
 /* A summary of the VIPs in one group. */

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
-#include "daemon/vip/hooks.h"
+#include "daemon/programs/hooks.h"
 #include "io/process/program.h"
 
 #define NOTIFY_PROGRAM "vipd-notify"

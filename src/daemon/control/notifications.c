@@ -8,7 +8,7 @@
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
-#include "daemon/vip/hooks.h"
+#include "daemon/programs/hooks.h"
 
 #define RECEIVERS_FORMAT 2 /* From this format on, the table has receivers. */
 /* From this format version on, the table records how many VIPs a message has reported as down. */

@@ -11,21 +11,21 @@
 
 #include "api/api.h"
 #include "api/events/notices.h"
+#include "daemon/checks/health.h"
 #include "daemon/cluster/bootstrap.h"
 #include "daemon/cluster/datagrams.h"
 #include "daemon/cluster/keys.h"
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/storage.h"
+#include "daemon/connections/resets.h"
+#include "daemon/connections/tickles.h"
 #include "daemon/context.h"
 #include "daemon/pair/arbiter.h"
+#include "daemon/programs/hooks.h"
+#include "daemon/programs/units.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
-#include "daemon/services/tickles.h"
-#include "daemon/vip/health.h"
-#include "daemon/vip/hooks.h"
 #include "daemon/vip/kernel.h"
-#include "daemon/vip/resets.h"
-#include "daemon/vip/units.h"
 
 struct view_source;
 

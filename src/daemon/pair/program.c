@@ -3,7 +3,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "daemon/vip/hooks.h"
+#include "daemon/programs/hooks.h"
 
 #define PROGRAM_TIMEOUT_MS 10000
 #define PROGRAM_REFUSES 1 /* the exit status that means "no" */

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "api/service/service.h"
-#include "ownership/damping.h"
+#include "ownership/leader/damping.h"
 #include "table/service.h"
 
 struct backend_health

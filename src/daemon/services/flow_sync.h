@@ -17,10 +17,10 @@
 #include "daemon/cluster/datagrams.h"
 #include "daemon/cluster/members.h"
 #include "daemon/context.h"
+#include "daemon/programs/hooks.h"
 #include "daemon/services/datapath.h"
 #include "daemon/services/flow_count.h"
 #include "daemon/services/flows.h"
-#include "daemon/vip/hooks.h"
 
 struct flow_sync;
 

@@ -4,13 +4,13 @@
 /* Coordinates the modules of vip/ and fence/: opens and closes them in order, and passes netlink's
  * notifications and the changes of the table (the cluster's replicated state) on to them. */
 
+#include "daemon/bgp/bgp.h"
 #include "daemon/context.h"
 #include "daemon/fence/attachment.h"
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
 #include "daemon/vip/addresses.h"
 #include "daemon/vip/adopt.h"
-#include "daemon/vip/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/vip/host.h"
 #include "daemon/vip/links.h"

@@ -9,12 +9,12 @@
  * two interfaces in one subnet, the one on which the kernel accepts packets comes first.
  */
 
+#include "daemon/bgp/bgp.h"
 #include "daemon/context.h"
 #include "daemon/fence/attachment.h"
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
 #include "daemon/vip/addresses.h"
-#include "daemon/vip/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/vip/host.h"
 #include "daemon/vip/routes.h"

@@ -109,7 +109,7 @@ setInterval(() => {
   }
 }, 5000);
 
-/* vipctl has the same phrases in cli/phrases.c. Codes that are plain words need no entry. */
+/* vipctl has the same phrases in cli/output/phrases.c. Codes that are plain words need no entry. */
 const MOVE_REASONS = {
   crash: "node failed",
   drain: "node drained or stopped",

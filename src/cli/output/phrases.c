@@ -1,0 +1,130 @@
+/* Translates the codes of replies into the short phrases that tables for people show. */
+
+#include "cli/output/phrases.h"
+
+struct phrase
+{
+    const char *code;
+    const char *text;
+};
+
+/* The web page has the same phrases in web/page/text.js. Codes that are plain words need no row. */
+static const struct phrase MOVE_REASONS[] = {
+    {"crash", "node failed"},    {"drain", "node drained or stopped"}, {"manual", "moved manually"},
+    {"rebalance", "rebalanced"}, {"health", "check or link failed"},   {"prefer", "placement rule"},
+    {"return", "returned"},
+};
+
+static const struct phrase EVENT_KINDS[] = {
+    {"found", "cluster created"},
+    {"recover", "cluster recovered"},
+    {"takeover", "takeover"},
+    {"split-brain", "split brain"},
+    {"settings", "settings changed"},
+    {"apply", "document applied"},
+    {"rebalance", "rebalance"},
+    {"timing", "timing changed"},
+    {"format", "new data format"},
+    {"vip-add", "VIP added"},
+    {"vip-set", "VIP changed"},
+    {"vip-delete", "VIP deleted"},
+    {"move", "move"},
+    {"outage", "outage"},
+    {"refused", "address refused"},
+    {"accepted", "address accepted"},
+    {"repaired", "routing repaired"},
+    {"unit-fails", "unit failed"},
+    {"unit-runs", "unit recovered"},
+    {"unreached", "VIP unreachable"},
+    {"reached", "VIP reachable"},
+    {"conflict-taken", "address in use"},
+    {"conflict-defended", "address defended"},
+    {"conflict-yielded", "address yielded"},
+    {"conflict-end", "conflict resolved"},
+    {"node-add", "node added"},
+    {"node-set", "node changed"},
+    {"node-remove", "removal started"},
+    {"node-gone", "node removed"},
+    {"voter", "became voter"},
+    {"no-voter", "no longer voter"},
+    {"leader", "became leader"},
+    {"fence", "node fenced"},
+    {"clear", "lease expired"},
+    {"admit", "node in service"},
+    {"drain", "node drained"},
+    {"undrain", "node undrained"},
+    {"leave", "node stopping"},
+    {"return", "node restarted"},
+    {"links", "links changed"},
+    {"fence-refused", "no packet fence"},
+    {"fence-loaded", "packet fence OK"},
+    {"services-refused", "no load balancer"},
+    {"services-accepted", "load balancer OK"},
+    {"service-add", "service added"},
+    {"service-set", "service changed"},
+    {"service-delete", "service deleted"},
+    {"service-drain", "backend drained"},
+    {"service-undrain", "backend undrained"},
+    {"backend-fails", "backend down"},
+    {"backend-passes", "backend up"},
+    {"backend-role", "backend has role"},
+    {"service-down", "service down"},
+    {"service-up", "service up"},
+    {"service-split", "role duplicated"},
+    {"service-split-end", "duplicate resolved"},
+    {"check-set", "check saved"},
+    {"check-delete", "check deleted"},
+    {"check-fails", "check failed"},
+    {"check-passes", "check passed"},
+    {"role-gained", "role gained"},
+    {"role-lost", "role lost"},
+    {"role-missing", "role missing"},
+    {"role-missing-end", "role restored"},
+    {"role-split", "role duplicated"},
+    {"role-split-end", "duplicate resolved"},
+    {"notify-add", "notification added"},
+    {"notify-set", "notification changed"},
+    {"notify-delete", "notification deleted"},
+    {"notify-test", "test message"},
+    {"notify-lost", "message lost"},
+    {"maintenance", "maintenance started"},
+    {"maintenance-drained", "node drained"},
+    {"maintenance-command", "command finished"},
+    {"maintenance-node", "node in service"},
+    {"maintenance-failed", "maintenance failed"},
+    {"maintenance-pause", "maintenance paused"},
+    {"maintenance-resume", "maintenance resumed"},
+    {"maintenance-abort", "maintenance aborted"},
+    {"maintenance-end", "maintenance finished"},
+};
+
+static const struct phrase CONFLICT_OUTCOMES[] = {
+    {"taken", "already has the address"},
+    {"defended", "announces the address, which vipd defends"},
+    {"yielded", "announces the address, which vipd has released"},
+};
+
+static const char *find_phrase(const struct phrase *phrases, size_t n_phrases, const char *code)
+{
+    for (size_t i = 0; i < n_phrases; i++) {
+        if (streq(phrases[i].code, code)) {
+            return phrases[i].text;
+        }
+    }
+    return code;
+}
+
+const char *phrase_for_move_reason(const struct vipd_value *row)
+{
+    return find_phrase(MOVE_REASONS, LENGTH(MOVE_REASONS), get_text(row, "reason"));
+}
+
+const char *phrase_for_event_kind(const struct vipd_value *event)
+{
+    return find_phrase(EVENT_KINDS, LENGTH(EVENT_KINDS), get_text(event, "kind"));
+}
+
+const char *phrase_for_conflict_outcome(const struct vipd_value *conflict)
+{
+    return find_phrase(CONFLICT_OUTCOMES, LENGTH(CONFLICT_OUTCOMES), get_text(conflict, "outcome"));
+}

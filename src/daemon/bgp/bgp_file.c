@@ -1,0 +1,270 @@
+/* Keeps the configuration file of vipd's BIRD up to date; see bgp_file.h. */
+
+#include "daemon/bgp/bgp_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/big_endian.h"
+#include "base/file.h"
+#include "base/fnv.h"
+#include "io/bgp/bird_include.h"
+#include "io/net/gateway.h"
+#include "table/vip_texts.h"
+
+/* The size of a buffer that holds BIRD's configuration file without the BGP communities of VIPs, even if the
+ * path of the included file has the maximum length. */
+#define SETTINGS_TEXT_SIZE (8192 + NEIGHBORS_MAX * PATH_MAX)
+
+/*
+ * The protocol `bfd` stays in the file for this time after the last session has stopped using it. BIRD 3.1
+ * can crash if one reconfiguration removes both, while a session is going down.
+ */
+#define BFD_LINGER_MS 2000
+
+/* The argument of write_file() and copy_included_files(). */
+struct write_request
+{
+    char path[PATH_MAX];
+    char include[PATH_MAX]; /* the user's file of session options, or "" */
+    char text[];
+};
+
+/* Runs on the requester's thread. Returns 0 or a negative errno. */
+static int copy_included_files(void *arg)
+{
+    const struct write_request *request = arg;
+
+    if (request->include[0] == '\0') {
+        return 0;
+    }
+    return bird_include_copy(request->include, dirname(FORMAT_TEMP("%s", request->path)));
+}
+
+/* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
+static int write_file(void *arg)
+{
+    const struct write_request *request = arg;
+    char folder[PATH_MAX];
+    char new_path[PATH_MAX + sizeof ".new"];
+    size_t size = strlen(request->text);
+
+    TEXT_PRINT(folder, "%.*s", (int)(strrchr(request->path, '/') - request->path), request->path);
+    TEXT_PRINT(new_path, "%s.new", request->path);
+    if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
+        return -errno;
+    }
+    int err = copy_included_files(arg);
+    if (err < 0) {
+        return err;
+    }
+    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    if (write(fd, request->text, size) != (ssize_t)size) {
+        return -EIO;
+    }
+    if (rename(new_path, request->path) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
+/*
+ * Returns the BGP router id: the node's IPv4 address or, if it listens on IPv6, a number derived from the
+ * random id of its data directory.
+ */
+static uint32_t choose_router_id(const struct context *context)
+{
+    const struct addr *listen = &context->config->listen.addr;
+
+    if (listen->family == 4) {
+        return (uint32_t)big_endian_get(listen->bytes, 4);
+    }
+    return (uint32_t)context->identity | 1u;
+}
+
+uint32_t bgp_file_get_kernel_table(const struct context *context)
+{
+    const struct config_bgp *own = &context->config->bgp;
+
+    if (own->table != 0 || own->uses_host_daemon || context->table->settings.bgp_uses_main_table) {
+        return own->table;
+    }
+    return GATEWAY_TABLE_BGP;
+}
+
+uint32_t bgp_file_get_as_number(const struct context *context)
+{
+    return context->config->bgp.as != 0 ? context->config->bgp.as : context->table->settings.bgp_as;
+}
+
+uint32_t bgp_file_get_hold_ms(const struct context *context)
+{
+    uint32_t hold_ms = context->table->settings.bgp_hold_ms;
+
+    return hold_ms != 0 ? hold_ms : BGP_HOLD_MS;
+}
+
+static struct bird_config make_bird_config(const struct context *context,
+                                           const struct bgp_neighbor *neighbors, unsigned n)
+{
+    struct bird_config config = {.as = bgp_file_get_as_number(context),
+                                 .router_id = choose_router_id(context),
+                                 .hold_s = bgp_file_get_hold_ms(context) / 1000,
+                                 .table = bgp_file_get_kernel_table(context),
+                                 .listen_port =
+                                     context->table->settings.bgp_uses_port_179 ? 0 : BIRD_LISTEN_PORT,
+                                 .helps_graceful_restart = !context->table->settings.bgp_lacks_extensions,
+                                 .password = context->config->bgp.password,
+                                 .include = "",
+                                 .communities = context->table->settings.bgp_communities};
+
+    FOR_FIRST(neighbor, neighbors, n) {
+        /* BIRD's strings cannot contain a quote. */
+        if (strchr(neighbor->session.dev, '"') == NULL) {
+            config.neighbors[config.n_neighbors] = neighbor->session;
+            config.n_neighbors++;
+        }
+    }
+    return config;
+}
+
+static int compare_vips(const void *left, const void *right)
+{
+    const struct bird_vip *a = left;
+    const struct bird_vip *b = right;
+    int order = strcmp(a->communities, b->communities);
+
+    return order != 0 ? order : addr_compare(&a->addr, &b->addr);
+}
+
+/* Lists the routed VIPs that have communities, on whichever node they are, so that a move does not change the
+ * file. `ret` has capacity for all VIPs. Returns their number. */
+static size_t list_vips_with_communities(const struct table *table, struct bird_vip *ret)
+{
+    size_t n = 0;
+
+    FOR_USED_VIPS(slot, vip, table) {
+        const char *communities = table_get_vip_string(table, vip, VIP_SET_COMMUNITY);
+        if (vip->settings.bgp && communities[0] != '\0') {
+            ret[n] = (struct bird_vip){.addr = vip->address.addr, .communities = communities};
+            n++;
+        }
+    }
+    qsort(ret, n, sizeof *ret, compare_vips);
+    return n;
+}
+
+static uint64_t hash_settings(const struct bird_config *config)
+{
+    char text[SETTINGS_TEXT_SIZE];
+    struct buffer buffer = buffer_from_array(text, sizeof text);
+
+    bird_format_config(config, &buffer);
+    return fnv64_update(FNV64_OFFSET_BASIS, text, buffer.used);
+}
+
+/* Generates the file, and writes it unless its hash is *text_hash, which is updated. Returns 0 or a negative
+ * errno. */
+static int write_config_if_changed(const char *path, const struct context *context,
+                                   const struct bird_config *config, uint64_t *text_hash)
+{
+    char nothing[1];
+    struct buffer counter = buffer_from_array(nothing, sizeof nothing);
+
+    bird_format_config(config, &counter);
+    size_t request_size = sizeof(struct write_request) + counter.lost + 1;
+    AUTO_FREE struct write_request *request = calloc(1, request_size);
+    if (!request) {
+        return -ENOMEM;
+    }
+    struct buffer text = buffer_from_array(request->text, counter.lost + 1);
+    bird_format_config(config, &text);
+    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, text.bytes, text.used);
+    if (hash == *text_hash) {
+        return 0;
+    }
+    TEXT_COPY(request->path, path);
+    TEXT_COPY(request->include, context->config->bgp.include);
+    int err = requester_run_request(context->requester, write_file, request, request_size);
+    if (err != 0 && err != REQUESTER_LATE) {
+        return err;
+    }
+    *text_hash = hash;
+    return 0;
+}
+
+bool bgp_file_update(struct bgp_file *file, const struct context *context,
+                     const struct bgp_neighbor *neighbors, unsigned n)
+{
+    const struct table *table = context->table;
+    struct bird_config config = make_bird_config(context, neighbors, n);
+    uint64_t now_ms = daemon_now_ms();
+    char copy_name[BIRD_INCLUDE_NAME_SIZE];
+
+    if (context->config->bgp.include[0] != '\0') {
+        config.include = bird_include_format_copy_name(context->config->bgp.include, copy_name);
+    }
+    if (file->has_bfd) {
+        file->keeps_bfd_until_ms = now_ms + BFD_LINGER_MS;
+    }
+    config.keeps_bfd_protocol = now_ms < file->keeps_bfd_until_ms;
+
+    uint64_t settings_hash = hash_settings(&config);
+    uint64_t previous_hash = file->text_hash;
+
+    if (settings_hash == file->settings_hash && table->revision == file->revision) {
+        return false;
+    }
+    AUTO_FREE struct bird_vip *vips = malloc(((size_t)table->vips_end + 1) * sizeof *vips);
+    if (!vips) {
+        return false;
+    }
+    config.vips = vips;
+    config.n_vips = list_vips_with_communities(table, vips);
+    int err = write_config_if_changed(file->path, context, &config, &file->text_hash);
+    if (err != 0) {
+        if (err != REQUESTER_BUSY && err != file->logged_error) {
+            file->logged_error = log_error(LOG_NETLINK, "writing BIRD's configuration file", err);
+        }
+        return false;
+    }
+    file->exists = true;
+    file->has_bfd = bird_config_uses_bfd(&config);
+    file->settings_hash = settings_hash;
+    file->revision = table->revision;
+    file->logged_error = 0;
+    return file->text_hash != previous_hash;
+}
+
+void bgp_file_refresh_included_files(const struct bgp_file *file, const struct context *context)
+{
+    struct write_request request;
+
+    if (context->config->bgp.include[0] == '\0') {
+        return;
+    }
+    TEXT_COPY(request.path, file->path);
+    TEXT_COPY(request.include, context->config->bgp.include);
+    /* After an error BIRD's fault remains, so the caller tries again. */
+    (void)!requester_run_request(context->requester, copy_included_files, &request, sizeof request);
+}
+
+void bgp_file_open(struct bgp_file *file, const struct context *context)
+{
+    char text[SETTINGS_TEXT_SIZE] = "";
+
+    TEXT_PRINT(file->path, "%.1023s/bgp/bird.conf", context->config->data);
+    file->exists = access(file->path, F_OK) == 0;
+    if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {
+        file->has_bfd = bird_file_has_bfd(text);
+    }
+}

@@ -1,0 +1,151 @@
+/* Resets the connections of VIPs that are about to move away, as the core asks.
+ *
+ * Happy path: what the core asked for in one iteration of the loop is one sweep over the sockets of the host, by a thread; when it is over
+ * each VIP is reported, and the core has its address removed at once. Failure modes: this kernel cannot, or the sockets cannot
+ * be listed (reported all the same, told); the core waits no longer (the sweep goes on, and is of no harm: the addresses are
+ * gone, or the VIPs have come back and their clients connect anew). */
+
+#include "daemon/connections/resets.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "io/net/connections.h"
+
+struct asked
+{
+    uint16_t vip;
+    uint64_t moved;
+    struct addr addr;
+};
+
+/* Resets the connections of `n_addrs` addresses. */
+struct sweep_job
+{
+    struct job job;
+    struct connections_result result;
+    uint32_t n_addrs;
+    struct addr addrs[VIPS_MAX];
+};
+
+struct resets
+{
+    const struct context *context;
+    uint64_t n_reset;     /* connections, since the start */
+    const char *no_reset; /* why they cannot be reset here; NULL: they can */
+    uint32_t n_waiting, n_at_work;
+    time_ns begun;
+    struct sweep_job sweep;
+    struct asked waiting[VIPS_MAX], at_work[VIPS_MAX];
+};
+
+/* All of them, as one decision: the core looks once. What that leads to waits until they are told. */
+static void report(struct resets *r)
+{
+    FOR_FIRST(asked, r->at_work, r->n_at_work) {
+        POST_EVENT(r->context, EV_RESET, .reset = {.vip = asked->vip, .moved = asked->moved, .more = asked + 1 < r->at_work + r->n_at_work});
+    }
+    r->n_at_work = 0;
+}
+
+/* In the thread. */
+static void reset(void *data)
+{
+    struct sweep_job *sweep = data;
+    connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result);
+}
+
+/* A reset cannot be sent from an address that the kernel no longer has. */
+static bool is_too_late(const struct resets *r)
+{
+    for (uint32_t i = 0; i < r->n_at_work; i++) {
+        if (!netlink_has(r->context->netlink, &r->sweep.addrs[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_done(void *ud)
+{
+    struct resets *r = ud;
+    const struct connections_result *result = &r->sweep.result;
+    uint32_t n = r->n_at_work;
+    r->n_reset += result->reset;
+    if (result->reset > 0) {
+        log_write(LOG_RESET, "connections=%u vips=%u us=%ju", result->reset, n, (daemon_now() - r->begun) / 1000);
+    }
+    if (result->err || result->failed || result->left) {
+        log_write(LOG_RESET_FAILED, "vips=%u failed=%u left=%u error=\"%s\"", n, result->failed, result->left,
+                  result->err ? strerror(-result->err) : "");
+    } else if (result->reset > 0 && is_too_late(r)) {
+        log_write(LOG_RESET_FAILED, "vips=%u failed=0 left=0 error=\"an address was removed before the resets were done\"", n);
+    }
+    report(r);
+    resets_poll(r);
+}
+
+void resets_queue(struct resets *r, const struct action *action)
+{
+    uint16_t vip = action->reset.vip;
+    if (r->n_waiting < VIPS_MAX) {
+        r->waiting[r->n_waiting++] =
+            (struct asked){.vip = vip, .moved = action->reset.moved, .addr = r->context->table->vips[vip].address.addr};
+    }
+}
+
+void resets_poll(struct resets *r)
+{
+    while (r->n_waiting > 0 && r->n_at_work == 0) {
+        for (; r->n_at_work < r->n_waiting; r->n_at_work++) {
+            r->at_work[r->n_at_work] = r->waiting[r->n_at_work];
+            r->sweep.addrs[r->n_at_work] = r->waiting[r->n_at_work].addr;
+        }
+        r->n_waiting = 0;
+        r->begun = daemon_now();
+        if (r->no_reset || context_is_closed(r->context)) {
+            report(r);
+        } else {
+            r->sweep.n_addrs = r->n_at_work;
+            worker_queue(r->context->workers[WORKER_RESETS], &r->sweep.job);
+        }
+    }
+}
+
+uint64_t resets_count(const struct resets *r)
+{
+    return r->n_reset;
+}
+
+const char *resets_why_unsupported(const struct resets *r)
+{
+    return r->no_reset;
+}
+
+struct resets *resets_new(const struct context *context)
+{
+    struct resets *r = daemon_alloc(sizeof *r);
+
+    r->context = context;
+    r->sweep.job = (struct job){.work = reset, .data = &r->sweep, .done = on_done, .ud = r};
+    return r;
+}
+
+void resets_free(struct resets *r)
+{
+    free(r);
+}
+
+void resets_open(struct resets *r)
+{
+    int rv = connections_can_reset();
+    if (rv) {
+        r->no_reset = rv == -EOPNOTSUPP ? "this kernel lacks CONFIG_INET_DIAG_DESTROY, or could not load the module tcp_diag when vipd started" : strerrordesc_np(-rv);
+    }
+}
+
+void resets_close(struct resets *r)
+{
+    worker_cancel(r->context->workers[WORKER_RESETS], &r->sweep.job);
+}

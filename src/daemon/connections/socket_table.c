@@ -1,0 +1,364 @@
+#include "daemon/connections/socket_table.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/timer.h"
+
+#define FORMAT_WITH_TICKLES 6
+#define ROUND_INTERVAL_MS 1000
+#define ROUND_INTERVAL_MAX_MS 10000
+#define PAUSE_PER_SCAN_TIME 100 /* The scans use at most 1 % of a processor. */
+#define NS_PER_MS 1000000
+/*
+ * The connections of a VIP that has left are kept for this long. Their resets may not have reached the
+ * clients, and the VIP may have no next owner yet.
+ */
+#define LEFT_VIP_KEEP_MS 120000
+#define BITSET_WORDS (CONNECTIONS_MAX / 64)
+
+struct local_socket
+{
+    struct connection connection;
+    bool is_used;
+    uint16_t vip; /* the slot of the VIP with the local address */
+};
+
+/* The worker job that compares the kernel's sockets with the table. */
+struct scan_job
+{
+    struct job job;
+
+    /* The following fields are the scan's input. The event loop does not change them while the job is
+     * pending. */
+    const struct local_socket *entries;
+    uint32_t end;
+    bool is_forced; /* The sockets are listed even if the kernel's counters have not changed. */
+    uint32_t n_addrs;
+    struct addr addrs[VIPS_MAX];
+
+    /* The scan stores its results in the following fields. */
+    struct connection_counters counters;
+    bool has_listed;
+    int err;
+    struct connection_list added;
+    uint64_t is_open[BITSET_WORDS]; /* bit set of the entries whose connections still exist */
+    uint64_t cpu_time_ns;
+};
+
+struct socket_table
+{
+    const struct context *context;
+    const struct socket_table_ops *ops;
+    void *ud;
+    struct timer timer;
+    uint64_t table_changed; /* the cluster table's `changed` when the VIPs were last collected */
+    uint64_t standby_nodes;
+    uint64_t next_expiry_ms; /* when the entries of a VIP that has left are due to be removed, or 0 */
+    int last_logged_error;
+    bool has_logged_overflow;
+    uint32_t end;
+    struct scan_job scan;
+    uint64_t left_ms[VIPS_MAX]; /* when a scan first found that the VIP is not this node's any more, or 0 */
+    struct local_socket entries[CONNECTIONS_MAX];
+};
+
+/* ---------------------------------------------------- Scanning the kernel's sockets, on the worker thread */
+
+static int compare_endpoints(const struct endpoint *a, const struct endpoint *b)
+{
+    if (a->port != b->port) {
+        return a->port - b->port;
+    }
+    return addr_compare(&a->addr, &b->addr);
+}
+
+static int compare_connections(const void *left, const void *right)
+{
+    const struct connection *a = left;
+    const struct connection *b = right;
+    int order = compare_endpoints(&a->remote, &b->remote);
+
+    if (order != 0) {
+        return order;
+    }
+    return compare_endpoints(&a->local, &b->local);
+}
+
+/* Compares the table's entries with the connections that the kernel has listed in `scan->added`. An entry
+ * that is in the list is marked as open and removed from the list, so only new connections remain there. */
+static void match_entries_with_kernel_sockets(struct scan_job *scan)
+{
+    struct connection_list *list = &scan->added;
+    uint64_t is_known[BITSET_WORDS] = {0};
+    uint32_t n_added = 0;
+
+    qsort(list->items, list->n_items, sizeof *list->items, compare_connections);
+    for (uint32_t i = 0; i < scan->end; i++) {
+        if (!scan->entries[i].is_used) {
+            continue;
+        }
+        const struct connection *found = bsearch(&scan->entries[i].connection, list->items, list->n_items,
+                                                 sizeof *list->items, compare_connections);
+        if (found) {
+            bitset_assign(scan->is_open, (int)i, true);
+            bitset_assign(is_known, (int)(found - list->items), true);
+        }
+    }
+    for (uint32_t i = 0; i < list->n_items; i++) {
+        if (!bitset_test(is_known, (int)i)) {
+            list->items[n_added++] = list->items[i];
+        }
+    }
+    list->n_items = n_added;
+}
+
+/* Reads the kernel's counters. Returns whether a connection may have begun or ended since the last call. */
+static bool update_connection_counters(struct scan_job *scan)
+{
+    const struct connection_counters previous = scan->counters;
+
+    if (connections_read_counters(&scan->counters) < 0) {
+        return true;
+    }
+    return memcmp(&previous, &scan->counters, sizeof previous) != 0;
+}
+
+static void run_scan_job(void *data)
+{
+    struct scan_job *scan = data;
+    uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+
+    scan->err = 0;
+    scan->has_listed = update_connection_counters(scan) || scan->is_forced;
+    if (scan->has_listed) {
+        memset(scan->is_open, 0, sizeof scan->is_open);
+        if (scan->n_addrs > 0) {
+            scan->err = connections_list_established(scan->addrs, scan->n_addrs, &scan->added);
+        }
+        if (scan->added.n_items > 0) {
+            match_entries_with_kernel_sockets(scan);
+        }
+    }
+    scan->cpu_time_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID) - begin_ns;
+}
+
+/* ---------------------------------------------- Applying a scan's results to the table, on the event loop */
+
+/* Returns whether this node tracks the TCP connections on the VIP, so that the VIP's next owner can send
+ * their clients tickle ACKs. */
+static bool should_track_vip_connections(const struct context *context, const struct vip *vip)
+{
+    /* The connections of a VIP that every node announces do not end when its owner changes. */
+    return vip_is_there(vip) && context_owns_vip(context, vip) && !vip->settings.no_reset &&
+           !vip_is_everywhere(vip);
+}
+
+/* Collects the addresses of the VIPs whose connections are tracked, and the set of the other nodes that may
+ * hold those VIPs. */
+static void collect_tracked_vips(struct socket_table *table)
+{
+    const struct context *context = table->context;
+    struct scan_job *scan = &table->scan;
+    uint64_t candidates = 0;
+
+    table->table_changed = context->table->changed;
+    table->standby_nodes = 0;
+    scan->n_addrs = 0;
+    scan->is_forced = true;
+    FOR_OTHERS(slot, node, context) {
+        if (!node->witness) {
+            candidates |= UINT64_C(1) << slot;
+        }
+    }
+    FOR_USED_VIPS(slot, vip, context->table) {
+        uint64_t standby_nodes = vip->settings.nodes == 0 ? candidates : candidates & vip->settings.nodes;
+        if (standby_nodes != 0 && should_track_vip_connections(context, vip)) {
+            scan->addrs[scan->n_addrs++] = vip->address.addr;
+            table->standby_nodes |= standby_nodes;
+        }
+    }
+}
+
+/* Returns whether an entry that the scan has not found must stay, because its VIP has left only recently. */
+static bool must_keep_entry(struct socket_table *table, const struct local_socket *entry, uint64_t now_ms)
+{
+    const struct vip *vip = &table->context->table->vips[entry->vip];
+    uint64_t *left_ms = &table->left_ms[entry->vip];
+
+    if (!vip_is_there(vip) || !addr_equal(&vip->address.addr, &entry->connection.local.addr) ||
+        context_owns_vip(table->context, vip)) {
+        return false;
+    }
+    if (*left_ms == 0) {
+        *left_ms = now_ms;
+    }
+    uint64_t expiry_ms = *left_ms + LEFT_VIP_KEEP_MS;
+    if (now_ms >= expiry_ms) {
+        return false;
+    }
+    if (table->next_expiry_ms == 0 || expiry_ms < table->next_expiry_ms) {
+        table->next_expiry_ms = expiry_ms;
+    }
+    return true;
+}
+
+static void remove_closed_entries(struct socket_table *table)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    table->next_expiry_ms = 0;
+    for (uint32_t i = 0; i < table->end; i++) {
+        struct local_socket *entry = &table->entries[i];
+        if (!entry->is_used) {
+            continue;
+        }
+        if (bitset_test(table->scan.is_open, (int)i)) {
+            table->left_ms[entry->vip] = 0;
+        } else if (!must_keep_entry(table, entry, now_ms)) {
+            entry->is_used = false;
+            table->ops->entry_changed(table->ud, i);
+        }
+    }
+    while (table->end > 0 && !table->entries[table->end - 1].is_used) {
+        table->end--;
+    }
+}
+
+/* Adds each new connection to the socket table, at the lowest free index. Returns the number of connections
+ * that were left out because the table is full. */
+static uint32_t add_new_entries(struct socket_table *table)
+{
+    const struct connection_list *added = &table->scan.added;
+    uint32_t index = 0;
+
+    for (uint32_t i = 0; i < added->n_items; i++) {
+        int slot = table_vip_by_addr(table->context->table, &added->items[i].local.addr);
+        if (slot == SLOT_NONE) {
+            continue;
+        }
+        while (index < CONNECTIONS_MAX && table->entries[index].is_used) {
+            index++;
+        }
+        if (index == CONNECTIONS_MAX) {
+            return added->n_items - i;
+        }
+        table->entries[index] =
+            (struct local_socket){.connection = added->items[i], .is_used = true, .vip = (uint16_t)slot};
+        table->left_ms[slot] = 0;
+        table->end = MAX(index + 1, table->end);
+        table->ops->entry_changed(table->ud, index);
+    }
+    return 0;
+}
+
+static void apply_scan_results(struct socket_table *table)
+{
+    struct scan_job *scan = &table->scan;
+
+    if (scan->err < 0) {
+        if (scan->err != table->last_logged_error) {
+            log_write(LOG_TICKLE_FAILED, "what=list error=\"%s\"", strerror(-scan->err));
+        }
+        table->last_logged_error = scan->err;
+        return;
+    }
+    scan->is_forced = false;
+    remove_closed_entries(table);
+    uint32_t n_omitted = add_new_entries(table) + scan->added.n_omitted;
+    if (n_omitted > 0 && !table->has_logged_overflow) {
+        log_write(LOG_TICKLE_FAILED,
+                  "what=list connections=%u error=\"the node has more than %u connections\"", n_omitted,
+                  CONNECTIONS_MAX);
+        table->has_logged_overflow = true;
+    }
+}
+
+static void begin_socket_scan(void *ud)
+{
+    struct socket_table *table = ud;
+    struct scan_job *scan = &table->scan;
+
+    if (table->table_changed != table->context->table->changed) {
+        collect_tracked_vips(table);
+    }
+    if (scan->n_addrs == 0 && table->end == 0) {
+        return;
+    }
+    if (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms) {
+        scan->is_forced = true;
+    }
+    scan->end = table->end;
+    worker_queue(table->context->workers[WORKER_TABLES], &scan->job);
+}
+
+static void finish_socket_scan(void *ud)
+{
+    struct socket_table *table = ud;
+    struct scan_job *scan = &table->scan;
+
+    if (scan->has_listed) {
+        apply_scan_results(table);
+    }
+    free(scan->added.items);
+    scan->added = (struct connection_list){0};
+    table->ops->round_done(table->ud);
+
+    uint64_t pause_ms = MAX(scan->cpu_time_ns * PAUSE_PER_SCAN_TIME / NS_PER_MS, ROUND_INTERVAL_MS);
+    timer_start(&table->timer, begin_socket_scan, MIN(pause_ms, ROUND_INTERVAL_MAX_MS));
+}
+
+void socket_table_poll(struct socket_table *table)
+{
+    const struct context *context = table->context;
+
+    if (!context->caught_up || context_is_stopping(context) || context->table->format < FORMAT_WITH_TICKLES) {
+        return;
+    }
+    if (table->table_changed != context->table->changed && !timer_is_active(&table->timer) &&
+        !job_is_pending(&table->scan.job)) {
+        timer_start(&table->timer, begin_socket_scan, ROUND_INTERVAL_MS);
+    }
+}
+
+const struct connection *socket_table_get_connection(const struct socket_table *table, uint32_t index)
+{
+    return table->entries[index].is_used ? &table->entries[index].connection : NULL;
+}
+
+uint32_t socket_table_get_end_index(const struct socket_table *table)
+{
+    return table->end;
+}
+
+uint64_t socket_table_get_standby_nodes(const struct socket_table *table)
+{
+    return table->standby_nodes;
+}
+
+struct socket_table *socket_table_new(const struct context *context, const struct socket_table_ops *ops,
+                                      void *ud)
+{
+    struct socket_table *table = daemon_alloc(sizeof *table);
+
+    table->context = context;
+    table->ops = ops;
+    table->ud = ud;
+    table->scan.job =
+        (struct job){.work = run_scan_job, .data = &table->scan, .done = finish_socket_scan, .ud = table};
+    table->scan.entries = table->entries;
+    timer_init(&table->timer, context, table);
+    return table;
+}
+
+void socket_table_close(struct socket_table *table)
+{
+    worker_cancel(table->context->workers[WORKER_TABLES], &table->scan.job);
+}
+
+void socket_table_free(struct socket_table *table)
+{
+    free(table->scan.added.items);
+    free(table);
+}

@@ -1,0 +1,559 @@
+/*
+ * Decides whether each systemd unit that follows a VIP must run or stop on this node, and sends these orders
+ * to the helper vipd-units, together with the end of the lease. The units of a VIP are started one after the
+ * other, and stopped in reverse. If one fails, all are stopped, the core (the ownership state machine) learns
+ * of the failure, and they are tried again for as long as the VIP stays here.
+ */
+
+#include "daemon/programs/units.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/backoff.h"
+#include "table/units.h"
+#include "table/vip_texts.h"
+
+#define RECONNECT_MS 1000
+#define RECOVERED_AFTER_MS 3000 /* Units that have failed must be active this long to count as running. */
+#define ADOPTION_MS 5000        /* A new process leaves the units of its own VIPs alone this long. */
+
+static const struct backoff RETRY = {.first_ms = 1000, .max_delay_ms = 30000, .window_ms = 60000};
+
+/*
+ * The state of one VIP that has systemd units. Times are those of daemon_now_ms(), or 0 if they are not set.
+ */
+struct unit_list
+{
+    int slot;
+    uint64_t moved;
+    unsigned first; /* the index of its first unit */
+    unsigned n;
+    bool has_run; /* This process has ordered one of the VIP's units to run. */
+    bool has_failed;
+    bool is_recovering; /* The units are stopped after a failure. */
+    uint16_t n_failures;
+    uint64_t failed_ms;
+    uint64_t active_since_ms;
+    uint64_t stopping_since_ms;
+    bool has_timed_out;
+
+    /* These fields record what the last EV_UNITS event has reported to the core. */
+    bool is_reported;
+    bool reported_stopped;
+    bool reported_failed;
+};
+
+struct unit_set
+{
+    unsigned n_lists;
+    unsigned n_units;
+    struct unit_list lists[UNITS_MAX];
+    struct api_unit units[UNITS_MAX];
+};
+
+/* A connection to vipd-units. */
+struct units_connection
+{
+    struct handles handles;
+    uv_poll_t poll;
+    struct units *units;
+};
+
+struct units
+{
+    const struct context *context;
+    uint64_t started_ms;
+    uint64_t table_changed; /* table->changed when `set` was built */
+    struct unit_set set;
+    struct unit_set previous_set; /* used while `set` is rebuilt */
+
+    struct units_connection *connection; /* NULL if there is none */
+    int connect_error;                   /* the errno of the last attempt to connect, or 0 */
+    uint64_t connect_at_ms;
+    uint64_t generation; /* incremented whenever the orders change */
+    uint64_t sent_generation;
+    time_ns sent_lease_end;
+    struct unit_message message;
+};
+
+struct units *units_new(const struct context *context)
+{
+    struct units *units = daemon_alloc(sizeof *units);
+
+    units->context = context;
+    units->started_ms = daemon_now_ms();
+    return units;
+}
+
+void units_free(struct units *units)
+{
+    free(units);
+}
+
+void units_close(struct units *units)
+{
+    handles_close(units->connection);
+    units->connection = NULL;
+}
+
+static struct api_unit *find_unit(struct unit_set *set, const char *name)
+{
+    for (unsigned i = 0; i < set->n_units; i++) {
+        if (streq(set->units[i].name, name)) {
+            return &set->units[i];
+        }
+    }
+    return NULL;
+}
+
+static struct unit_list *find_unit_list_of_vip(struct unit_set *set, int slot)
+{
+    for (unsigned i = 0; i < set->n_lists; i++) {
+        if (set->lists[i].slot == slot) {
+            return &set->lists[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------- Building the set of units from the replicated table */
+
+/* Appends a VIP and its units to units->set. What units->previous_set knows about them is kept. */
+static void add_units_of_vip(struct units *units, int slot, const struct vip *vip)
+{
+    struct unit_set *set = &units->set;
+    const struct unit_list *previous_list = find_unit_list_of_vip(&units->previous_set, slot);
+    struct unit_list list = previous_list != NULL ? *previous_list : (struct unit_list){.slot = slot};
+    const char *cursor = units_get_list(units->context->table, vip);
+    char name[UNIT_NAME_SIZE];
+
+    list.first = set->n_units;
+    list.n = 0;
+    while (set->n_units < UNITS_MAX && units_parse_next_name(&cursor, name)) {
+        if (find_unit(set, name) != NULL) {
+            continue; /* This VIP was deleted, and another one has the unit now. */
+        }
+        const struct api_unit *previous = find_unit(&units->previous_set, name);
+        struct api_unit *unit = &set->units[set->n_units];
+        if (previous != NULL) {
+            *unit = *previous;
+        } else {
+            *unit = (struct api_unit){.order = UNIT_ORDER_KEEP, .state = UNIT_STATE_UNKNOWN};
+            TEXT_COPY(unit->name, name);
+            list.is_recovering = false;
+        }
+        unit->vip = slot;
+        set->n_units++;
+        list.n++;
+    }
+    if (list.moved != vip->moved) {
+        list.moved = vip->moved;
+        list.has_failed = false;
+        list.is_recovering = false;
+        list.is_reported = false;
+    }
+    set->lists[set->n_lists] = list;
+    set->n_lists++;
+}
+
+static void add_units_of_all_vips(struct units *units, bool deleted)
+{
+    const struct table *table = units->context->table;
+
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->deleted == deleted && units->set.n_lists < UNITS_MAX && units_follow_vip(table, vip)) {
+            add_units_of_vip(units, slot, vip);
+        }
+    }
+}
+
+/* Rebuilds the set of systemd units if the replicated table has changed. This function posts no event to the
+ * core. */
+static void rebuild_units_if_table_changed(struct units *units)
+{
+    const struct table *table = units->context->table;
+
+    if (!units->context->caught_up || units->table_changed == table->changed) {
+        return;
+    }
+    units->table_changed = table->changed;
+    if (units->set.n_lists == 0 && !table_has_vip_strings(table)) {
+        return;
+    }
+    bool had_units = units->set.n_lists > 0;
+    if (had_units || units->previous_set.n_lists > 0) {
+        units->previous_set = units->set;
+    }
+    units->set.n_lists = 0;
+    units->set.n_units = 0;
+    add_units_of_all_vips(units, false);
+    add_units_of_all_vips(units, true);
+    units->generation++;
+}
+
+/* ---------------------------------------------------------------- The connection to vipd-units */
+
+static void set_state_of_all_units(struct units *units, enum unit_state state)
+{
+    for (unsigned i = 0; i < units->set.n_units; i++) {
+        units->set.units[i].state = state;
+    }
+}
+
+static void disconnect_and_reset_unit_states(struct units *units)
+{
+    units_close(units);
+    set_state_of_all_units(units, UNIT_STATE_UNKNOWN);
+}
+
+static void store_unit_states(struct units *units, const struct unit_message *reply)
+{
+    if (reply->generation != units->generation) {
+        return; /* The reply is to outdated orders; a newer one follows. */
+    }
+    for (uint32_t i = 0; i < reply->n_items; i++) {
+        struct api_unit *unit = find_unit(&units->set, reply->items[i].name);
+        if (unit != NULL) {
+            unit->state = (enum unit_state)reply->items[i].state;
+            unit->is_enabled = reply->items[i].is_enabled != 0;
+        }
+    }
+}
+
+static void on_reply(uv_poll_t *poll, int status, int events)
+{
+    struct units_connection *connection = poll->data;
+    struct units *units = connection->units;
+
+    ssize_t size = recv(connection->handles.fd, &units->message, sizeof units->message, MSG_TRUNC);
+    if (size < 0 && errno == EAGAIN && status == 0) {
+        return;
+    }
+    if (size <= 0 || !unit_message_is_valid(&units->message, (size_t)size)) {
+        log_write(LOG_UNITS_LOST, "socket=%s", UNITS_SOCKET_PATH);
+        disconnect_and_reset_unit_states(units);
+        return;
+    }
+    store_unit_states(units, &units->message);
+    units_poll(units);
+}
+
+/* Returns a connected socket, or -errno. A connection to a Unix socket is made or refused at once. */
+static int open_socket(void)
+{
+    const struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = UNITS_SOCKET_PATH};
+    AUTO_CLOSE int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    if (fd < 0) {
+        return -errno;
+    }
+    if (connect(fd, (const struct sockaddr *)&address, sizeof address) < 0) {
+        return -errno;
+    }
+    return fd_take_ownership(&fd);
+}
+
+static int open_connection(struct units *units)
+{
+    struct units_connection *connection = HANDLES_NEW(struct units_connection, units->context->loop, NULL);
+
+    if (connection == NULL) {
+        return -ENOMEM;
+    }
+    connection->units = units;
+    int err = handles_add_poll(connection, &connection->poll, open_socket(), on_reply);
+    if (err < 0) {
+        handles_close(connection);
+        return err;
+    }
+    units->connection = connection;
+    units->sent_generation = 0;
+    set_state_of_all_units(units, UNIT_STATE_UNKNOWN);
+    return 0;
+}
+
+static void connect_if_due(struct units *units)
+{
+    if (units->connection == NULL && daemon_now_ms() >= units->connect_at_ms) {
+        units->connect_at_ms = daemon_now_ms() + RECONNECT_MS;
+        units->connect_error = -open_connection(units);
+    }
+    if (units->connect_error != 0) {
+        set_state_of_all_units(units, UNIT_STATE_UNREACHABLE);
+    }
+}
+
+static void send_desired_unit_states_if_changed(struct units *units, time_ns lease_end)
+{
+    struct unit_message *message = &units->message;
+    bool runs_any = false;
+
+    for (unsigned i = 0; i < units->set.n_units; i++) {
+        runs_any = runs_any || units->set.units[i].order == UNIT_ORDER_RUN;
+    }
+    bool is_renewal = runs_any && lease_end != units->sent_lease_end;
+    if (units->connection == NULL || (units->sent_generation == units->generation && !is_renewal)) {
+        return;
+    }
+    message->version = UNIT_MESSAGE_VERSION;
+    message->n_items = units->set.n_units;
+    message->generation = units->generation;
+    message->lease_end_ns = lease_end;
+    for (unsigned i = 0; i < units->set.n_units; i++) {
+        message->items[i] = (struct unit_item){.order = (uint8_t)units->set.units[i].order};
+        TEXT_COPY(message->items[i].name, units->set.units[i].name);
+    }
+    /* After an error the next poll tries again, or on_reply() notices that the connection has ended. */
+    if (send(units->connection->handles.fd, message, unit_message_get_size(message), MSG_NOSIGNAL) > 0) {
+        units->sent_generation = units->generation;
+        units->sent_lease_end = lease_end;
+    }
+}
+
+/* ---------------------------------------------------------------- Deciding which units must run or stop */
+
+/* Returns whether the state means that the unit does not run, as far as vipd can know or change that. */
+static bool is_unit_down(enum unit_state state)
+{
+    switch (state) {
+    case UNIT_STATE_STOPPED:
+    case UNIT_STATE_FAILED:
+    case UNIT_STATE_MISSING:
+    case UNIT_STATE_FORBIDDEN:
+    case UNIT_STATE_UNREACHABLE:
+        return true;
+    case UNIT_STATE_UNKNOWN:
+    case UNIT_STATE_STARTING:
+    case UNIT_STATE_ACTIVE:
+    case UNIT_STATE_STOPPING:
+        return false;
+    }
+    return false;
+}
+
+static const char *get_vip_name(const struct units *units, const struct unit_list *list)
+{
+    return units->context->table->vips[list->slot].name;
+}
+
+static void set_desired_unit_state(struct units *units, const struct unit_list *list, struct api_unit *unit,
+                                   enum unit_order order)
+{
+    if (unit->order == order) {
+        return;
+    }
+    if (order == UNIT_ORDER_RUN) {
+        log_write(LOG_UNIT_START, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
+    } else if (unit->order == UNIT_ORDER_RUN && !is_unit_down(unit->state)) {
+        log_write(LOG_UNIT_STOP, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
+    }
+    unit->order = order;
+    unit->state = UNIT_STATE_UNKNOWN;
+    units->generation++;
+}
+
+/* Returns the first unit of the list that should run and has failed, or NULL. */
+static const struct api_unit *find_failed_unit(const struct units *units, const struct unit_list *list)
+{
+    for (unsigned i = list->first; i < list->first + list->n; i++) {
+        const struct api_unit *unit = &units->set.units[i];
+        if (unit->order == UNIT_ORDER_RUN && is_unit_down(unit->state) && unit->state != UNIT_STATE_STOPPED) {
+            return unit;
+        }
+    }
+    return NULL;
+}
+
+static void detect_unit_failure(struct units *units, struct unit_list *list)
+{
+    const struct api_unit *unit = find_failed_unit(units, list);
+    uint64_t now_ms = daemon_now_ms();
+
+    if (unit == NULL) {
+        return;
+    }
+    log_write(LOG_UNIT_FAILED, "unit=%s vip=%s why=\"%s\"", unit->name, get_vip_name(units, list),
+              api_describe_unit_fault(unit->state));
+    list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
+    list->failed_ms = now_ms;
+    list->is_recovering = true;
+    /* The failure is reported again: the core ignores it while the VIP has another conflict. */
+    list->is_reported = false;
+    /* A failure during the daemon's shutdown does not count: when the host shuts down, systemd stops the unit
+     * while the VIP is still being moved away. */
+    list->has_failed = units->context->phase == PHASE_RUNNING;
+}
+
+/* Orders a VIP's units to run, each once the units before it are active. Returns whether all are active. */
+static bool start_units_in_order(struct units *units, struct unit_list *list)
+{
+    list->has_run = true;
+    for (unsigned i = list->first; i < list->first + list->n; i++) {
+        struct api_unit *unit = &units->set.units[i];
+        set_desired_unit_state(units, list, unit, UNIT_ORDER_RUN);
+        if (unit->state != UNIT_STATE_ACTIVE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/*
+ * Orders each unit to stop once those after it have stopped. Without a lease, all are stopped at once.
+ * Returns whether all have stopped.
+ */
+static bool stop_units_in_reverse(struct units *units, struct unit_list *list, bool has_lease)
+{
+    bool have_stopped = true;
+
+    for (unsigned i = list->first + list->n; i > list->first; i--) {
+        struct api_unit *unit = &units->set.units[i - 1];
+        if (have_stopped || !has_lease || unit->order != UNIT_ORDER_RUN) {
+            set_desired_unit_state(units, list, unit, UNIT_ORDER_STOP);
+        }
+        have_stopped = have_stopped && is_unit_down(unit->state);
+    }
+    return have_stopped;
+}
+
+/*
+ * Returns whether an earlier daemon process may have left the VIP's units running, for this process to adopt.
+ */
+static bool may_have_units_to_adopt(const struct units *units, const struct unit_list *list)
+{
+    return !list->has_run && daemon_now_ms() < units->started_ms + ADOPTION_MS &&
+           context_owns_vip(units->context, &units->context->table->vips[list->slot]);
+}
+
+static void update_units_that_should_run(struct units *units, struct unit_list *list)
+{
+    list->stopping_since_ms = 0;
+    list->has_timed_out = false;
+    if (!start_units_in_order(units, list)) {
+        list->active_since_ms = 0;
+        return;
+    }
+    if (list->active_since_ms == 0) {
+        list->active_since_ms = daemon_now_ms();
+    }
+    if (daemon_now_ms() >= list->active_since_ms + RECOVERED_AFTER_MS) {
+        list->has_failed = false;
+    }
+}
+
+/* Orders a VIP's units to stop. Returns whether they have stopped, or UNIT_STOP_MAX_MS has passed. */
+static bool update_units_that_should_stop(struct units *units, struct unit_list *list, bool has_lease)
+{
+    uint64_t now_ms = daemon_now_ms();
+
+    list->active_since_ms = 0;
+    if (stop_units_in_reverse(units, list, has_lease)) {
+        list->stopping_since_ms = 0;
+        list->has_timed_out = false;
+        if (now_ms >= list->failed_ms + backoff_delay_ms(RETRY, list->n_failures)) {
+            list->is_recovering = false;
+        }
+        return true;
+    }
+    if (list->stopping_since_ms == 0) {
+        list->stopping_since_ms = now_ms;
+    }
+    if (!list->has_timed_out && now_ms >= list->stopping_since_ms + UNIT_STOP_MAX_MS) {
+        log_write(LOG_UNIT_STUCK, "vip=%s waited_s=%d", get_vip_name(units, list), UNIT_STOP_MAX_MS / 1000);
+        list->has_timed_out = true;
+        (void)stop_units_in_reverse(units, list, false);
+    }
+    return list->has_timed_out;
+}
+
+/* Updates the orders for one VIP's units. Returns whether they count as stopped. */
+static bool update_desired_unit_states_of_vip(struct units *units, struct unit_list *list, time_ns now)
+{
+    const struct core *core = units->context->core;
+    bool should_run = core_may_run_units(core, list->slot, now);
+
+    if (should_run) {
+        detect_unit_failure(units, list);
+    }
+    if (should_run && !list->is_recovering) {
+        update_units_that_should_run(units, list);
+        return false;
+    }
+    if (may_have_units_to_adopt(units, list)) {
+        return false;
+    }
+    return update_units_that_should_stop(units, list, core_is_leased(core, now));
+}
+
+/* ---------------------------------------------------- Polling, and reporting the units' state to the core */
+
+static void report_unit_state_to_core(struct units *units, struct unit_list *list, bool have_stopped)
+{
+    if (list->is_reported && list->reported_stopped == have_stopped &&
+        list->reported_failed == list->has_failed) {
+        return;
+    }
+    list->is_reported = true;
+    list->reported_stopped = have_stopped;
+    list->reported_failed = list->has_failed;
+    POST_EVENT(units->context, EV_UNITS,
+               .units = {.vip = (uint16_t)list->slot,
+                         .have_stopped = have_stopped,
+                         .have_failed = list->has_failed});
+}
+
+void units_poll(struct units *units)
+{
+    rebuild_units_if_table_changed(units);
+    if (units->set.n_lists == 0) {
+        if (units->connection != NULL) {
+            disconnect_and_reset_unit_states(units);
+        }
+        return;
+    }
+    if (context_is_stopping(units->context)) {
+        return; /* The units run until the lease ends, which a restarted daemon renews. */
+    }
+    connect_if_due(units);
+    for (unsigned i = 0; i < units->set.n_lists; i++) {
+        struct unit_list *list = &units->set.lists[i];
+        report_unit_state_to_core(units, list, update_desired_unit_states_of_vip(units, list, daemon_now()));
+    }
+    send_desired_unit_states_if_changed(units, core_get_lease_end(units->context->core, daemon_now()));
+}
+
+/* Returns whether this node is about to hold the VIP, or holds it, and its units are not known to fail. */
+static bool expects_units_to_run(const struct units *units, int slot)
+{
+    const struct context *context = units->context;
+    const struct vip *vip = &context->table->vips[slot];
+
+    if (!context_owns_vip(context, vip)) {
+        return false;
+    }
+    const struct link *link = core_link_for(context->core, slot);
+    enum conflict_kind conflict = vip->conflict.kind;
+    return link != NULL && link->up &&
+           (conflict == CONFLICT_NONE || conflict == CONFLICT_DEFENDED || conflict == CONFLICT_ATTACHING);
+}
+
+bool units_are_starting(struct units *units)
+{
+    rebuild_units_if_table_changed(
+        units); /* The heartbeat that confirms a change must already know of new units. */
+    for (unsigned i = 0; i < units->set.n_units; i++) {
+        const struct api_unit *unit = &units->set.units[i];
+        bool is_active = unit->order == UNIT_ORDER_RUN && unit->state == UNIT_STATE_ACTIVE;
+        if (!is_active && expects_units_to_run(units, unit->vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct api_units units_get_states(const struct units *units)
+{
+    return (struct api_units){
+        .units = units->set.units, .n = units->set.n_units, .connect_error = units->connect_error};
+}

@@ -1,0 +1,366 @@
+/*
+ * Converts the checkers of keepalived's real servers (blocks such as TCP_CHECK) to the health check of a
+ * vipd service.
+ *
+ * In keepalived each real server has its own checker, but a service has one check for all its backends. If
+ * none of vipd's built-in checks is equivalent, a shell script is generated, which reads the backend to test
+ * from $VIPD_BACKEND.
+ */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "import/keepalived/keepalived_service.h"
+
+/* These are keepalived's defaults for delay_loop, connect_timeout and delay_before_retry. */
+#define DELAY_LOOP_DEFAULT_MS 60000
+#define CONNECT_TIMEOUT_DEFAULT_MS 5000
+#define RETRY_DELAY_DEFAULT_MS 1000
+#define HTTP_RETRY_DELAY_DEFAULT_MS 3000
+
+#define RETRIES_MAX 99
+#define INTERVAL_STEP_MS 50 /* An interval of more than a second is rounded down to a multiple of this. */
+
+/* Looks up a keyword in a block, and then in the blocks that enclose it. Returns the statement, or NULL. */
+static const struct ka_statement *find_inherited_statement(const struct ka_statement *block,
+                                                           const char *keyword)
+{
+    for (; block->parent != NULL; block = block->parent) {
+        const struct ka_statement *found = statement_find_last(block, keyword);
+
+        if (found != NULL) {
+            return found;
+        }
+    }
+    return NULL;
+}
+
+/* ------------------------------------------------------------------ the check of one backend */
+
+/* Returns shell lines that fetch each URL of an HTTP_GET or SSL_GET checker, and exit with 1 on a failure. */
+static const char *format_curl_commands(struct import *import, const struct ka_statement *checker)
+{
+    struct arena *arena = &import->arena;
+    struct text lines = {.arena = arena};
+    const char *port = statement_get_value(checker, "connect_port");
+    const char *scheme = streq(checker->words[0], "SSL_GET") ? "https" : "http";
+    const char *endpoint = "$VIPD_BACKEND";
+
+    if (port[0] != '\0') {
+        endpoint = IMPORT_PRINT(import, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
+    }
+    FOR_STATEMENTS(url, checker, "url") {
+        const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
+        const char *digest = statement_get_value(url, "digest");
+
+        text_append_format(&lines, "curl -fgks ");
+        if (host[0] != '\0') {
+            text_append_format(&lines, "-H %s ",
+                               shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
+        }
+        text_append_format(&lines, "\"%s://%s\"%s", scheme, endpoint,
+                           shell_quote_word(arena, statement_get_value(url, "path")));
+        if (digest[0] != '\0') {
+            text_append_format(&lines, " | md5sum | grep -q ^%s || exit 1\n",
+                               shell_quote_word(arena, digest));
+        } else {
+            text_append_format(&lines, " >/dev/null || exit 1\n");
+        }
+    }
+    return text_get_string(&lines);
+}
+
+/*
+ * Sets the interval, the timeout and `fall` (the number of failures that mark a backend as down) of a
+ * backend's check, from the delays, timeout and retries of its keepalived checker.
+ */
+static void read_checker_intervals(struct import *import, struct ka_backend_check *check)
+{
+    const struct ka_statement *checker = check->checker;
+    const struct ka_statement *retry = find_inherited_statement(checker, "retry");
+    bool is_misc = streq(checker->words[0], "MISC_CHECK");
+    bool is_http = strstr(checker->words[0], "_GET") != NULL;
+
+    if (retry == NULL) {
+        retry = find_inherited_statement(checker, "nb_get_retry");
+    }
+    uint32_t loop_ms = statement_parse_duration_ms(import, find_inherited_statement(checker, "delay_loop"),
+                                                   DELAY_LOOP_DEFAULT_MS);
+    uint32_t retry_delay_ms =
+        statement_parse_duration_ms(import, find_inherited_statement(checker, "delay_before_retry"),
+                                    is_http ? HTTP_RETRY_DELAY_DEFAULT_MS : RETRY_DELAY_DEFAULT_MS);
+    const struct ka_statement *timeout =
+        find_inherited_statement(checker, is_misc ? "misc_timeout" : "connect_timeout");
+    uint32_t timeout_ms =
+        statement_parse_duration_ms(import, timeout, is_misc ? loop_ms : CONNECT_TIMEOUT_DEFAULT_MS);
+    unsigned retries = statement_parse_number(import, retry, 0, RETRIES_MAX, is_misc ? 0 : 1);
+
+    check->timeout_ms = timeout_ms > 0 ? timeout_ms : loop_ms;
+    check->fall = 1 + retries;
+    check->loop_ms = loop_ms;
+
+    /*
+     * After a failure keepalived retries at a shorter interval, whereas vipd has only one interval. That is
+     * set to the average of keepalived's normal interval and its retry delays, so that vipd takes as long as
+     * keepalived to detect a dead backend.
+     */
+    check->every_ms = (uint32_t)((loop_ms + (uint64_t)retries * retry_delay_ms) / check->fall);
+    if (check->every_ms > 1000) {
+        check->every_ms -= check->every_ms % INTERVAL_STEP_MS;
+    }
+    if (check->timeout_ms <= check->every_ms) {
+        return;
+    }
+    check->fall = check_rescale_rise_or_fall(check->fall, check->every_ms, check->timeout_ms);
+    check->every_ms = check->timeout_ms;
+    check->is_slowed_by_timeout = true;
+}
+
+/*
+ * Returns the first supported checker of a real_server, or NULL. If there is a second checker, a note
+ * reports it to the user.
+ */
+static const struct ka_statement *find_first_checker(struct import *import,
+                                                     const struct ka_statement *real_server)
+{
+    const struct ka_statement *first = NULL;
+
+    FOR_LINES(line, real_server) {
+        if (!word_list_contains("TCP_CHECK HTTP_GET SSL_GET MISC_CHECK", line->words[0])) {
+            continue;
+        }
+        if (first != NULL) {
+            NOTE_STATEMENT(import, IMPORT_LOST, line,
+                           "a backend can have only one check, so the import uses the check on line %d. To "
+                           "test several things, use an `exec` check with your own program",
+                           first->at.line);
+            break;
+        }
+        first = line;
+    }
+    return first;
+}
+
+/* Returns whether vipd's built-in `http` check can replace a checker whose first URL is `url`. */
+static bool fits_builtin_http_check(const struct ka_statement *checker, const struct ka_statement *url)
+{
+    if (!streq(checker->words[0], "HTTP_GET") || statement_find(checker, "url", url) != NULL) {
+        return false;
+    }
+    return find_inherited_statement(url, "virtualhost") == NULL && statement_find_last(url, "digest") == NULL;
+}
+
+struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
+                                           bool is_udp)
+{
+    const struct ka_statement *checker = find_first_checker(import, real_server);
+    struct ka_backend_check check = {.checker = checker};
+
+    if (checker == NULL) {
+        return check;
+    }
+    const struct ka_statement *url = statement_find(checker, "url", NULL);
+    const struct ka_statement *misc_path = statement_find_last(checker, "misc_path");
+    const char *port = statement_get_value(checker, "connect_port");
+
+    read_checker_intervals(import, &check);
+    if (!streq(port, statement_get_word(real_server, 2))) {
+        check.port = (uint16_t)strtoul(port, NULL, 10);
+    }
+    if (url != NULL) {
+        check.kind = fits_builtin_http_check(checker, url) ? "http" : "exec";
+        check.target = statement_get_value(url, "path");
+        check.script = format_curl_commands(import, checker);
+    } else if (misc_path != NULL) {
+        /* With misc_dynamic only the exit status 1 is a failure; a higher status sets the server's weight. */
+        bool is_dynamic = statement_find_last(checker, "misc_dynamic") != NULL;
+
+        check.kind = "exec";
+        check.script = IMPORT_PRINT(import, "%s%s\n", statement_parse_command(import, misc_path),
+                                    is_dynamic ? "; [ $? -ne 1 ]" : "");
+    } else if (is_udp) {
+        check.kind = "tcp";
+    }
+    return check;
+}
+
+static void report_changed_interval(struct import *import, const struct ka_backend_check *check)
+{
+    if (check->is_slowed_by_timeout) {
+        NOTE_STATEMENT(
+            import, IMPORT_WARNING, check->checker,
+            "a check has one interval for delay_loop and for the retries, which cannot be shorter than its "
+            "timeout. This check therefore runs every %u ms, with `fall: %u`. To detect a failed backend "
+            "sooner, lower the timeout",
+            check->every_ms, check->fall);
+    } else if (check->every_ms != check->loop_ms) {
+        NOTE_STATEMENT(
+            import, IMPORT_NOTE, check->checker,
+            "this check runs every %u ms, which is the average of delay_loop and the delays before the "
+            "retries, so that it detects a failure as soon as keepalived does",
+            check->every_ms);
+    }
+}
+
+void backend_check_report_differences(struct import *import, const struct ka_backend_check *check)
+{
+    if (check->checker == NULL) {
+        return;
+    }
+    report_changed_interval(import, check);
+    const struct ka_statement *url = statement_find(check->checker, "url", NULL);
+    if (url == NULL) {
+        return;
+    }
+    const struct ka_statement *status_code = statement_find_last(url, "status_code");
+    import_add_note(
+        import, IMPORT_LOST, status_code != NULL ? status_code->at : url->at, "status_code",
+        "the check accepts any 2xx or 3xx status, including redirects. keepalived accepts only the status "
+        "codes in its file, or 2xx by default. For a stricter test, use an `exec` check");
+}
+
+/* ------------------------------------------------------------------ the check of the whole service */
+
+static bool nullable_strings_equal(const char *a, const char *b)
+{
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return streq(a, b);
+}
+
+static bool checks_perform_same_test(const struct ka_backend_check *a, const struct ka_backend_check *b)
+{
+    return nullable_strings_equal(a->kind, b->kind) && nullable_strings_equal(a->target, b->target) &&
+           nullable_strings_equal(a->script, b->script) && a->port == b->port;
+}
+
+static bool checks_have_same_intervals(const struct ka_backend_check *a, const struct ka_backend_check *b)
+{
+    return a->every_ms == b->every_ms && a->timeout_ms == b->timeout_ms && a->fall == b->fall;
+}
+
+static bool shares_address_with_another_backend(const struct draft_service *service, size_t index)
+{
+    for (size_t i = 0; i < service->n_backends; i++) {
+        if (i != index && addr_equal(&service->backends[i].addr, &service->backends[index].addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns shell code that branches on the address in $VIPD_BACKEND, and runs that backend's own script. */
+static const char *format_per_backend_script(struct import *import, const struct ka_backend_check *checks,
+                                             const struct draft_service *service)
+{
+    struct text code = {.arena = &import->arena};
+
+    text_append_format(&code, "case $VIPD_BACKEND in\n");
+    for (size_t i = 0; i < service->n_backends; i++) {
+        struct endpoint endpoint = {.addr = service->backends[i].addr,
+                                    .port = (uint16_t)service->backends[i].port};
+        char text[ENDPOINT_TEXT_MAX];
+
+        endpoint_format(&endpoint, text);
+        if (endpoint.port != 0 && shares_address_with_another_backend(service, i)) {
+            text_append_format(&code, "'%s') ", text);
+        } else {
+            int len_without_port = (int)(strrchr(text, ':') - text) + 1;
+            text_append_format(&code, "'%.*s'*) ", len_without_port, text);
+        }
+        text_append_format(&code, "%s;;\n", checks[i].script != NULL ? checks[i].script : "true\n");
+    }
+    text_append_format(&code, "esac\n");
+    return text_get_string(&code);
+}
+
+/* Generates the program for the `exec` check of a service, from the shell code `commands`. */
+static void add_service_check_program(struct import *import, struct draft_service *service,
+                                      const struct ka_statement *checker, const char *commands)
+{
+    uint32_t interval_min_ms = target_least_ms(CHECK_EXEC);
+    const char *script = IMPORT_PRINT(import,
+                                      "#!/bin/sh\n"
+                                      "# %s:%d: VIPD_BACKEND is the backend to check\n"
+                                      "%s",
+                                      checker->at.file, checker->at.line, commands);
+
+    service->check_port = 0;
+    service->every_ms = MAX(service->every_ms, interval_min_ms);
+    service->check_target = draft_add_program(import, "checks.d", service->name, script);
+    NOTE_STATEMENT(
+        import, IMPORT_NOTE, checker,
+        "this check becomes the program %s, which --nodes DIR writes. Copy it to each node's checks-dir. It "
+        "runs as the user vipd, once for each backend (passed in $VIPD_BACKEND)%s",
+        service->check_target, strstr(commands, "curl ") != NULL ? ", and needs curl" : "");
+}
+
+void backend_checks_merge_into_service(struct import *import, const struct ka_statement *const *real_servers,
+                                       struct draft_service *service)
+{
+    struct ka_backend_check *checks = arena_alloc(&import->arena, service->n_backends * sizeof *checks);
+    const struct ka_backend_check *first = NULL;
+    bool targets_differ = false;
+    bool all_have_scripts = true;
+
+    for (size_t i = 0; i < service->n_backends; i++) {
+        checks[i] = backend_check_read(import, real_servers[i], service->is_udp);
+        if (first == NULL && checks[i].checker != NULL) {
+            first = &checks[i];
+        }
+    }
+    if (first == NULL) {
+        import_add_note(import, IMPORT_NOTE, service->at, "virtual_server",
+                        "none of its real servers has a checker that can be converted, so the service uses "
+                        "the default check, which takes a backend out of use when its port does not respond");
+        return;
+    }
+    for (size_t i = 0; i < service->n_backends; i++) {
+        struct ka_backend_check *check = &checks[i];
+
+        if (check->checker == NULL) {
+            import_add_note(import, IMPORT_NOTE, real_servers[i]->at, "real_server",
+                            "keepalived does not check this real server, but vipd applies the same check as "
+                            "for the other backends");
+            *check = *first;
+        }
+        if (!checks_perform_same_test(check, first)) {
+            targets_differ = true;
+        }
+        if (check->script == NULL) {
+            all_have_scripts = false;
+        }
+        if (!checks_have_same_intervals(check, first)) {
+            NOTE_STATEMENT(import, IMPORT_LOST, check->checker,
+                           "all backends of a service share the same check timing, so the import uses the "
+                           "values from line %d",
+                           first->checker->at.line);
+        }
+    }
+    backend_check_report_differences(import, first);
+    if (name_index_add(&import->arena, &import->seen, "note", "all-failed of a service", 0)) {
+        import_add_note(import, IMPORT_NOTE, service->at, "virtual_server",
+                        "if all real servers fail their check, keepalived refuses clients, but vipd sends "
+                        "them to all backends. To refuse them, set `all-failed: refuse` on the service");
+    }
+    service->check = targets_differ && all_have_scripts ? "exec" : first->kind;
+    service->check_target = first->target;
+    service->check_port = first->port;
+    service->every_ms = first->every_ms;
+    service->timeout_ms = first->timeout_ms;
+    service->fall = first->fall;
+    if (targets_differ && !all_have_scripts) {
+        NOTE_STATEMENT(import, IMPORT_LOST, first->checker,
+                       "all backends of a service share one check, so the import uses this one. To check "
+                       "them differently, use an `exec` check whose program reads $VIPD_BACKEND");
+    }
+    if (nullable_strings_equal(service->check, "exec")) {
+        const char *commands = checks[0].script;
+
+        if (targets_differ) {
+            commands = format_per_backend_script(import, checks, service);
+        }
+        add_service_check_program(import, service, first->checker, commands);
+    }
+}

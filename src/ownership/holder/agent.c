@@ -1,0 +1,523 @@
+/* The agent: what this node holds (N2-N7), by the lease that it has (lease.c), and what its heartbeats (beat.c) say of that.
+ *
+ * Happy path: a heartbeat goes out, answers of a majority move the lease's end forward, the kernel is told (ACT_LEASE);
+ * a committed move makes this node the owner, the earlier owner's `released` arrives, the address is added, announced
+ * and reported in `held`. Failure modes: no majority (the gate closes by itself in the kernel, the addresses are
+ * dropped at the same time); an address is removed by somebody else (put back); the kernel refuses one, or another host
+ * has or announces it (contest.c). */
+
+#include <string.h>
+
+#include "ownership/core_private.h"
+#include "ownership/leader/departure.h"
+#include "ownership/lease/long_lease.h"
+
+#define RETRY (200 * MS)
+#define SHUTDOWN_MAX (12000 * MS) /* for giving VIPs away; the unit's TimeoutStopSec leaves room for hooks and the rest after it */
+/* Anything in the kernel that N2 forbids keeps a closed gate closed (N3). */
+static bool forbidden_present(const struct core *core, time_ns now)
+{
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (right_denied(core, vip) || !right_allowed(core, vip, now)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* N4: what an earlier run put into the kernel may stay while this run does not know yet whether it is to keep it: it is
+ * the earlier run's lease that it is held by, which the kernel ends, and which is over by `adopt_by`. */
+static bool adopting(const struct core *core, time_ns now)
+{
+    return now < core->agent.adopt_by;
+}
+
+static void update_adoption(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->agent.adopt_by && (core->agent.running || now >= core->agent.adopt_by)) {
+        core->agent.adopt_by = 0;
+        core->agent.dirty = true;
+    } else if (core->agent.adopt_by) {
+        core_deadline(actions, core->agent.adopt_by);
+    }
+}
+
+static void update_gate(struct core *core, time_ns now, struct actions *actions)
+{
+    bool running = core_is_leased(core, now);
+    if (running != core->agent.running) {
+        core->agent.running = running;
+        core->agent.dirty = core->agent.beat_now = core->lead.plan_dirty = true;
+        outage_record_lease_change(core, running, now);
+        core_log(actions, running ? LOG_LEASE_GAINED : LOG_LEASE_LOST, core->slot, SLOT_NONE, 0);
+    }
+    time_ns gate = running && !(core->agent.foreign && RULE(N6_GATE)) ? core->agent.lease_end : 0;
+    if (RULE(N3_GATE) && gate && core->agent.gate <= now && forbidden_present(core, now)) {
+        gate = 0;
+        core->agent.dirty = true;
+    }
+    if (gate != core->agent.gate && (gate || core->agent.gate > now)) {
+        if (!core->agent.gate) {
+            core->agent.dirty = true; /* opened: what is in the kernel already is announced again */
+        }
+        core->agent.gate = gate;
+        core_act(actions, ACT_LEASE, 0)->lease_end = gate;
+    }
+    if (running) {
+        core_deadline(actions, core->agent.lease_end);
+    } else {
+        core->agent.gate = 0;
+    }
+}
+
+/* The slot under which an address of the kernel is known, or will be. An address that was deleted and added again may have
+ * another slot in the table than the one under which it is still in the kernel. */
+static int slot_of_present(const struct core *core, const struct addr *addr)
+{
+    int vip = table_vip_by_addr(core->table, addr);
+    if (vip != SLOT_NONE && bit_get(core->agent.present, (unsigned)vip) && addr_equal(&core->agent.where[vip], addr)) {
+        return vip;
+    }
+    if (core->agent.strays) {
+        for (unsigned i = 0; i < VIPS_MAX; i++) {
+            if (bit_get(core->agent.present, i) && addr_equal(&core->agent.where[i], addr)) {
+                return (int)i;
+            }
+        }
+    }
+    return vip != SLOT_NONE && !bit_get(core->agent.present, (unsigned)vip) ? vip : SLOT_NONE;
+}
+
+void agent_table_changed(struct core *core)
+{
+    core->agent.strays = false;
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        const struct vip *v = &core->table->vips[vip];
+        core->agent.strays |= !v->used || !addr_equal(&v->address.addr, &core->agent.where[vip]);
+    }
+}
+
+void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        int vip = table_vip_by_addr(core->table, &earlier[i]);
+        if (vip == SLOT_NONE || bit_get(core->agent.present, (unsigned)vip)) {
+            continue; /* it was reported already */
+        }
+        core->agent.where[vip] = earlier[i];
+        core->agent.n_present++;
+        bit_put(core->agent.present, (unsigned)vip, true);
+        bit_put(core->agent.silent, (unsigned)vip, true);
+        core->agent.adopted[vip] = right_denied(core, (unsigned)vip) ? 0 : core->table->vips[vip].moved;
+        core->agent.adopt_by = core->started + pace_get_longest_lease(core);
+    }
+}
+
+uint64_t agent_get_reported_index(const struct core *core)
+{
+    /* The kernel still has the previous process's lease, which the old voters granted. If this node reported a later change of
+     * the voters as applied, the leader could make a second change while that lease is valid (L5). */
+    if (core->agent.awaits_fence && RULE(N7_REPORT)) {
+        return MIN(core->table->applied, core->start_index);
+    }
+    return core->table->applied;
+}
+
+bool agent_is_fence_open(const struct core *core, time_ns now)
+{
+    return now < core->agent.gate && !core->agent.awaits_fence;
+}
+
+uint32_t agent_get_kernel_lease_ms(const struct core *core, time_ns now)
+{
+    return agent_is_fence_open(core, now) ? (uint32_t)((core->agent.gate - now) / MS) : 0;
+}
+
+static void begin_hold(struct core *core, unsigned vip, time_ns now, struct actions *actions)
+{
+    outage_end_on_hold(core, (int)vip, now);
+    bit_put(core->agent.silent, vip, false);
+    core_act(actions, ACT_ANNOUNCE, 0)->vip = (uint16_t)vip;
+    core_log(actions, LOG_HOLD, core->slot, (int)vip, 0);
+}
+
+void agent_kernel(struct core *core, const struct event *event, struct actions *actions)
+{
+    const struct addr *addr = &event->kernel.addr;
+    int vip = slot_of_present(core, addr);
+    if (vip == SLOT_NONE) {
+        return;
+    }
+    bool was = bit_get(core->agent.present, (unsigned)vip);
+    bool had_failed = bit_get(core->agent.failed, (unsigned)vip);
+    bit_put(core->agent.failed, (unsigned)vip, event->kernel.failed);
+    contest_kernel(core, (unsigned)vip, event, actions);
+    if (event->kernel.failed) {
+        core->agent.retry_at = event->now + RETRY;
+    }
+    bool was_late = bit_get(core->agent.late, (unsigned)vip);
+    if (event->kernel.present == was && event->kernel.failed == had_failed && (!was_late || event->kernel.late)) {
+        return; /* the echo of what is known: thousands of these must cost little */
+    }
+    core->agent.dirty = core->agent.results = true;
+    if (event->kernel.present == was && !was_late) {
+        return;
+    }
+    bit_put(core->agent.late, (unsigned)vip, event->kernel.late);
+    bit_put(core->agent.present, (unsigned)vip, event->kernel.present);
+    bit_put(core->agent.silent, (unsigned)vip, event->kernel.present);
+    core->agent.n_present += (uint32_t)event->kernel.present - (uint32_t)was;
+    if (event->kernel.present) {
+        core->agent.where[vip] = *addr;
+    }
+    if (event->kernel.late) {
+        return; /* nothing is held yet */
+    }
+    if (event->kernel.present) {
+        if (right_denied(core, (unsigned)vip)) {
+            core_log(actions, LOG_INTRUDER, core->slot, vip, 0);
+        }
+        if (core_is_leased(core, event->now) && right_allowed(core, (unsigned)vip, event->now)) {
+            begin_hold(core, (unsigned)vip, event->now, actions);
+        }
+    } else {
+        core->agent.adopted[vip] = 0;
+        if (was_late) {
+            return; /* it was never there */
+        }
+        core_act(actions, ACT_SILENCE, 0)->vip = (uint16_t)vip;
+        bool back = core_may_hold(core, vip, event->now);
+        core_log(actions, back ? LOG_READD : LOG_DROP, core->slot, vip, 0);
+    }
+}
+
+/* Drops what N2 forbids; whether everything that must go has been asked to go. */
+static bool drop_forbidden(struct core *core, time_ns now, struct actions *actions)
+{
+    unsigned n = 0, asked = 0;
+    bool keeping = core_is_leased(core, now) || adopting(core, now);
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
+            continue;
+        }
+        if (handover_waits_for_next_owner(core, vip, now)) {
+            continue;
+        }
+        if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
+            core_deadline(actions, core->agent.retry_at);
+            continue;
+        }
+        if (n + asked >= ADDR_BATCH) {
+            actions->more = true;
+            return false;
+        }
+        if (!hook_prepare_drop(core, vip, &asked, now, actions)) {
+            continue;
+        }
+        n++;
+        core_act(actions, ACT_ADDR_DEL, 0)->addr = core->agent.where[vip];
+    }
+    if (asked > 0) {
+        core->agent.dirty = actions->more = true; /* this step's room is taken */
+    }
+    return n == 0 && asked == 0;
+}
+
+/* What was in the kernel before this run had the right to it; false: there may be more of it. */
+static bool announce_kept(struct core *core, time_ns now, struct actions *actions)
+{
+    unsigned n = 0;
+    if (now >= core->agent.gate) {
+        return true;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.silent[w] & ~core->agent.late[w]) {
+        if (n == ADDR_BATCH) {
+            return false;
+        }
+        if (!right_denied(core, vip) && right_allowed(core, vip, now)) {
+            n++;
+            begin_hold(core, vip, now, actions);
+        }
+    }
+    return n == 0;
+}
+
+static void add_permitted(struct core *core, time_ns now, struct actions *actions)
+{
+    unsigned n = 0;
+    FOR_USED_VIPS(vip, v, core->table) {
+        if (v->owner != core->slot || bit_get(core->agent.present, (unsigned)vip) ||
+            !core_link_for(core, vip) || !core_link_for(core, vip)->up) {
+            continue;
+        }
+        if (n >= ADDR_BATCH) {
+            actions->more = true;
+            return;
+        }
+        bool ready = hook_prepare_take(core, (unsigned)vip, &n, now, actions); /* asked for while others still let go */
+        if (!right_permitted(core, (unsigned)vip, now)) {
+            continue;
+        }
+        outage_start_on_release(core, vip, now);
+        if (bit_get(core->agent.failed, (unsigned)vip) && now < core->agent.retry_at) {
+            core_deadline(actions, core->agent.retry_at);
+            continue;
+        }
+        if (n >= ADDR_BATCH) {
+            actions->more = true;
+            return;
+        }
+        if (!ready && vip_is_attached(v)) {
+            continue; /* its programs run one after the other */
+        }
+        if (contest_prepare_add(core, (unsigned)vip, &n, now, actions) && ready) {
+            n++;
+            core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
+        }
+    }
+}
+
+/* `held`: everything that moves up to it gave this node, that its links can carry and that the table does not know to be
+ * another host's, is in the kernel and open, but for the few that are named: one that waits for its hook hides none that came later.
+ * Without a lease the other host is no excuse: this node cannot even ask for it. */
+static uint64_t compute_held(const struct core *core, time_ns now, struct lacks *ret_lacks)
+{
+    uint64_t held = core->table->applied, first = NEVER;
+    bool open = agent_is_fence_open(core, now);
+    *ret_lacks = (struct lacks){0};
+    if (core->slot == SLOT_NONE) {
+        return held;
+    }
+    for (unsigned w = 0; w < core->words; w++) {
+        uint64_t absent = open ? ~core->agent.present[w] | core->agent.late[w] : UINT64_MAX;
+        for (uint64_t bits = absent; bits; bits &= bits - 1) {
+            int vip = (int)(w * 64 + (unsigned)__builtin_ctzll(bits));
+            const struct vip *v = &core->table->vips[vip];
+            if (vip >= core->table->vips_end || !v->used || v->owner != core->slot || v->moved > held) {
+                continue;
+            }
+            const struct link *link = core_link_for(core, vip);
+            if (!link || !link->up || (open && contest_excuses(core, (unsigned)vip))) {
+                continue;
+            }
+            first = MIN(v->moved, first);
+            if (ret_lacks->n < LACKS_MAX) {
+                ret_lacks->vips[ret_lacks->n++] = (uint16_t)vip;
+            } else {
+                held = first - 1;
+            }
+        }
+    }
+    if (held < core->table->applied) {
+        *ret_lacks = (struct lacks){0};
+    }
+    return held;
+}
+
+static void update_held(struct core *core, time_ns now)
+{
+    struct lacks lacks;
+    uint64_t held = compute_held(core, now, &lacks);
+    if (held != core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0) {
+        core->agent.beat_now = core->agent.beat_now || held < core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0;
+        core->agent.held = held;
+        core->agent.lacks = lacks;
+    }
+}
+
+/* The last index at which the table gave this node the VIP that it has yet to let go of; 0: it has it by no right of its own. */
+static uint64_t given_until(const struct core *core, unsigned vip)
+{
+    const struct vip *v = &core->table->vips[vip];
+    bool leaves = right_admitted(core) && v->used && v->prev == core->slot && v->owner != core->slot &&
+                  addr_equal(&v->address.addr, &core->agent.where[vip]);
+    return leaves ? v->moved - 1 : 0;
+}
+
+/* N3: nothing that the table at `released` denies is left in the kernel. VIPs that leave one after the other, each with its hook, do
+ * not wait for the last of them. What an earlier run left is known only once the table is. */
+static void update_released(struct core *core)
+{
+    uint64_t released = core->table->applied;
+    if (!core->caught_up || released <= core->agent.released) {
+        return;
+    }
+    if (core->agent.awaits_fence && RULE(N7_REPORT)) {
+        return; /* The previous process's load balancer may still forward for a VIP whose address is gone. */
+    }
+    released = units_limit_released(core, released);
+    if (released <= core->agent.released) {
+        return;
+    }
+    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
+        if (RULE(N3_KERNEL) && right_denied(core, vip)) {
+            uint64_t until = given_until(core, vip);
+            released = MIN(until, released);
+        }
+        if (released <= core->agent.released) {
+            return; /* it can say no more than it does */
+        }
+    }
+    core->agent.released = released;
+    core->settle_dirty = true;
+    if (core->slot != SLOT_NONE) {
+        core->hearing[core->slot].released = core->agent.released;
+    }
+}
+
+static void own_hearing(struct core *core, time_ns now)
+{
+    if (core->slot == SLOT_NONE) {
+        return;
+    }
+    core->hearing[core->slot].heard = now;
+    core->hearing[core->slot].applied = agent_get_reported_index(core);
+    FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
+        struct runout *r = &core->runout[i][core->slot];
+        if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
+            *r = (struct runout){n->fence, long_lease_get_promise_end(core, i)};
+            core->settle_dirty = true;
+        }
+    }
+}
+
+/* The next moment at which a promise to a node that somebody waits for runs out. */
+static void settle_deadline(struct core *core, time_ns now, struct actions *actions)
+{
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->status == NODE_FENCED) {
+            time_ns at = core_get_promise_expiry(core, i);
+            if (at != NEVER && at > now) {
+                core_deadline(actions, at);
+            } else if (at != NEVER && core->waiters[i]) {
+                core->settle_dirty = true;
+            }
+        }
+    }
+}
+
+static void step_shutdown(struct core *core, time_ns now, struct actions *actions)
+{
+    if (!core->agent.shutdown || core->agent.exited) {
+        return;
+    }
+    bool waits_for_disk = core->handover.waits || disk_any_voter_writes(core, now);
+    bool is_preparing = core_prepares_release(core);
+    if (is_preparing) {
+        core->agent.shutdown_since = now; /* Hooks and units have limits of their own. */
+    }
+    if (core->agent.n_present < core->agent.n_leaving || waits_for_disk || is_preparing) { /* it is getting on */
+        time_ns by = now + 4 * core_promise(core), last = core->agent.shutdown_since + SHUTDOWN_MAX;
+        core->agent.n_leaving = core->agent.n_present;
+        core->agent.shutdown_by = MIN(by, last);
+    }
+    bool owns = false;
+    FOR_USED_VIPS(vip, v, core->table) {
+        owns |= core->slot != SLOT_NONE && v->owner == core->slot;
+    }
+    bool led = core->lead.role == RAFT_ROLE_LEADER;
+    bool quorum = core_is_leased(core, now);
+    if ((owns || led || core->agent.n_present > 0 || is_preparing) && quorum && now < core->agent.shutdown_by) {
+        core->agent.idle_since = now;
+        core_deadline(actions, core->agent.shutdown_by);
+        return;
+    }
+    time_ns vote_deadline = core->agent.shutdown_since + SHUTDOWN_MAX;
+    if (quorum && now < vote_deadline && departure_is_pending(core, core->slot, now)) {
+        core->agent.idle_since = now;
+        core_deadline(actions, vote_deadline);
+        return;
+    }
+    /* `released` is told twice, so that one lost datagram costs the new owner nothing */
+    if (quorum && now < core->agent.idle_since + core_interval(core) * 3 / 2) {
+        core_deadline(actions, core->agent.idle_since + core_interval(core) * 3 / 2);
+        return;
+    }
+    core->agent.exited = true;
+    core_act(actions, ACT_EXIT, 0);
+}
+
+static void hold_and_drop(struct core *core, time_ns now, struct actions *actions)
+{
+    handover_update(core, now);
+    hook_look(core, now);
+    if (core->handover.waits) {
+        core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
+    }
+    bool all_dropped = drop_forbidden(core, now, actions);
+    if ((core->agent.awaits_fence && RULE(N7_ADD)) || core->roll_call.is_waiting) {
+        return;
+    }
+    if ((all_dropped || !RULE(N3_ORDER)) && core_is_leased(core, now)) {
+        if (announce_kept(core, now, actions)) {
+            add_permitted(core, now, actions);
+        } else {
+            core->agent.dirty = actions->more = true;
+        }
+    }
+}
+
+/* What came of address operations. */
+static void take_results(struct core *core, time_ns now, struct actions *actions)
+{
+    core->agent.results = false;
+    core->agent.breath = true;
+    if (now >= core->agent.results_at) {
+        core->agent.results_at = look_again(core->table, now);
+        update_released(core);
+        update_held(core, now);
+    }
+    core->agent.dirty = actions->more = true;
+}
+
+/* Looks at every VIP, when there is reason to and it is time. Address operations by the hundred take time: after the results of one
+ * batch the loop turns once (`turned`) before the next, whatever else comes in that turn, so that heartbeats are sent and
+ * heard in between. But it does not rest until look_at: the operations took longer than the looking does. */
+static void look_at_all(struct core *core, bool turned, time_ns now, struct actions *actions)
+{
+    time_ns look_at = core->agent.breath ? now : core->agent.look_at;
+    if (core->agent.breath && !turned) {
+        core->agent.dirty = actions->more = true;
+    } else if (now < look_at) {
+        core->agent.dirty = true;
+        core_deadline(actions, look_at);
+    } else {
+        core->agent.look_at = look_again(core->table, now);
+        bool settle = core->settle_dirty;
+        core->agent.breath = core->agent.dirty = core->settle_dirty = false;
+        hold_and_drop(core, now, actions);
+        update_released(core);
+        update_held(core, now);
+        core->settle_dirty = core->settle_dirty || settle; /* leader_step looks at it, then clears it */
+    }
+}
+
+void agent_step(struct core *core, bool turned, time_ns now, struct actions *actions)
+{
+    own_hearing(core, now);
+    settle_deadline(core, now, actions);
+    lease_update(core);
+    update_gate(core, now, actions);
+    update_adoption(core, now, actions);
+    if (core->agent.retry_at && now >= core->agent.retry_at) {
+        core->agent.retry_at = 0;
+        core->agent.dirty = true;
+    }
+    if (core->hook.due <= now) {
+        core->agent.dirty = true;
+    }
+    contest_step(core, now, actions);
+    dry_run_step(core, now, actions);
+    if (core->agent.defends && agent_is_fence_open(core, now)) {
+        contest_defend(core, now, actions);
+    }
+    if (core->agent.results) {
+        take_results(core, now, actions);
+    } else if (core->agent.dirty || core->settle_dirty || core->agent.told.applied != agent_get_reported_index(core)) {
+        look_at_all(core, turned, now, actions);
+    }
+    lease_return_promises(core, now);
+    hook_step(core, now, actions);
+    core_deadline(actions, core->hook.due > now ? core->hook.due : now + MS); /* due, and put off: see look_at */
+    step_shutdown(core, now, actions);
+}

@@ -1,0 +1,36 @@
+#include "ownership/leader/damping.h"
+
+#include "base/backoff.h"
+
+static const struct backoff FLAPPING = {DAMPING_FREE, DAMPING_WINDOW_MS, DAMPING_HOLD_MS, DAMPING_HOLD_MS << DAMPING_DOUBLINGS_MAX};
+
+int64_t damping_hold_ms(const struct damping *damping)
+{
+    uint32_t ms = backoff_delay_ms(FLAPPING, damping->n_fails);
+    return damping->verdict == DAMPING_FAILS && ms ? damping->failed_ms + ms : 0;
+}
+
+bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t rise, int64_t now_ms)
+{
+    if (passed != damping->last) {
+        damping->row = 0;
+        damping->last = passed;
+    }
+    if (damping->row < UINT8_MAX) {
+        damping->row++;
+    }
+    if (damping->row < (passed ? rise : fall) || damping->verdict == (passed ? DAMPING_PASSES : DAMPING_FAILS)) {
+        return false;
+    }
+    if (!passed) {
+        damping->n_fails = backoff_count_failure(FLAPPING, damping->n_fails, (uint64_t)(now_ms - damping->failed_ms));
+        damping->failed_ms = now_ms;
+        damping->verdict = DAMPING_FAILS;
+        return true;
+    }
+    if (now_ms < damping_hold_ms(damping)) {
+        return false;
+    }
+    damping->verdict = DAMPING_PASSES;
+    return true;
+}

@@ -1,0 +1,245 @@
+/* The leader's judgement: fence, clear, move, admit (L1-L4), and what becomes of clients' changes.
+ *
+ * One decision at a time: nothing is judged before the table has reached the leader's own last entry, so every entry
+ * names a state that this leader has seen (L0, L6). Whatever is lost with a leadership is judged anew by the next. */
+
+#include <string.h>
+
+#include "ownership/core_private.h"
+#include "ownership/lease/long_lease.h"
+
+/* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
+static void has_led(struct core *core)
+{
+    int leader = core->lead.leader ? table_node_by_id(core->table, core->lead.leader) : SLOT_NONE;
+    core->lead.led |= leader == SLOT_NONE ? 0 : 1ull << leader;
+}
+
+void leader_role(struct core *core, const struct event *event, struct actions *actions)
+{
+    has_led(core);
+    bool won = event->role.role == RAFT_ROLE_LEADER &&
+               (core->lead.role != RAFT_ROLE_LEADER || core->lead.term != event->role.term);
+    bool lost = event->role.role != RAFT_ROLE_LEADER && core->lead.role == RAFT_ROLE_LEADER;
+    if (event->role.leader && (event->role.leader != core->lead.leader || event->role.term != core->lead.term)) {
+        /* One that has just been elected may have to catch up before it says a word: a row of elections would keep it
+         * from ever getting there. */
+        core->lead.elect_at = event->now + core_suspect(core);
+        core->lead.led_since = event->now;
+        core->lead.restarted = false;
+    }
+    if (event->role.leader != 0 && event->role.leader != core->self) {
+        outage_defer_to_other_leader(core);
+    }
+    if (won || lost) {
+        homes_forget(core);
+    }
+    core->lead.role = event->role.role;
+    core->lead.term = event->role.term;
+    core->lead.leader = event->role.leader;
+    has_led(core);
+    core->agent.report_at = 0;
+    if (won) {
+        core->lead.barrier = 0;
+        core->lead.own = NEVER;
+        core->lead.try_at = core->lead.roster_at = 0;
+        core->lead.configuring = false;
+        core->lead.no_spare_voter_since = 0;
+        memset(core->lead.lost_since, 0, sizeof core->lead.lost_since);
+        core->lead.plan_dirty = core->settle_dirty = true;
+        fitness_reset_all(core);
+        core->lead.usable = 0; /* whoever is usable has been so from now on, as far as this leader knows */
+        core->lead.ripe_at = core->lead.planned_by = core->lead.awaited_by = 0;
+        core->lead.n_planned = 0;
+        core->dry_run.n_next_steps = 0;
+        core->lead.fresh = true;
+        core->lead.told = false;
+        for (int i = 0; i < NODES_MAX; i++) {
+            core->lead.unreleased[i].index = NEVER;
+        }
+        memset(core->lead.lacking, 0, sizeof core->lead.lacking);
+        memset(&core->lead.maintenance, 0, sizeof core->lead.maintenance);
+        core_log(actions, LOG_LEADER, core->slot, SLOT_NONE, event->role.term);
+    } else if (lost) {
+        core->lead.barrier = 0;
+        core_log(actions, LOG_FOLLOWER, core->slot, SLOT_NONE, event->role.term);
+    }
+}
+
+void leader_proposed(struct core *core, const struct event *event)
+{
+    if (event->proposed.token) {
+        return;
+    }
+    if (event->proposed.index) {
+        core->lead.roster_at = core->lead.configuring ? 0 : core->lead.roster_at;
+        core->lead.configuring = false;
+        core->lead.own = RULE(L6) || core->lead.barrier ? event->proposed.index : core->table->applied;
+        if (core->lead.barrier == 0) {
+            core->lead.barrier = event->proposed.index;
+        }
+        core->lead.plan_dirty |= event->proposed.index != core->table->applied + 1; /* what comes before it is not known yet */
+        return;
+    }
+    if (core->lead.configuring) { /* it comes back to that by itself */
+        core->lead.configuring = false;
+        core->lead.own = core->table->applied;
+        return;
+    }
+    core->lead.try_at = event->now + (core_interval(core) ? core_interval(core) : 100 * MS);
+    core->lead.plan_dirty = true;
+    core->lead.own = core->lead.barrier ? core->table->applied : NEVER;
+}
+
+/* A leader that is drained or leaves hands the leadership over, once it has nothing left to move for itself. */
+static void hand_over(struct core *core, time_ns now, struct actions *actions)
+{
+    const struct node *self = core->slot == SLOT_NONE ? NULL : &core->table->nodes[core->slot];
+    bool leaves = self && self->leaving && self->leaving_run == core->run; /* else an earlier run did */
+    if (!self || !(self->draining || leaves || core->agent.shutdown)) {
+        return;
+    }
+    if (!core->agent.shutdown) {
+        for (int i = 0; i < core->table->vips_end; i++) {
+            if (core->table->vips[i].used && core->table->vips[i].owner == core->slot &&
+                table_may_own(core->table, core->slot, &core->table->vips[i])) {
+                return;
+            }
+        }
+    }
+    if (now < core->lead.transfer_at) {
+        core_deadline(actions, core->lead.transfer_at);
+        return;
+    }
+    int best = SLOT_NONE;
+    for (int i = 0; i < NODES_MAX; i++) {
+        const struct node *n = &core->table->nodes[i];
+        if (i == core->slot || !in_set(core->table->voters, i) || core_silent(core, i, now) || n->draining ||
+            n->leaving || !core->hearing[i].heard || core_peer_misses_majority(core, i)) {
+            continue;
+        }
+        if (best == SLOT_NONE || core->hearing[i].last.last_index > core->hearing[best].last.last_index) {
+            best = i;
+        }
+    }
+    if (best != SLOT_NONE) {
+        core->lead.transfer_at = now + core_suspect(core);
+        core_act(actions, ACT_TRANSFER, core->table->nodes[best].id);
+    }
+}
+
+/* A leader that hears no majority of the voters, while Raft still reaches them (or it would soon lead no more), is deaf
+ * itself: it would fence them all and could hold nothing. It judges nobody, and the next voter leads. Likewise one whose
+ * clock measures nothing: it could never clear anybody. */
+static void hand_on(struct core *core, time_ns now, struct actions *actions)
+{
+    if (now >= core->lead.transfer_at) {
+        for (int i = 1; i < NODES_MAX; i++) {
+            int heir = (core->lead.heir + i) % NODES_MAX;
+            if (in_set(core->table->voters, heir) && heir != core->slot) {
+                core->lead.heir = heir;
+                core_act(actions, ACT_TRANSFER, core->table->nodes[heir].id);
+                break;
+            }
+        }
+        core->lead.transfer_at = now + core_suspect(core);
+    }
+    core_deadline(actions, core->lead.transfer_at);
+}
+
+/* Runs the leader's tasks in the order of their priority, until one makes a decision. Returns whether one did. */
+static bool make_next_decision(struct core *core, time_ns now, struct actions *actions)
+{
+    if (admission_fence(core, now, actions)) {
+        return true;
+    }
+    if (health_lead(core, now, actions)) {
+        return true;
+    }
+    if (reach_propose_changes(core, now, actions)) {
+        return true;
+    }
+    if (admission_clear_or_admit(core, now, actions)) {
+        return true;
+    }
+    if (moves_step(core, now, actions)) {
+        return true;
+    }
+    if (dry_run_propose_steps(core, actions)) {
+        return true;
+    }
+    if (upgrade_propose_format(core, now, actions)) {
+        return true;
+    }
+    if (restart_propose_longer_lease(core, now, actions)) {
+        return true;
+    }
+    if (pace_propose_end_of_change(core, now, actions)) {
+        return true;
+    }
+    if (long_lease_propose_next_phase(core, now, actions)) {
+        return true;
+    }
+    if (tune_propose_timing(core, now, actions)) {
+        return true;
+    }
+    if (roster_step(core, now, actions)) {
+        return true;
+    }
+    if (maintenance_lead(core, now, actions)) {
+        return true;
+    }
+    return outage_propose_history_entry(core, now, actions);
+}
+
+void leader_step(struct core *core, time_ns now, struct actions *actions)
+{
+    bool settle = core->settle_dirty;
+    core->settle_dirty = false;
+    if (core->lead.role != RAFT_ROLE_LEADER) {
+        return;
+    }
+    if (now < core->lead.try_at) {
+        core_deadline(actions, core->lead.try_at);
+        core->settle_dirty = settle;
+        return;
+    }
+    if (!core->lead.barrier) {
+        core_act(actions, ACT_BARRIER, 0);
+        core->settle_dirty = settle;
+        return;
+    }
+    if (!leader_ready(core) || !core->table->cluster_id) {
+        core->settle_dirty = settle;
+        return;
+    }
+    if (!core_hears_majority(core, now) || slew_unfit(core)) {
+        hand_on(core, now, actions);
+        core->settle_dirty = settle;
+        return;
+    }
+    if (now < core->lead.look_at) {
+        core_deadline(actions, core->lead.look_at);
+        core->settle_dirty = settle;
+        return;
+    }
+    core->lead.look_at = look_again(core->table, now);
+    if (core->lead.fresh) {
+        core->lead.fresh = false;
+        homes_begin(core, now);
+    }
+    if (settle || core->lead.any_unsettled || core->lead.plan_dirty) {
+        overview_unsettled(core, now, actions);
+    }
+    overview_lacking(core, now, actions);
+    if (make_next_decision(core, now, actions)) {
+        return;
+    }
+    if (settle || core->seen_changed != core->lead.purged) {
+        core->lead.purged = core->seen_changed;
+        if (moves_purge(core, actions)) {
+            return;
+        }
+    }
+    hand_over(core, now, actions);
+}

@@ -1,0 +1,187 @@
+/* Heartbeats: when the next one goes out, to whom, and what it says. */
+
+#include "ownership/core_private.h"
+#include "ownership/leader/departure.h"
+#include "ownership/pair/pair.h"
+
+static void send_time_noted(struct core *core, time_ns now)
+{
+    core->agent.sent[core->agent.seq % SEND_RING] = now;
+    if (core->slot == SLOT_NONE || core->agent.returned) {
+        return;
+    }
+    time_ns lease = voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
+    if (lease > 0) {
+        core->agent.acked[core->slot] = now;
+        core->agent.granted[core->slot] = lease;
+    }
+}
+
+/* A node that does not vote, has nothing of a VIP and is to have nothing is missed by nobody, and needs its lease only to be there when it
+ * gets something: an entry that gives it a VIP has it speak at once. Returns by how much later than others it may speak; 0: it may not rest. */
+static time_ns rest_of(const struct core *core)
+{
+    const struct table *table = core->table;
+    time_ns interval = core_interval(core), rest = (REST_INTERVALS - 1) * interval;
+    bool idle = !core->voted && !core->agent.n_present && !in_set(core->owners, core->slot) && !core->reach.n && !core->agent.shutdown;
+    bool lasts = slew_lease(core) >= rest + 11 * interval / 4; /* so that a lost one can be made good: next_beat() */
+    return idle && lasts && core->agent.running && table->format >= 2 && !table->timing_change.open ? rest : 0;
+}
+
+/* Voters wait that long for a node that has told them. So it rests when the leader and a majority have acked a heartbeat that says so: one that is
+ * lost on all ways would leave them with less patience than it takes. */
+static time_ns known_rest(const struct core *core)
+{
+    time_ns since = core->agent.rests_since;
+    int leader = table_node_by_id(core->table, core->lead.leader);
+    bool known = since && core->agent.supported >= since && (leader == SLOT_NONE || core->agent.acked[leader] >= since);
+    return known ? rest_of(core) : 0;
+}
+
+/* When the next heartbeat is due. Nobody sends a lost datagram again, so a majority that has acked none of the last two is told more often
+ * until the lease ends, and a leader that has not until it would fence for it (L1). */
+static time_ns next_beat(const struct core *core, time_ns now)
+{
+    time_ns interval = core_interval(core), acked = core->agent.supported, at = core->agent.beat_at;
+    time_ns rest = known_rest(core);
+    int leader = table_node_by_id(core->table, core->lead.leader);
+    at = !rest && at > core->agent.beat_last + interval ? core->agent.beat_last + interval : at;
+    if (!core->agent.running || now >= core->agent.supported_until) { /* A node of a pair may go on without acks for days. */
+        return at;
+    }
+    if (leader != SLOT_NONE && core->agent.acked[leader] < acked && now < core->agent.acked[leader] + 3 * core_suspect(core)) {
+        acked = core->agent.acked[leader];
+    }
+    time_ns pressing = acked + core->agent.kept + rest + 9 * interval / 4, soon = core->agent.beat_last + interval / 4;
+    soon = MAX(soon, pressing);
+    return MIN(soon, at);
+}
+
+/* Nodes whose wall clocks agree speak at the same moments, an eighth of the interval after its multiples: a voter that wakes once for all of them
+ * uses much less processor time. A heartbeat is never later for it, and a clock that is set costs a few early ones. */
+static time_ns in_phase(const struct core *core, time_ns at)
+{
+    time_ns most = core_interval(core) / 4, aim = most / 2;
+    time_ns late = core->phase > aim ? core->phase - aim : 0;
+    return at - MIN(late, most);
+}
+
+/* The last entry of which others wait to hear that this node has done its part. */
+static uint64_t awaited(const struct core *core)
+{
+    const struct table *table = core->table;
+    const uint64_t entries[] = {core->moved, table->voters_index, table->long_lease.index, table->timing_change.index, table->checks_index, table->maintenance.changed};
+    uint64_t last = 0;
+    FOR_ALL(entry, entries) {
+        last = MAX(*entry, last);
+    }
+    return table->nodes[core->slot].status == NODE_ADMITTED ? last : NEVER;
+}
+
+/* How soon a heartbeat may follow on the last one to tell what has changed, 0 for nothing. Clients may add a thousand entries a second: heartbeats
+ * for those that no other node waits for would take a fifth of the time of each change. */
+static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
+{
+    const struct heartbeat *told = &core->agent.told;
+    time_ns seldom = core_interval(core) / HEARTBEATS_NEWS;
+    if (core->agent.beat_now || beat->gen != told->gen) {
+        return HEARTBEAT_GAP;
+    }
+    if (beat->applied == told->applied && beat->released == told->released && beat->held == told->held) {
+        return 0;
+    }
+    uint64_t done = MIN(told->released, told->held);
+    return done < awaited(core) || seldom < HEARTBEAT_GAP ? HEARTBEAT_GAP : seldom;
+}
+
+/* Returns whether the leader should give this node extra time because its kernel is slow (L1). Adopted addresses work only until
+ * the previous process's lease expires, so a node that has some and cannot attach its packet fence gets no extra time. */
+static bool needs_time_for_kernel(const struct core *core)
+{
+    return core->agent.awaits_fence ? core->agent.n_present == 0 : core->agent.waits;
+}
+
+void beat_step(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->slot == SLOT_NONE || !core->table->voters) {
+        return;
+    }
+    report_send(core, now, actions);
+    core_deadline(actions, now + core_interval(core)); /* also at rest: the clock may be slewed */
+    struct heartbeat beat = {
+        .from = core->self,
+        .run = core->run,
+        .boot_id = core->boot_id,
+        .gen = core->table->nodes[core->slot].gen,
+        .applied = agent_get_reported_index(core),
+        .released = core->agent.released,
+        .held = core->agent.held,
+        .lacks = core->agent.lacks,
+        .n_held = core->agent.n_present,
+        .lease_ms = agent_get_kernel_lease_ms(core, now),
+        .returns = core->agent.returned,
+        .waits = needs_time_for_kernel(core),
+        .leader = core->lead.leader,
+        .missing = core->agent.missing,
+        .checks = core->table->checks_index,
+        .passing = core->health.passing,
+        .failing = core->health.failing,
+        .unconfirmed = health_get_unconfirmed_checks(core),
+        .writing_ms = disk_writing_ms(core, now),
+        .slow_ppm = slew_slow_ppm(core),
+        .fast_ppm = slew_fast_ppm(core),
+        .last_term = core->agent.last_term,
+        .last_index = core->agent.last_index,
+        .format = FORMAT_LAST,
+        .sync_ms = core->disk.sync_ms,
+        .disk_error = core->disk.error,
+        .hands_over = core->handover.waits || core_prepares_release(core),
+        .starts_units = core->units.are_starting,
+        .restarts = core->restart_announced != 0,
+        .has_unreported_errors = core->agent.has_unreported_errors,
+        .unreachable = core->standing.unreachable,
+    };
+    time_ns gap = news_gap(core, &beat);
+    bool freed = beat.released != core->agent.told.released && core->agent.told.released < core->wanted[core->slot];
+    time_ns at = next_beat(core, now);
+    if (gap && core->agent.beat_last + gap < at) {
+        at = core->agent.beat_last + gap;
+    }
+    if (now < at && !freed) {
+        core_deadline(actions, at);
+        return;
+    }
+    time_ns rest = rest_of(core);
+    beat.rests = rest && now < core->agent.supported + rest + 9 * core_interval(core) / 4;
+    beat.seq = ++core->agent.seq;
+    reach_fill_heartbeat(core, &beat);
+    delay_fill_heartbeat(core, &beat);
+    pair_fill_heartbeat(core, &beat);
+    send_time_noted(core, now);
+    if (!beat.rests) {
+        core->agent.rests_since = 0;
+    } else if (core->agent.rests_since == 0) {
+        core->agent.rests_since = now;
+    }
+    core->agent.rested = core->agent.told.rests;
+    core->agent.told = beat;
+    core->agent.beat_now = false;
+    core->agent.beat_last = now;
+    core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
+    core->hearing[core->slot].last = beat;
+    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_get_previous_owners(core);
+    to |= departure_get_acking_standbys(core);
+    for (int i = 0; i < core->nodes_end; i++) {
+        if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
+            struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;
+            *told = beat;
+            told->ack = core->voter.owed[i];
+            told->ack.kept_us = told->ack.seq ? (uint32_t)((now - core->voter.owed_since[i]) / 1000) : 0;
+            core->voter.owed[i] = (struct ack){0};
+        }
+    }
+    core_deadline(actions, next_beat(core, now));
+    if (!core->agent.running && majority_of(core->table->voters) == 1) {
+        actions->more = true; /* its own ack is all that it waits for */
+    }
+}

@@ -1,0 +1,203 @@
+/* The lease: what a node makes of the voters' answers. What a majority acked says until when it lasts (N1); when it has
+ * ended, the promises behind it are returned (V4). The answers also tell what is left of promises to fenced nodes (V3), and what was
+ * released (N2). What a node may do with a lease is in agent.c. */
+
+#include <string.h>
+
+#include "ownership/core_private.h"
+#include "ownership/lease/long_lease.h"
+#include "ownership/pair/pair.h"
+
+/* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
+ * any timing of that table allows: a faulty voter says anything. Versions that do not say so know of one timing only. */
+static time_ns granted_by(const struct core *core, uint32_t lease_us)
+{
+    if (lease_us) {
+        time_ns lease = lease_us * 1000ull, longest = pace_get_longest_lease(core);
+        return MIN(lease, longest);
+    }
+    return core->table->timing_change.index ? 0 : core_lease(core);
+}
+
+/* N2: how far a node has released by the word of a voter, or 0. What it says itself counts, also in its answers; of others the word of two, so
+ * that one that is faulty makes nobody take what another still has. A single one counts when the node should be heard here and is not, and after a
+ * lease: by then a node that is well has released. */
+static uint64_t believed(struct core *core, int node, int voter, uint64_t released, time_ns now)
+{
+    const struct hearing *h = &core->hearing[node];
+    struct relayed *first = &core->relayed[node];
+    if (node == voter || (core->voted && core_silent(core, node, now))) {
+        return released;
+    }
+    if (first->released <= h->released || first->node != h->id) {
+        *first = (struct relayed){.node = h->id, .released = released, .since = now, .voter = (int8_t)voter};
+        return 0;
+    }
+    if (first->voter == voter) {
+        return now - first->since > core_lease(core) ? first->released : 0;
+    }
+    uint64_t both = MIN(released, first->released);
+    if (released > first->released) {
+        *first = (struct relayed){.node = h->id, .released = released, .since = now, .voter = (int8_t)voter};
+    }
+    return both;
+}
+
+/* Nothing is taken for moves that are yet to come: a wrong word does not outlast what it was about. */
+static void take_released(struct core *core, int voter, const struct answer *answer, time_ns now)
+{
+    if (!in_set(core->table->voters, voter)) {
+        return;
+    }
+    for (unsigned i = 0; i < answer->n_released; i++) {
+        const struct released_report *r = &answer->released[i];
+        int node = table_node_by_id(core->table, r->node);
+        uint64_t released = MIN(r->released, core->table->applied);
+        if (node == SLOT_NONE || node == core->slot || released <= core->hearing[node].released) {
+            continue;
+        }
+        released = believed(core, node, voter, released, now);
+        if (released > core->hearing[node].released) {
+            core->hearing[node].released = released;
+            core->settle_dirty = true;
+        }
+    }
+}
+
+/* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. Returns whether it counts. */
+static bool take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, time_ns now)
+{
+    bool counts = (seq > core->agent.returned_seq && !core->agent.returned) || !RULE(V4_VOID);
+    if (counts && seq != 0 && seq <= core->agent.seq && core->agent.seq - seq < SEND_RING) {
+        time_ns sent = RULE(N1_SEND) ? core->agent.sent[seq % SEND_RING] : now;
+        if (sent > core->agent.acked[voter] && lease > 0) {
+            core->agent.acked[voter] = sent;
+            core->agent.granted[voter] = lease;
+            return true;
+        }
+    }
+    return false;
+}
+
+void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
+{
+    if (ack->run == core->run || !RULE(N1_RUN)) {
+        time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
+        core->agent.kept = MIN(kept, interval);
+        (void)take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
+    }
+}
+
+void lease_answer(struct core *core, const struct answer *answer, time_ns now)
+{
+    int voter = table_node_by_id(core->table, answer->from);
+    if (voter == SLOT_NONE || answer->to != core->self || voter == core->slot) {
+        return;
+    }
+    core->standing.replied_at[voter] = now;
+    if (answer->run == core->run && answer->seq > core->agent.returned_seq) {
+        core->agent.answered |= 1ull << voter;
+    }
+    if (answer->acked && (answer->run == core->run || !RULE(N1_RUN))) {
+        core->agent.kept = 0;
+        if (take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now)) {
+            long_lease_record_ack(core, voter, answer, core->agent.acked[voter]);
+        }
+    }
+    FOR_FIRST(p, answer->promises, answer->n_promises) {
+        int fenced = table_node_by_id(core->table, p->node);
+        if (fenced == SLOT_NONE || !p->fence || p->left_us > 3600ull * 1000000) {
+            continue;
+        }
+        struct runout *r = &core->runout[fenced][voter];
+        time_ns at = now + p->left_us * 1000;
+        if (r->fence != p->fence || at < r->at) {
+            if (r->fence > p->fence) {
+                continue; /* late: about an earlier fence */
+            }
+            *r = (struct runout){p->fence, at};
+            core->settle_dirty = true;
+        }
+    }
+    if (!RULE(V3_NAMED)) {
+        for (int i = 0; i < NODES_MAX; i++) {
+            const struct node *n = &core->table->nodes[i];
+            if (n->used && n->status == NODE_FENCED && core->runout[i][voter].fence != n->fence) {
+                core->runout[i][voter] = (struct runout){n->fence, now};
+            }
+        }
+    }
+    take_released(core, voter, answer, now);
+}
+
+time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NODES_MAX])
+{
+    time_ns times[VOTERS_MAX + 1];
+    int n = 0;
+    for (int v = 0; v < core->nodes_end && n < VOTERS_MAX; v++) {
+        if (in_set(core->table->voters, v) && at[v]) {
+            int i = n++;
+            for (; i > 0 && times[i - 1] < at[v]; i--) {
+                times[i] = times[i - 1];
+            }
+            times[i] = at[v];
+        }
+    }
+    int need = RULE(N1_MAJORITY) ? majority_of(core->table->voters) : 1;
+    return need > 0 && n >= need ? times[need - 1] : 0;
+}
+
+void lease_update(struct core *core)
+{
+    time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->agent.acked);
+    time_ns before = core->agent.lease_end;
+    for (int v = 0; v < core->nodes_end; v++) {
+        time_ns sent = core->agent.acked[v], lease = RULE(N1_GRANTED) ? core->agent.granted[v] : core_lease(core);
+        ends[v] = sent ? sent + slew_shorten(core, lease) : 0;
+        full[v] = sent ? sent + lease : 0;
+    }
+    /* A long promise continues this node's own ack, so the kernel never has a lease of more than the usual length. */
+    if (in_set(core->table->voters, core->slot)) {
+        FOR_BITS(v, core->table->voters) {
+            time_ns long_end = MIN(long_lease_get_end(core, v), ends[core->slot]);
+            ends[v] = MAX(ends[v], long_end);
+        }
+    }
+    core->agent.lease_end = MAX(lease_get_time_of_majority(core, ends), pair_get_continued_lease_end(core, before));
+    if (!RULE(N1_NOW) && before > core->agent.lease_end) {
+        core->agent.lease_end = before;
+    }
+    delay_record_majority_ack(core, core->agent.supported, acked);
+    core->agent.supported = acked;
+    core->agent.supported_until = lease_get_time_of_majority(core, full);
+    if (core->agent.foreign && (acked > core->agent.foreign || !RULE(N6_LATER))) {
+        core->agent.foreign = 0;
+        core->agent.dirty = core->agent.defends = true;
+    }
+}
+
+/* V4: a lease that has ended leaves promises behind for which others would wait. A node whose heartbeats are heard says that it makes
+ * nothing of them any more; one that hears nobody would otherwise be promised support for ever. */
+void lease_return_promises(struct core *core, time_ns now)
+{
+    core->agent.leased = core->agent.leased || core->agent.running;
+    bool ended = core->agent.leased && now >= core->agent.lease_end && now >= core->started + pace_get_longest_lease(core);
+    if (core->slot == SLOT_NONE) {
+        return;
+    }
+    if (!core->agent.returned && ended && core->agent.n_present == 0) {
+        core->agent.leased = false;
+        core->agent.returned = core->agent.beat_now = true;
+        core->agent.returned_seq = core->agent.seq;
+        core->agent.answered = core->agent.lease_end = 0;
+        core->voter.promised[core->slot] = 0;
+        memset(core->agent.acked, 0, sizeof core->agent.acked);
+        memset(core->long_lease.acked, 0, sizeof core->long_lease.acked);
+    }
+    uint64_t hears = (core->agent.answered | 1ull << core->slot) & core->table->voters;
+    if (core->agent.returned && __builtin_popcountll(hears) >= majority_of(core->table->voters)) {
+        core->agent.returned = false;
+        core->agent.returned_seq = core->agent.seq;
+        core->agent.beat_now = true;
+    }
+}

@@ -1,0 +1,231 @@
+/* The voter: promises and their reports (V1-V4). Every node also hears others here, voter or not. */
+
+#include <string.h>
+
+#include "ownership/core_private.h"
+#include "ownership/leader/departure.h"
+#include "ownership/lease/long_lease.h"
+#include "ownership/lease/roll_call.h"
+#include "ownership/pair/pair.h"
+
+/* V2: it has caught up since its start, and its clock can keep a promise. */
+static bool can_promise(const struct core *core)
+{
+    return (core->caught_up || !RULE(V2_CATCH)) && !slew_unfit(core);
+}
+
+/* V1: it is a voter by its own table. */
+static bool armed(const struct core *core)
+{
+    return can_promise(core) && in_set(core->table->voters, core->slot);
+}
+
+static bool acks_heartbeats(const struct core *core)
+{
+    return in_set(core->table->voters | departure_get_acking_standbys(core), core->slot);
+}
+
+time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
+{
+    const struct node *n = &core->table->nodes[node];
+    if (!can_promise(core) || !acks_heartbeats(core) || !n->used || (RULE(V1_ADMIT) && n->status != NODE_ADMITTED) || (RULE(V1_GEN) && n->gen != gen)) {
+        return 0;
+    }
+    time_ns promise = pace_get_promise_length(core, node, now), until = now + promise;
+    if (RULE(V1_PROMISE) && until > core->voter.promised[node]) {
+        core->voter.promised[node] = until;
+    }
+    return pace_lease_for_promise(core, promise);
+}
+
+/* V3: what is left of the promises to fenced nodes, as one snapshot with `applied`. */
+static void report_promises(const struct core *core, time_ns now, struct answer *answer)
+{
+    if (!armed(core)) {
+        return;
+    }
+    for (int i = 0; i < core->nodes_end && answer->n_promises < ANSWER_REPORTS_MAX; i++) {
+        const struct node *n = &core->table->nodes[i];
+        if (n->used && n->status == NODE_FENCED) {
+            time_ns until = long_lease_get_promise_end(core, i) + slew_wait(core);
+            answer->promises[answer->n_promises++] = (struct promise_report){
+                .node = n->id,
+                .fence = n->fence,
+                .left_us = until > now ? (slew_true(core, until - now) + 999) / 1000 : 0,
+            };
+        }
+    }
+}
+
+static uint64_t leader_of(const struct core *core)
+{
+    int leader = table_node_by_id(core->table, core->lead.leader);
+    return leader == SLOT_NONE ? 0 : 1ull << leader;
+}
+
+/* Relays what this voter knows of those that `to` waits for (N2). The leader waits for all of them (L1, L3). */
+static void report_released(const struct core *core, int to, struct answer *answer)
+{
+    bool leads = in_set(leader_of(core), to);
+    for (int i = 0; i < core->nodes_end && answer->n_released < ANSWER_REPORTS_MAX; i++) {
+        if ((in_set(core->waiters[i], to) || (leads && in_set(core->parted, i))) && core->hearing[i].released) {
+            answer->released[answer->n_released++] =
+                (struct released_report){.node = core->hearing[i].id, .released = core->hearing[i].released};
+        }
+    }
+}
+
+static void fill_answer(const struct core *core, int to, time_ns now, struct answer *answer)
+{
+    memset(answer, 0, sizeof *answer);
+    answer->from = core->self;
+    answer->to = core->table->nodes[to].id;
+    answer->applied = core->table->applied;
+    report_promises(core, now, answer);
+    report_released(core, to, answer);
+}
+
+/* What the newer heartbeat says is kept; whatever can settle a move or end a wait is noticed. */
+static void hear(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
+{
+    struct hearing *h = &core->hearing[node];
+    delay_record_heartbeat(core, node, heartbeat);
+    if (heartbeat->lease_ms * MS + core_suspect(core) > core_lease(core)) {
+        h->unserved = 0;
+    } else if (!h->unserved || core_silent(core, node, now)) {
+        h->unserved = now;
+    }
+    if (!heartbeat->returns) {
+        h->returned = 0;
+    } else if (!h->returned || core_silent(core, node, now)) {
+        h->returned = now;
+    }
+    restart_note_heartbeat(core, node, heartbeat, now);
+    h->last = *heartbeat;
+    h->heard = now;
+    if (heartbeat->released > h->released) {
+        h->released = heartbeat->released;
+        core->settle_dirty = true;
+    }
+    if (heartbeat->applied > h->applied) {
+        h->applied = heartbeat->applied;
+        core->agent.dirty |= core->handover.waits;
+    }
+}
+
+/* What this voter promised, and has heard, goes out of turn to those who wait for it. */
+static void tell(struct core *core, uint64_t whom, time_ns now, struct actions *actions)
+{
+    if (!armed(core)) {
+        return;
+    }
+    for (int i = 0; i < core->nodes_end; i++) {
+        if (in_set(whom, i) && i != core->slot && core->table->nodes[i].used) {
+            fill_answer(core, i, now, &core->pushed[i]);
+            core_act(actions, ACT_ANSWER, core->table->nodes[i].id)->answer = &core->pushed[i];
+        }
+    }
+}
+
+/* V4. What this voter acked before its own start, or to a later heartbeat, or to another run, the node does not speak of. */
+static void take_back(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
+{
+    const struct supported *last = &core->voter.supported[node];
+    const struct node *n = &core->table->nodes[node];
+    if (core->voter.promised[node] <= last->before || (RULE(V4_LAST) && (heartbeat->run != last->run || heartbeat->seq <= last->seq))) {
+        return;
+    }
+    core->voter.promised[node] = last->before;
+    if (n->status == NODE_FENCED) {
+        struct runout *own = &core->runout[node][core->slot];
+        own->at = own->fence == n->fence ? long_lease_get_promise_end(core, node) : own->at;
+        core->settle_dirty = true;
+        tell(core, core->waiters[node] | leader_of(core), now, actions);
+    }
+}
+
+/* Between voters, each of which speaks to the other once an interval, an ack need not be a datagram of its own: it may go with the next heartbeat
+ * of this node, as long as the other one can tell by its lease that none was lost. That halves what a node sends. */
+static bool may_wait(const struct core *core, int node, const struct heartbeat *heartbeat, time_ns lease)
+{
+    time_ns interval = core_interval(core);
+    const struct answer *answer = &core->answer;
+    if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
+        return false; /* A late ack would leave the other node less time to ask the arbiter. */
+    }
+    return core->voted && answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
+           !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+}
+
+void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
+{
+    int node = table_node_by_id(core->table, heartbeat->from);
+    if (node == SLOT_NONE || node == core->slot || !heartbeat->run) {
+        return;
+    }
+    bool is_split_brain = pair_handle_split_brain(core, heartbeat, now, actions);
+    roll_call_record_heartbeat(core, node, heartbeat, is_split_brain);
+    if (is_split_brain) {
+        return;
+    }
+    const struct hearing *h = &core->hearing[node];
+    if (RULE(V1_SEQ) && h->heard && heartbeat->run == h->last.run && heartbeat->seq <= h->last.seq) {
+        return; /* V1: only a newer seq of the run counts */
+    }
+    hear(core, node, heartbeat, now);
+    reach_record_heartbeat(core, node, heartbeat);
+    if (heartbeat->ack.seq != 0 && in_set(core->table->voters, node)) {
+        lease_ack(core, node, &heartbeat->ack, now);
+    }
+    if (!acks_heartbeats(core)) {
+        return;
+    }
+    if (heartbeat->returns) {
+        take_back(core, node, heartbeat, now, actions);
+    }
+    struct answer *answer = &core->answer;
+    fill_answer(core, node, now, answer);
+    answer->run = heartbeat->run;
+    answer->gen = heartbeat->gen;
+    answer->seq = heartbeat->seq;
+    struct supported *last = &core->voter.supported[node];
+    time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
+    time_ns lease = 0;
+    if (!heartbeat->returns && pair_may_ack(core, heartbeat)) {
+        lease = voter_ack(core, node, heartbeat->gen, now);
+    }
+    answer->acked = lease > 0;
+    answer->lease_us = (uint32_t)(lease / 1000);
+    if (answer->acked) {
+        *last = (struct supported){heartbeat->run, heartbeat->seq, before};
+        answer->long_lease_index = long_lease_promise(core, node, now);
+    }
+    core->voter.owed[node] = (struct ack){0};
+    if (may_wait(core, node, heartbeat, lease)) {
+        core->voter.owed[node] = (struct ack){.run = heartbeat->run, .seq = heartbeat->seq, .lease_us = answer->lease_us};
+        core->voter.owed_since[node] = now;
+        return;
+    }
+    core_act(actions, ACT_ANSWER, heartbeat->from)->answer = answer;
+}
+
+/* Those who wait for a fenced node, and the leader, are told at once that this voter supports it no more. */
+void voter_table_changed(struct core *core, time_ns now, struct actions *actions)
+{
+    uint64_t newest = core->voter.fences_told, whom = 0;
+    FOR_MEMBERS_OF(i, n, core) {
+        if (n->status == NODE_FENCED && n->fence > core->voter.fences_told) {
+            newest = MAX(n->fence, newest);
+            whom |= core->waiters[i] | leader_of(core);
+        }
+    }
+    core->voter.fences_told = newest;
+    if (!RULE(V1_KEEP)) {
+        for (int i = 0; i < NODES_MAX; i++) {
+            if (core->table->nodes[i].gen == core->table->changed) {
+                core->voter.promised[i] = 0;
+            }
+        }
+    }
+    tell(core, whom, now, actions);
+}

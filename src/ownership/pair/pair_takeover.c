@@ -1,0 +1,323 @@
+/* What a node of a pair does when the other node stops responding: it extends its own lease, queries the
+ * arbiter, and takes over, that is, becomes the only voter. See pair.h. */
+
+#include "ownership/core_private.h"
+#include "ownership/pair/pair.h"
+
+/* After its start, a node gives the other one this long to connect before it asks the arbiter. */
+#define START_GRACE_NS (2000 * MS)
+#define ARBITER_RETRY_NS (1000 * MS)
+#define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
+
+int pair_get_peer(const struct core *core)
+{
+    if (core->table->pair.number == 0 || !in_set(core->table->voters, core->slot)) {
+        return SLOT_NONE;
+    }
+    uint64_t others = core->table->voters & ~(1ull << core->slot);
+    return __builtin_popcountll(others) == 1 ? __builtin_ctzll(others) : SLOT_NONE;
+}
+
+/* ------------------------------------------------------ Extending the lease without the other node's acks */
+
+time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end)
+{
+    const struct pair_terms *terms = &core->table->pair;
+    time_ns from = 0;
+    time_ns length = 0;
+
+    if (pair_get_peer(core) == SLOT_NONE) {
+        return 0;
+    }
+    switch (pair_get_arbiter_kind(terms)) {
+    case ARBITER_NONE:
+        from = core->agent.acked[core->slot];
+        length = core->agent.granted[core->slot];
+        break;
+    case ARBITER_GATEWAY:
+        from = core->pair.gateway_replied_to;
+        length = pace_lease_for_promise(core, MIN(terms->promise_ms * MS, core_promise(core)));
+        break;
+    case ARBITER_PROGRAM:
+        if (!RULE(P1_PROGRAM)) {
+            from = core->agent.acked[core->slot];
+            length = core->agent.granted[core->slot];
+        }
+        break;
+    }
+    if (from == 0 || (from >= lease_end && RULE(P1_CONTINUE))) {
+        return 0;
+    }
+    return from + slew_shorten(core, length);
+}
+
+/* ----------------------------------------- After a takeover: withholding acks and resolving a split brain */
+
+/* Returns the number of the pair's takeover terms under which the last takeover happened, if this node made
+ * that takeover. Returns 0 otherwise. */
+static uint64_t get_own_takeover_number(const struct core *core)
+{
+    return core->table->takeover.node == core->self ? core->table->takeover.number : 0;
+}
+
+bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat)
+{
+    if (!RULE(P4)) {
+        return true;
+    }
+    if (core->pair.taken_number != 0 && core->pair.taken_number == core->table->pair.number) {
+        return false; /* This node has taken over, but has not applied that log entry yet. */
+    }
+    return get_own_takeover_number(core) == 0 || heartbeat->applied >= core->table->takeover.index;
+}
+
+/* Announces this node's VIPs again during a split brain, because clients may have learnt the other node's MAC
+ * address for them. */
+static void announce_vips_again(struct core *core, time_ns now)
+{
+    if (now < core->pair.announce_at) {
+        return;
+    }
+    core->pair.announce_at = now + SPLIT_BRAIN_ANNOUNCE_NS;
+    for (unsigned word = 0; word < core->words; word++) {
+        core->agent.silent[word] |= core->agent.present[word];
+    }
+    core->agent.dirty = true;
+}
+
+bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,
+                             struct actions *actions)
+{
+    uint64_t number = get_own_takeover_number(core);
+
+    if (number == 0 || heartbeat->takeover_number != number) {
+        return false;
+    }
+    bool is_winner = core->self < heartbeat->from;
+    if (core->pair.split_brain_number != number) {
+        core->pair.split_brain_number = number;
+        core->agent.beat_now = true;
+        core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, heartbeat->from), SLOT_NONE, 0);
+        /* The node with the higher id loses the split brain. It releases its VIPs at once, and sends a few
+         * more heartbeats to inform the winner. */
+        core->pair.yield_at = is_winner ? 0 : now + core_suspect(core);
+    }
+    if (is_winner) {
+        announce_vips_again(core, now);
+    }
+    return true;
+}
+
+/* Returns whether this node may report its claim, upon which the leader withdraws the takeover terms (P2). If
+ * the other node has failed, that entry can never commit, and leaves the leader without terms to take over
+ * under. So the other node must first ack a heartbeat that was sent after the query. */
+static bool may_report_claim(const struct core *core)
+{
+    int peer = pair_get_peer(core);
+
+    if (peer == SLOT_NONE || !right_admitted(core)) {
+        return true; /* No ack can be expected. */
+    }
+    return core->agent.acked[peer] > core->pair.claimed_at || !RULE(P2_ACKED);
+}
+
+void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
+{
+    heartbeat->claimed_number = may_report_claim(core) ? core->pair.claimed_number : 0;
+    heartbeat->takeover_number = get_own_takeover_number(core);
+}
+
+/* ---------------------------------------------------------------- Helpers for deciding when to take over */
+
+/* Returns since when this node has had no ack from the pair's other node, not counting pauses of its own
+ * event loop. */
+static time_ns get_last_ack_time(const struct core *core, int peer)
+{
+    return MAX(core->agent.supported, core->hearing[peer].since);
+}
+
+/* Returns whether the time `at` has come. If not, requests a timer event for that time. */
+static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions)
+{
+    if (now < at) {
+        core_deadline(actions, at);
+        return false;
+    }
+    return true;
+}
+
+/* Returns whether this node could run the cluster alone. A node that could not must not take over, because
+ * that would keep the other node from taking over. */
+static bool is_fit_to_take_over(const struct core *core, time_ns now)
+{
+    if (core->agent.shutdown || core->restart_announced != 0 || slew_unfit(core)) {
+        return false;
+    }
+    if (core->slot == SLOT_NONE) {
+        return true;
+    }
+    return !core->table->nodes[core->slot].witness && !disk_cannot_write(core, core->slot, now);
+}
+
+/* ----------------------------------------------------- Taking over with the consent of an arbiter program */
+
+void pair_handle_arbiter_event(struct core *core, const struct event *event)
+{
+    if (event->arbiter.number != 0) {
+        core->pair.claimed_number = event->arbiter.number;
+        core->pair.claimed_at = event->now;
+    }
+    if (event->arbiter.has_taken_over) {
+        core->pair.taken_number = event->arbiter.number;
+    }
+    core->pair.is_asking = false;
+    core->pair.ask_at = event->now + ARBITER_RETRY_NS;
+}
+
+static bool is_peer_silent(const struct core *core, int peer, time_ns now, struct actions *actions)
+{
+    if (core->hearing[peer].heard == 0) {
+        return is_due_or_set_timer(core->started + START_GRACE_NS, now, actions) &&
+               core_silent(core, peer, now);
+    }
+    if (core_silent(core, peer, now)) {
+        return true;
+    }
+    if (!core->agent.running || core->agent.n_present == 0) {
+        return false;
+    }
+    /* The takeover must finish before this node's lease ends, so the wait for an ack is only 2.75 heartbeat
+     * intervals. By then this node has repeated its heartbeat twice. */
+    return is_due_or_set_timer(get_last_ack_time(core, peer) + 11 * core_interval(core) / 4, now, actions);
+}
+
+static void query_arbiter_if_due(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->pair.is_asking || !is_due_or_set_timer(core->pair.ask_at, now, actions) ||
+        !is_fit_to_take_over(core, now)) {
+        return;
+    }
+    core->pair.is_asking = true;
+    core_act(actions, ACT_ASK_ARBITER, 0);
+}
+
+/* ---------------------------------------------------------------- The gateway as the arbiter */
+
+void pair_handle_presence_event(struct core *core, const struct event *event)
+{
+    if (core->pair.solicited_at == 0) {
+        return;
+    }
+    if (event->presence.is_gateway) {
+        core->pair.gateway_replied_to = core->pair.solicited_at;
+    } else {
+        core->pair.peer_replied_to = core->pair.solicited_at;
+    }
+}
+
+/* Evaluates the last round of ARP or ND probes to the gateway and to the pair's other node. Returns whether
+ * only the gateway has replied for so long that the other node's lease has ended (rule P5). */
+static bool evaluate_probe_round(struct core *core, int peer)
+{
+    time_ns round = core->pair.solicited_at;
+    bool has_gateway = core->pair.gateway_replied_to == round || !RULE(P5_GATEWAY);
+    bool has_peer = core->pair.peer_replied_to == round && RULE(P5_PEER);
+
+    if (round == 0 || !has_gateway || has_peer || core->hearing[peer].heard > round ||
+        core->hearing[peer].since > round) {
+        core->pair.absent_since = 0;
+        return false;
+    }
+    if (core->pair.absent_since == 0) {
+        core->pair.absent_since = round;
+    }
+    time_ns wait = RULE(P5_WAIT) ? core->table->pair.promise_ms * MS + slew_wait(core) : 0;
+    return round - core->pair.absent_since >= wait;
+}
+
+static void probe_gateway_and_take_over_if_due(struct core *core, int peer, time_ns now,
+                                               struct actions *actions)
+{
+    time_ns interval = core_interval(core);
+    bool is_leased = core_is_leased(core, now) || !RULE(P5_LEASE);
+
+    if (!is_leased || !is_due_or_set_timer(core->agent.supported + 3 * interval / 2, now, actions)) {
+        core->pair.solicited_at = 0;
+        core->pair.absent_since = 0;
+        return;
+    }
+    /* While the other node replies, the probes serve only to extend this node's lease, and can be less
+     * frequent. */
+    time_ns pause = core->pair.peer_replied_to == core->pair.solicited_at ? interval : interval / 2;
+    if (core->pair.solicited_at != 0 && !is_due_or_set_timer(core->pair.solicited_at + pause, now, actions)) {
+        return;
+    }
+    if (evaluate_probe_round(core, peer) && is_fit_to_take_over(core, now) &&
+        core->pair.taken_number != core->table->pair.number) {
+        core_act(actions, ACT_TAKE_OVER, 0)->number = core->table->pair.number;
+    }
+    core->pair.solicited_at = now;
+    core_act(actions, ACT_SOLICIT, core->table->nodes[peer].id);
+    core_deadline(actions, now + interval / 2);
+}
+
+/* -------------------------------------------------- Choosing what to do in each step of the state machine */
+
+static void reset_state_for_new_takeover_terms(struct core *core)
+{
+    const struct pair_terms *terms = &core->table->pair;
+
+    /* If takeover terms were in the log when the daemon started, its previous process may already have
+     * claimed their number at the arbiter program. */
+    if (core->caught_up && !core->pair.has_seen_first_terms) {
+        core->pair.has_seen_first_terms = true;
+        if (pair_get_arbiter_kind(terms) == ARBITER_PROGRAM) {
+            core->pair.claimed_number = terms->number;
+        }
+    }
+    if (core->pair.number != terms->number) {
+        core->pair.number = terms->number;
+        core->pair.ask_at = 0;
+        core->pair.solicited_at = 0;
+        core->pair.gateway_replied_to = 0;
+        core->pair.absent_since = 0;
+    }
+}
+
+void pair_step(struct core *core, time_ns now, struct actions *actions)
+{
+    int peer = pair_get_peer(core);
+
+    reset_state_for_new_takeover_terms(core);
+    if (core->pair.yield_at != 0) {
+        if (is_due_or_set_timer(core->pair.yield_at, now, actions)) {
+            core->pair.yield_at = NEVER;
+            core_act(actions, ACT_YIELD, 0);
+        }
+        return;
+    }
+    if (!core->caught_up) {
+        /* Without a leader this node applies no entries, so only its Raft log shows whether the pair has an
+         * arbiter. */
+        if (core->pair.has_two_voters && core->lead.leader == 0 &&
+            is_due_or_set_timer(core->started + START_GRACE_NS, now, actions)) {
+            query_arbiter_if_due(core, now, actions);
+        }
+        return;
+    }
+    if (peer == SLOT_NONE) {
+        return;
+    }
+    switch (pair_get_arbiter_kind(&core->table->pair)) {
+    case ARBITER_NONE:
+        break;
+    case ARBITER_GATEWAY:
+        probe_gateway_and_take_over_if_due(core, peer, now, actions);
+        break;
+    case ARBITER_PROGRAM:
+        if (is_peer_silent(core, peer, now, actions)) {
+            query_arbiter_if_due(core, now, actions);
+        }
+        break;
+    }
+}

@@ -1,0 +1,266 @@
+/*
+ * Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would still count after
+ * the failure of some others. See standing.h and docs/design/survival.md.
+ */
+
+#include "ownership/view/standing.h"
+
+#include <string.h>
+
+#include "ownership/core_private.h"
+#include "ownership/pair/pair.h"
+
+#define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
+
+/*
+ * Returns the voters whose replies to this node's heartbeats are overdue. A node that does not vote receives
+ * no heartbeats, so only these replies show it that a voter is alive.
+ */
+static uint64_t find_voters_without_reply(const struct core *core, time_ns now)
+{
+    time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
+    uint64_t voters = 0;
+
+    FOR_BITS(voter, core->table->voters) {
+        time_ns last_reply = MAX(core->standing.replied_at[voter], core->hearing[voter].since);
+        if (now > last_reply + timeout) {
+            voters |= 1ull << voter;
+        }
+    }
+    return voters;
+}
+
+/* Updates the set of voters that this node's next heartbeat reports as unreachable. `unconnected` is the
+ * set of nodes with which this node has no TCP connection. */
+void standing_update(struct core *core, uint64_t unconnected, time_ns now)
+{
+    if (core->standing.voters != core->table->voters) {
+        FOR_BITS(voter, core->table->voters) {
+            /*
+             * The set of voters has changed. All timeouts start anew, because a new voter has not been sent
+             * a heartbeat yet.
+             */
+            core->standing.replied_at[voter] = now;
+        }
+        core->standing.voters = core->table->voters;
+    }
+    core->standing.unreachable = unconnected & core->table->voters;
+    if (!core->voted) {
+        core->standing.unreachable |= find_voters_without_reply(core, now);
+    }
+}
+
+/*
+ * Returns the nodes that `node` reports as unreachable: it receives nothing from them, or has no connection
+ * to them.
+ */
+static uint64_t get_unreachable_nodes(const struct core *core, int node)
+{
+    if (node == core->slot) {
+        return core->agent.missing | core->standing.unreachable;
+    }
+    return core->hearing[node].last.missing | core->hearing[node].last.unreachable;
+}
+
+bool standing_can_communicate(const struct core *core, int a, int b)
+{
+    return a == b ||
+           (!in_set(get_unreachable_nodes(core, a), b) && !in_set(get_unreachable_nodes(core, b), a));
+}
+
+/* Returns the subset of `voters` that can exchange messages with `node`. It includes `node` if that is in
+ * `voters`. */
+static uint64_t find_voters_reachable_from(const struct core *core, int node, uint64_t voters)
+{
+    uint64_t in_contact = 0;
+
+    FOR_BITS(voter, voters) {
+        if (standing_can_communicate(core, node, voter)) {
+            in_contact |= 1ull << voter;
+        }
+    }
+    return in_contact;
+}
+
+static bool is_majority(const struct core *core, uint64_t voters)
+{
+    return __builtin_popcountll(voters) >= majority_of(core->table->voters);
+}
+
+static enum impairment find_voter_impairment(const struct core *core, int node, time_ns now)
+{
+    const struct node *member = &core->table->nodes[node];
+    struct core_slew clock;
+
+    if (core_silent(core, node, now) || member->status == NODE_CLEARED || member->leaving) {
+        return IMPAIRMENT_ABSENT;
+    }
+    if (!is_majority(core, find_voters_reachable_from(core, node, core->table->voters))) {
+        return IMPAIRMENT_NO_MAJORITY;
+    }
+    core_node_slew(core, node, now, &clock);
+    if (clock.unfit) {
+        return IMPAIRMENT_CLOCK;
+    }
+    if (disk_cannot_write(core, node, now)) {
+        return IMPAIRMENT_DISK;
+    }
+    return IMPAIRMENT_NONE;
+}
+
+struct standing standing_get_impairments(const struct core *core, int node, time_ns now)
+{
+    enum impairment as_voter = find_voter_impairment(core, node, now);
+
+    if (as_voter != IMPAIRMENT_NONE) {
+        return (struct standing){.as_voter = as_voter, .as_holder = as_voter};
+    }
+    if (core->lead.role == RAFT_ROLE_LEADER && core->slot != SLOT_NONE &&
+        !standing_can_communicate(core, node, core->slot)) {
+        return (struct standing){.as_holder = IMPAIRMENT_NO_LEADER};
+    }
+    if (node_faults_include_packet_fence(&core->table->nodes[node].faults)) {
+        return (struct standing){.as_holder = IMPAIRMENT_FENCE};
+    }
+    return (struct standing){0};
+}
+
+const char *impairment_to_string(enum impairment impairment)
+{
+    switch (impairment) {
+    case IMPAIRMENT_NONE:
+        return "is healthy";
+    case IMPAIRMENT_ABSENT:
+        return "is unreachable or shutting down";
+    case IMPAIRMENT_NO_MAJORITY:
+        return "cannot exchange messages with a majority of the voters";
+    case IMPAIRMENT_CLOCK:
+        return "has a clock that is being slewed too fast for a safe lease";
+    case IMPAIRMENT_DISK:
+        return "cannot write to its disk";
+    case IMPAIRMENT_NO_LEADER:
+        return "cannot exchange messages with the leader";
+    case IMPAIRMENT_FENCE:
+        return "cannot load the packet fence";
+    }
+    return "is in an unknown state";
+}
+
+/* Returns the voters that could be the leader if only `voters` were left. If the current leader would keep
+ * its majority, it is the only one. */
+static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
+{
+    uint64_t leaders = 0;
+
+    FOR_BITS(voter, voters) {
+        if (is_majority(core, find_voters_reachable_from(core, voter, voters))) {
+            leaders |= 1ull << voter;
+        }
+    }
+    if (core->lead.role == RAFT_ROLE_LEADER && in_set(leaders, core->slot)) {
+        return 1ull << core->slot;
+    }
+    return leaders;
+}
+
+/* Returns whether `voters` is one node of a pair whose arbiter would let it take over. */
+static bool can_take_over_alone(const struct core *core, uint64_t voters)
+{
+    return __builtin_popcountll(voters) == 1 && pair_get_peer(core) != SLOT_NONE &&
+           pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE;
+}
+
+struct survivors standing_find_survivors(const struct core *core, uint64_t lost, time_ns now)
+{
+    struct survivors survivors = {0};
+    uint64_t voters = 0;
+    uint64_t holders = 0;
+
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (in_set(lost, slot)) {
+            continue;
+        }
+        struct standing standing = standing_get_impairments(core, slot, now);
+        if (standing.as_voter == IMPAIRMENT_NONE && in_set(core->table->voters, slot)) {
+            voters |= 1ull << slot;
+        }
+        if (standing.as_holder == IMPAIRMENT_NONE) {
+            holders |= 1ull << slot;
+        }
+    }
+    FOR_BITS(voter, voters) {
+        survivors.n_voters =
+            MAX(survivors.n_voters, __builtin_popcountll(find_voters_reachable_from(core, voter, voters)));
+    }
+    if (can_take_over_alone(core, voters)) {
+        survivors.has_quorum = true;
+        survivors.holders = holders & voters;
+        return survivors;
+    }
+    uint64_t leaders = find_possible_leaders(core, voters);
+    survivors.has_quorum = leaders != 0;
+    FOR_BITS(slot, holders) {
+        uint64_t in_contact = find_voters_reachable_from(core, slot, voters);
+        if (is_majority(core, in_contact) && (leaders & ~in_contact) == 0) {
+            survivors.holders |= 1ull << slot;
+        }
+    }
+    return survivors;
+}
+
+uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now)
+{
+    struct survivors survivors = standing_find_survivors(core, lost, now);
+
+    /*
+     * Without a majority no node could hold a VIP. Only `lost` is excluded then, so that the plan still
+     * shows where the VIPs would be placed.
+     */
+    return survivors.has_quorum ? ~survivors.holders : lost;
+}
+
+uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
+                                 struct move *moves, uint64_t ret_vips[VIPS_MAX / 64])
+{
+    struct plan_input input;
+    uint32_t n_lost = 0;
+
+    overview_plan_input(core, now, &input);
+    input.unsettled = NULL;
+    input.excluded = standing_find_lost_nodes(core, 1ull << node, now);
+    if ((input.excluded & core->owners) == 0) {
+        memset(ret_vips, 0, VIPS_MAX / 8);
+        return 0;
+    }
+    uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
+    /*
+     * The count that plan_stranded() returns is not used, because the loop below removes some VIPs from the
+     * set.
+     */
+    (void)plan_stranded(&input, moves, n_moves, ret_vips);
+    for (int slot = 0; slot < core->table->vips_end; slot++) {
+        if (!bit_get(ret_vips, (unsigned)slot)) {
+            continue;
+        }
+        char why[STATE_MESSAGE_SIZE];
+        if (core->table->vips[slot].owner == node || core_vip_state(core, slot, now, why) == VIP_HELD) {
+            n_lost++;
+        } else {
+            bit_put(ret_vips, (unsigned)slot, false);
+        }
+    }
+    return n_lost;
+}
+
+bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now)
+{
+    const struct table *table = core->table;
+    const struct vip *moving = &table->vips[vip];
+
+    if (table->long_lease.phase == LONG_LEASE_NONE || moving->owner == SLOT_NONE ||
+        moving->prev == SLOT_NONE) {
+        return false;
+    }
+    return table->nodes[moving->prev].status == NODE_FENCED &&
+           !core_previous_owner_has_released(core, vip, now);
+}

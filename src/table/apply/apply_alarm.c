@@ -1,0 +1,98 @@
+/* This file applies COMMAND_ALARM, which turns the health check results that the leader has observed into
+ * events of the history. The results are those of services' backends and of role checks (table/role.h). The
+ * command changes nothing that the placement or the forwarding depends on. */
+
+#include "table/apply/apply.h"
+#include "table/detail.h"
+#include "table/service_text.h"
+
+/* The kinds of history events that mark the start and the end of an alarm, either for services or for role
+ * checks. */
+struct alarm_events
+{
+    enum history_kind none_begins, none_ends;
+    enum history_kind several_begins, several_ends;
+};
+
+static const struct alarm_events SERVICE_EVENTS = {HISTORY_SERVICE_DOWN, HISTORY_SERVICE_UP,
+                                                   HISTORY_SERVICE_SPLIT, HISTORY_SERVICE_SPLIT_END};
+static const struct alarm_events ROLE_EVENTS = {HISTORY_ROLE_MISSING, HISTORY_ROLE_MISSING_END,
+                                                HISTORY_ROLE_SPLIT, HISTORY_ROLE_SPLIT_END};
+
+/* Replaces `*stored` by the command's alarm, and records the end of the old alarm and the start of the new
+ * one. */
+static void change_alarm(const struct apply *apply, enum alarm *stored, const struct alarm_events *events)
+{
+    const struct alarm_command *command = &apply->command->alarm;
+
+    if (*stored == command->alarm) {
+        return;
+    }
+    if (*stored != ALARM_OFF) {
+        enum history_kind kind = *stored == ALARM_NONE_PASSES ? events->none_ends : events->several_ends;
+        apply_add_simple_history_event(apply, kind, command->name);
+    }
+    if (command->alarm != ALARM_OFF) {
+        enum history_kind kind =
+            command->alarm == ALARM_NONE_PASSES ? events->none_begins : events->several_begins;
+        apply_add_simple_history_event(apply, kind, command->name);
+    }
+    *stored = command->alarm;
+}
+
+static void record_backend_result(const struct apply *apply, const struct service *service,
+                                  struct backend *backend, bool has_failed)
+{
+    const struct endpoint at = {.addr = backend->at.addr, .port = service_get_backend_port(service, backend)};
+
+    if (backend->has_failed == has_failed) {
+        return;
+    }
+    backend->has_failed = has_failed;
+    if (!service->check.role) {
+        apply_add_simple_history_event(apply, has_failed ? HISTORY_BACKEND_FAILS : HISTORY_BACKEND_PASSES,
+                                       service->name);
+    } else if (!has_failed) {
+        apply_add_simple_history_event(apply, HISTORY_BACKEND_ROLE, service->name);
+    } else {
+        return; /* Only one backend should have the role, so failing a role check is no event. */
+    }
+    apply_set_history_detail(apply, ENDPOINT_TEXT(&at));
+}
+
+static void apply_service_alarm(const struct apply *apply)
+{
+    const struct alarm_command *command = &apply->command->alarm;
+    int slot = table_service_by_name(apply->table, command->name);
+
+    if (slot == SLOT_NONE || apply->table->services[slot].changed != command->changed) {
+        refuse(apply, OUTCOME_STALE, "service %s was changed in the meantime", command->name);
+        return;
+    }
+    struct service *service = &apply->table->services[slot];
+    for (int i = 0; i < service->n_backends; i++) {
+        record_backend_result(apply, service, &service->backends[i], has_bit(command->failed_backends, i));
+    }
+    change_alarm(apply, &service->alarm, &SERVICE_EVENTS);
+}
+
+static void apply_role_alarm(const struct apply *apply)
+{
+    const struct alarm_command *command = &apply->command->alarm;
+    int slot = table_check_by_name(apply->table, command->name);
+
+    if (slot == SLOT_NONE || apply->table->checks[slot].changed != command->changed) {
+        refuse(apply, OUTCOME_STALE, "check %s was changed in the meantime", command->name);
+        return;
+    }
+    change_alarm(apply, &apply->table->checks[slot].alarm, &ROLE_EVENTS);
+}
+
+void apply_alarm(const struct apply *apply)
+{
+    if (apply->command->alarm.is_service) {
+        apply_service_alarm(apply);
+    } else {
+        apply_role_alarm(apply);
+    }
+}

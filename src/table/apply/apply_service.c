@@ -1,0 +1,531 @@
+/* This file applies the commands that add, change and delete services, and that drain their backends.
+ *
+ * A backend is identified by its address and port. It keeps its draining state and its age when its weight
+ * or the other backends change. */
+
+#include <stdio.h>
+#include <string.h>
+
+#include "table/apply/apply.h"
+#include "table/detail.h"
+#include "table/service_judge.h"
+#include "table/service_pool.h"
+#include "table/service_text.h"
+#include "table/upgrade.h"
+
+#define POSITION_UNASSIGNED BACKENDS_MAX
+
+/* Looks up the name and address of each VIP of a service. Returns false, and sets the outcome, if one of the
+ * VIPs does not exist. */
+static bool look_up_service_vips(const struct apply *apply, const struct service *service,
+                                 struct service_vip ret[SERVICE_VIPS_MAX])
+{
+    for (int i = 0; i < service->n_vips && i < SERVICE_VIPS_MAX; i++) {
+        uint16_t slot = service->vips[i];
+
+        if (slot >= VIPS_MAX || !vip_is_there(&apply->table->vips[slot])) {
+            return refuse(apply, OUTCOME_NOT_FOUND, "a VIP of service %s does not exist", service->name);
+        }
+        const struct vip *vip = &apply->table->vips[slot];
+        ret[i] = (struct service_vip){.name = vip->name, .addr = vip->address.addr};
+    }
+    return true;
+}
+
+bool apply_validate_service(const struct apply *apply, const struct service *service)
+{
+    struct service_vip vips[SERVICE_VIPS_MAX];
+
+    if (!check_name(apply, "service", service->name)) {
+        return false;
+    }
+    if (!look_up_service_vips(apply, service, vips)) {
+        return false;
+    }
+    if (!service_validate(service, vips, apply->outcome)) {
+        return false;
+    }
+    if (service_get_min_data_format(service) > apply->table->format) {
+        return refuse(apply, OUTCOME_INVALID, "service %s needs data format %u: upgrade every node first",
+                      service->name, service_get_min_data_format(service));
+    }
+    return true;
+}
+
+/*
+ * Returns false, and sets the outcome, if service `from` would forward to service `to`, that is, if one of
+ * its backends is a VIP and port of `to`. The user should list the backends of `to` instead.
+ */
+static bool validate_no_backend_is_service(const struct apply *apply, const struct service *from,
+                                           const struct service *to)
+{
+    for (int i = 0; i < to->n_vips; i++) {
+        const struct vip *vip = &apply->table->vips[to->vips[i]];
+        const struct backend *backend =
+            service_find_backend_that_is_other_service(from, to, &vip->address.addr);
+        char text[ENDPOINT_TEXT_MAX];
+
+        if (backend != NULL) {
+            refuse(apply, OUTCOME_CONFLICT,
+                   "backend %s of service %s is a port of VIP %s that belongs to service %s: expected that "
+                   "service's backends instead",
+                   service_format_endpoint(&backend->at, text), from->name, vip->name, to->name);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns false, and sets the outcome, if two services use the same port or one forwards to the other. */
+static bool validate_services_do_not_conflict(const struct apply *apply, const struct service *service,
+                                              const struct service *other)
+{
+    int vip = 0;
+    uint16_t port = service_find_port_conflict(service, other, &vip);
+
+    if (port != 0) {
+        service_report_port_conflict(apply->outcome, other, port,
+                                     apply->table->vips[service->vips[vip]].name);
+        return false;
+    }
+    if (!validate_no_backend_is_service(apply, service, other)) {
+        return false;
+    }
+    return validate_no_backend_is_service(apply, other, service);
+}
+
+static int find_free_service_slot(const struct table *table)
+{
+    int slot = 0;
+
+    while (slot < SERVICES_MAX && slot < table->services_end && table->services[slot].name[0] != '\0') {
+        slot++;
+    }
+    return slot < SERVICES_MAX ? slot : SLOT_NONE;
+}
+
+static bool reject_too_many_services(const struct apply *apply, const char *name)
+{
+    return refuse(apply, OUTCOME_LIMIT, "cannot add service %s: a cluster can have at most 256 services",
+                  name);
+}
+
+static void record_service_change(const struct apply *apply, enum history_kind kind, const char *name)
+{
+    apply->table->services_index = apply->index;
+    apply_add_simple_history_event(apply, kind, name);
+}
+
+/* Returns the backend with this endpoint among the first `n` backends of a service, or NULL. */
+static const struct backend *find_backend(const struct service *service, int n, const struct endpoint *at)
+{
+    FOR_FIRST(backend, service->backends, n) {
+        if (service_compare_endpoints(&backend->at, at) == 0) {
+            return backend;
+        }
+    }
+    return NULL;
+}
+
+/*
+ * Gives each backend its position for hashing (placement/slots.h). An existing backend keeps its position. A
+ * backend that is added again after a removal gets its earlier position, if that is free. Any other backend
+ * gets the first free position, so a backend that replaces another inherits its clients.
+ */
+static void assign_backend_positions(const struct service *old, struct service *service)
+{
+    uint32_t used_ipv4 = 0;
+    uint32_t used_ipv6 = 0;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        uint32_t *used = backend->at.addr.family == 6 ? &used_ipv6 : &used_ipv4;
+        const struct backend *before = find_backend(old, old->n_backends, &backend->at);
+
+        if (before == NULL) {
+            backend->place = POSITION_UNASSIGNED;
+            continue;
+        }
+        backend->place = before->place;
+        *used |= 1u << before->place;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->place != POSITION_UNASSIGNED) {
+            continue;
+        }
+        uint32_t *used = backend->at.addr.family == 6 ? &used_ipv6 : &used_ipv4;
+        const struct backend *before =
+            find_backend(old, service_count_backends_including_removed(old), &backend->at);
+
+        if (before != NULL && !has_bit(*used, before->place)) {
+            backend->place = before->place;
+        } else {
+            backend->place = (uint8_t)__builtin_ctz(~*used);
+        }
+        *used |= 1u << backend->place;
+    }
+}
+
+/*
+ * Sets the fields of each backend that users do not configure: its draining state, its recorded result, the
+ * log index at which it was added, and its position. A backend that the old version of the service had keeps
+ * its values.
+ */
+static void inherit_backend_state(const struct apply *apply, const struct service *old,
+                                  struct service *service)
+{
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        backend->draining = false;
+        backend->has_failed = false;
+        backend->added = apply->index;
+        const struct backend *before = find_backend(old, old->n_backends, &backend->at);
+        if (before != NULL) {
+            backend->draining = before->draining;
+            backend->has_failed = before->has_failed;
+            backend->added = before->added;
+        }
+    }
+    assign_backend_positions(old, service);
+}
+
+/* Appends the removed backends after the configured ones, so that their flows can continue. Backends
+ * removed by this change come first, so the ones removed longest ago are dropped if the array is full. */
+static void append_removed_backends(const struct service *old, struct service *service)
+{
+    int n = service->n_backends;
+
+    memset(&service->backends[n], 0, (size_t)(BACKENDS_MAX - n) * sizeof service->backends[0]);
+    for (int i = 0; i < service_count_backends_including_removed(old) && n < BACKENDS_MAX; i++) {
+        if (find_backend(service, service->n_backends, &old->backends[i].at) == NULL) {
+            service->backends[n] = old->backends[i];
+            service->backends[n].weight = 0;
+            service->backends[n].draining = true;
+            n++;
+        }
+    }
+}
+
+/*
+ * Adds the names of the changed attributes, as the cluster document spells them, to the newest history
+ * entry. Names that do not fit are left out.
+ */
+static void record_changed_attributes_in_history(const struct apply *apply, const struct service *old,
+                                                 const struct service *updated)
+{
+    const char *keys[SERVICE_ATTRIBUTES_N + 1];
+    char text[NAME_SIZE] = "";
+    size_t used = 0;
+    int n = 0;
+
+    if (!streq(old->name, updated->name)) {
+        keys[n++] = "name";
+    }
+    for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
+        if (service_attribute_is_equal(old, updated, i)) {
+            continue;
+        }
+        /* The attributes that select the kind of health check change together, and are listed once. */
+        if (SERVICE_ATTRIBUTES[i].type != ATTRIBUTE_SERVICE_PROBE) {
+            keys[n++] = SERVICE_ATTRIBUTES[i].name;
+        } else if (i == SERVICE_HTTP) {
+            keys[n++] = "check";
+        }
+    }
+    for (int i = 0; i < n; i++) {
+        if (used + strlen(keys[i]) + 2 >= sizeof text) {
+            break;
+        }
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", i > 0 ? "," : "", keys[i]);
+    }
+    apply_set_history_detail(apply, text);
+}
+
+/* Creates a service in a free slot, or reconfigures the service in `slot`. Does nothing if the
+ * configuration is unchanged. */
+static void store_service(const struct apply *apply, int slot, const struct service *wanted)
+{
+    struct table *table = apply->table;
+    struct service service = *wanted;
+    const struct service old = table->services[slot];
+    bool is_new = slot >= table->services_end || old.name[0] == '\0';
+
+    if (!is_new && streq(old.name, wanted->name) && service_equal(&old, wanted)) {
+        return;
+    }
+    service.created = is_new ? apply->index : old.created;
+    service.seed = is_new ? apply->index : old.seed;
+    service.changed = apply->index;
+    service.alarm = is_new ? ALARM_OFF : old.alarm;
+    inherit_backend_state(apply, &old, &service);
+    append_removed_backends(&old, &service);
+    table->services_end = MAX(table->services_end, slot + 1);
+    table->services[slot] = service;
+    record_service_change(apply, is_new ? HISTORY_SERVICE_ADD : HISTORY_SERVICE_SET, service.name);
+    if (!is_new) {
+        record_changed_attributes_in_history(apply, &old, wanted);
+    }
+}
+
+static void delete_service(const struct apply *apply, int slot)
+{
+    struct table *table = apply->table;
+    char name[NAME_SIZE];
+
+    memcpy(name, table->services[slot].name, sizeof name);
+    memset(&table->services[slot], 0, sizeof table->services[slot]);
+    while (table->services_end > 0 && table->services[table->services_end - 1].name[0] == '\0') {
+        table->services_end--;
+    }
+    record_service_change(apply, HISTORY_SERVICE_DELETE, name);
+}
+
+/* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
+ * service was last changed at the log index that the command expects (rule L0 in docs/safety.md). */
+static int find_service_and_check_unchanged(const struct apply *apply, const char *name,
+                                            uint64_t expected_index)
+{
+    int slot = table_service_by_name(apply->table, name);
+    uint64_t changed_index = slot == SLOT_NONE ? 0 : apply->table->services[slot].changed;
+
+    if (RULE(L0) && changed_index != expected_index) {
+        refuse(apply, OUTCOME_STALE, "service %s was changed in the meantime", name);
+    }
+    return slot;
+}
+
+void apply_service_set(const struct apply *apply)
+{
+    const struct service *wanted = &apply->command->service.spec;
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
+                                                apply->command->service.changed);
+
+    if (apply->outcome->code != OUTCOME_DONE) {
+        return;
+    }
+    if (!apply_validate_service(apply, wanted)) {
+        return;
+    }
+    int slot_with_name = table_service_by_name(apply->table, wanted->name);
+    if (slot_with_name != SLOT_NONE && slot_with_name != slot) {
+        detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_NAME_IN_USE, "service %s already exists",
+                         wanted->name);
+        return;
+    }
+    for (int i = 0; i < apply->table->services_end; i++) {
+        const struct service *other = &apply->table->services[i];
+
+        if (i == slot || other->name[0] == '\0') {
+            continue;
+        }
+        if (!validate_services_do_not_conflict(apply, wanted, other)) {
+            return;
+        }
+    }
+    if (slot == SLOT_NONE) {
+        slot = find_free_service_slot(apply->table);
+    }
+    if (slot == SLOT_NONE) {
+        reject_too_many_services(apply, wanted->name);
+        return;
+    }
+    store_service(apply, slot, wanted);
+    if (apply->table->services_index == apply->index) {
+        apply_mark_new_revision(apply);
+    }
+}
+
+void apply_service_delete(const struct apply *apply)
+{
+    int slot = find_service_and_check_unchanged(apply, apply->command->service.name,
+                                                apply->command->service.changed);
+
+    if (apply->outcome->code != OUTCOME_DONE) {
+        return;
+    }
+    if (slot == SLOT_NONE) {
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no service %s", apply->command->service.name);
+        return;
+    }
+    delete_service(apply, slot);
+    apply_mark_new_revision(apply);
+}
+
+/*
+ * Returns the service's configured backend with this endpoint, or NULL. If there are several, returns the
+ * last one.
+ */
+static struct backend *find_backend_to_drain(struct service *service, const struct endpoint *endpoint)
+{
+    struct backend *found = NULL;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (endpoint_equal(&backend->at, endpoint)) {
+            found = backend;
+        }
+    }
+    return found;
+}
+
+void apply_service_drain(const struct apply *apply)
+{
+    const char *name = apply->command->service_drain.name;
+    int slot = table_service_by_name(apply->table, name);
+    struct service *service = slot == SLOT_NONE ? NULL : &apply->table->services[slot];
+    struct backend *backend = NULL;
+
+    if (service != NULL) {
+        backend = find_backend_to_drain(service, &apply->command->service_drain.at);
+    }
+    if (backend == NULL) {
+        refuse(apply, OUTCOME_STALE, "the backend is no longer in service %s", name);
+        return;
+    }
+    if (backend->draining == apply->command->service_drain.on) {
+        return;
+    }
+    backend->draining = apply->command->service_drain.on;
+    service->changed = apply->index;
+    record_service_change(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
+    apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
+    apply_mark_table_changed(apply);
+}
+
+bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)
+{
+    const struct service *service = table_service_of_vip(apply->table, vip);
+
+    if (service != NULL) {
+        return detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE,
+                                "VIP %s is used by service %s", apply->table->vips[vip].name, service->name);
+    }
+    return true;
+}
+
+/* Returns whether the table has this service and the document neither changes nor deletes it. */
+static bool is_service_unaffected_by_document(const struct apply_command *wanted,
+                                              const struct service *service)
+{
+    if (service->name[0] == '\0') {
+        return false;
+    }
+    FOR_FIRST(item, wanted->services, wanted->n_services) {
+        if (streq(item->spec.name, service->name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool document_deletes_vip(const struct apply_command *wanted, uint16_t vip)
+{
+    FOR_FIRST(deletion, wanted->deletes, wanted->n_deletes) {
+        if (deletion->vip == vip) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns false, and sets the outcome, if the document deletes a VIP that the service uses. */
+static bool validate_vips_not_deleted(const struct apply *apply, const struct service *service)
+{
+    FOR_FIRST(vip, service->vips, service->n_vips) {
+        if (document_deletes_vip(&apply->command->apply, *vip)) {
+            return detail_set_error(apply->outcome, OUTCOME_CONFLICT, ERROR_STILL_IN_USE,
+                                    "VIP %s is used by service %s", apply->table->vips[*vip].name,
+                                    service->name);
+        }
+    }
+    return true;
+}
+
+/* Validates the i-th service of a document: by itself, against the document's earlier services, and
+ * against the table's unaffected services. Returns false after setting the outcome. */
+static bool validate_document_service(const struct apply *apply, uint32_t i)
+{
+    const struct apply_command *wanted = &apply->command->apply;
+    const struct service *service = &wanted->services[i].spec;
+    int slot = table_service_by_name(apply->table, service->name);
+    bool is_in_order = i == 0 || strcmp(wanted->services[i - 1].spec.name, service->name) < 0;
+
+    if (!is_in_order || (wanted->services[i].gone && slot == SLOT_NONE)) {
+        return refuse(apply, OUTCOME_STALE, "the services were changed in the meantime");
+    }
+    if (wanted->services[i].gone) {
+        return true;
+    }
+    if (!apply_validate_service(apply, service)) {
+        return false;
+    }
+    if (!validate_vips_not_deleted(apply, service)) {
+        return false;
+    }
+    for (uint32_t k = 0; k < i; k++) {
+        if (!wanted->services[k].gone &&
+            !validate_services_do_not_conflict(apply, service, &wanted->services[k].spec)) {
+            return false;
+        }
+    }
+    FOR_FIRST(other, apply->table->services, apply->table->services_end) {
+        if (is_service_unaffected_by_document(wanted, other) &&
+            !validate_services_do_not_conflict(apply, service, other)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Validates the services that a cluster document adds, changes or deletes. The document's new VIPs must
+ * already be in the table. Returns false after setting the outcome. */
+bool apply_validate_document_services(const struct apply *apply)
+{
+    const struct apply_command *wanted = &apply->command->apply;
+    int n = 0;
+
+    if (wanted->n_services > 0 && format_since(COMMAND_SERVICE_SET) > apply->table->format) {
+        return refuse(apply, OUTCOME_INVALID,
+                      "the cluster's data format does not support services: upgrade every node first");
+    }
+    for (uint32_t i = 0; i < wanted->n_services; i++) {
+        if (!validate_document_service(apply, i)) {
+            return false;
+        }
+        if (!wanted->services[i].gone) {
+            n++;
+        }
+    }
+    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
+        if (is_service_unaffected_by_document(wanted, service)) {
+            n++;
+            if (!validate_vips_not_deleted(apply, service)) {
+                return false;
+            }
+        }
+    }
+    if (n > SERVICES_MAX) {
+        return reject_too_many_services(apply, wanted->services[0].spec.name);
+    }
+    return true;
+}
+
+/* Stores the validated services of a cluster document. Deletions come first, to free slots for new
+ * services. */
+void apply_store_document_services(const struct apply *apply)
+{
+    const struct apply_command *wanted = &apply->command->apply;
+
+    FOR_FIRST(service, wanted->services, wanted->n_services) {
+        if (service->gone) {
+            delete_service(apply, table_service_by_name(apply->table, service->spec.name));
+        }
+    }
+    FOR_FIRST(item, wanted->services, wanted->n_services) {
+        if (item->gone) {
+            continue;
+        }
+        int slot = table_service_by_name(apply->table, item->spec.name);
+        if (slot == SLOT_NONE) {
+            slot = find_free_service_slot(apply->table);
+        }
+        store_service(apply, slot, &item->spec);
+    }
+}
