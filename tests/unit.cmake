@@ -1,13 +1,14 @@
-# A unit test is one file tests/unit/test_NAME.c with its own main. Its labels follow from what the file uses:
+# A unit test is one file tests/unit/LAYER/test_NAME.c with its own main. Its labels follow from what the file uses:
 #   kernel   It makes network namespaces. Without root it is skipped, as a whole or in part.
 #   timed    It has deadlines, because it uses sockets, processes or a clock. The others only compute.
 set(kernel_pattern "#include \"(netns|fence_|balance_)")
 set(timed_pattern "${kernel_pattern}|#include (<(uv|sys/socket|sys/wait)\\.h>|\"(io|daemon|client|web|notify|vipd))|clock_gettime")
 
-file(GLOB unit_tests CONFIGURE_DEPENDS tests/unit/test_*.c)
+file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS tests/unit/test_*.c)
 foreach(source ${unit_tests})
   get_filename_component(test ${source} NAME_WE)
   add_executable(${test} ${source})
+  target_include_directories(${test} PRIVATE tests/unit/support)
   target_link_libraries(${test} PRIVATE daemon web notify PkgConfig::CMOCKA)
   add_test(NAME ${test} COMMAND ${test} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${test} PROPERTIES SKIP_RETURN_CODE 77 LABELS unit)

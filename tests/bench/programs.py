@@ -6,7 +6,7 @@ import signal
 import sys
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(TOP / "tests" / "e2e"))
+sys.path.insert(0, str(TOP / "tests" / "e2e" / "harness"))
 
 import cluster as clusters  # noqa: E402
 import witness as witnesses  # noqa: E402

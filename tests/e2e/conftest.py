@@ -9,15 +9,18 @@ import os
 import pathlib
 import re
 import signal
+import sys
 import tempfile
 import textwrap
 
 import pytest
 
-import cluster as clusters
-import witness as witnesses
-from desk import Desk, maintained
-from scene import Scene
+sys.path.insert(0, str(pathlib.Path(__file__).with_name("harness")))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
+import cluster as clusters  # noqa: E402
+import witness as witnesses  # noqa: E402
+from desk import Desk, maintained  # noqa: E402
+from scene import Scene  # noqa: E402
 
 
 LIMIT_S = 300  # of a test, and of what its fixtures do before and after it, each

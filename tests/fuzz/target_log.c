@@ -6,7 +6,7 @@
 #include <stdalign.h>
 #include <string.h>
 
-#include "../unit/table_digest.h"
+#include "../unit/support/table_digest.h"
 #include "fuzz.h"
 #include "wire/command.h"
 #include "table/format.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "../unit/table_digest.h"
+#include "../unit/support/table_digest.h"
 #include "fuzz.h"
 #include "wire/snapshot.h"
 

@@ -15,7 +15,7 @@ CTEST = """\
 1/6 Test #1: test_value .......................***Failed    0.56 sec
 [ RUN      ] large_numbers
 [  ERROR   ] --- 0x1 != 0x2
-[   LINE   ] --- /src/tests/unit/test_value.c:11: error: Failure!
+[   LINE   ] --- /src/tests/unit/wire/test_value.c:11: error: Failure!
 [  FAILED  ] large_numbers
     Start 3: sim_seeds_1
 2/6 Test #2: test_store .......................***Failed    1.62 sec
@@ -58,8 +58,8 @@ lint: 3 C files, 1 shell scripts, 1 Python files: see above
 
 PYTEST = """\
 E   assert 1 == 2
-FAILED tests/e2e/test_moves.py::test_a - assert 1 == 2
-ERROR tests/e2e/test_moves.py::test_b - cluster.Timeout: after 120 s still not: held
+FAILED tests/e2e/cluster/test_moves.py::test_a - assert 1 == 2
+ERROR tests/e2e/cluster/test_moves.py::test_b - cluster.Timeout: after 120 s still not: held
 1 failed, 1 error in 3.0s
 """
 
@@ -68,7 +68,7 @@ ERROR tests/e2e/test_moves.py::test_b - cluster.Timeout: after 120 s still not: 
     "text, wanted",
     [
         (CTEST, [
-            ["test_value: Failed 0.56 sec", "  0x1 != 0x2", "  /src/tests/unit/test_value.c:11: error: Failure!"],
+            ["test_value: Failed 0.56 sec", "  0x1 != 0x2", "  /src/tests/unit/wire/test_value.c:11: error: Failure!"],
             ["test_store: Failed 1.62 sec", "  SUMMARY: AddressSanitizer: heap-use-after-free /src/io/store/store.c:14 in store_open"],
             ["sim_seeds_1: Failed 0.05 sec", "  seed 7, luck 0: BUG: two nodes hold v1"],
             ["test_slots: Subprocess aborted Exception: 0.18 sec", "  test_slots: /src/test_slots.c:15: even: Assertion `n == 1' failed."],

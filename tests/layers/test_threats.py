@@ -23,7 +23,7 @@ def test_each_threat_names_tests_that_exist():
         claims = list_claims(section)
         assert claims, section
         for claim in claims:
-            files = re.findall(r"`([a-z0-9]+/\w+\.\w+)`: ((?:`\w+`(?:, )?)+)", claim)
+            files = re.findall(r"`([a-z0-9/]+/\w+\.\w+)`: ((?:`\w+`(?:, )?)+)", claim)
             assert files or claim.endswith("`sim --faulty`"), claim
             for file, names in files:
                 text = (TOP / "tests" / file).read_text()

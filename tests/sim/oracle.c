@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "../unit/table_digest.h"
+#include "../unit/support/table_digest.h"
 #include "sim.h"
 
 void oracle_holders(int address)

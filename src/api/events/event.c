@@ -11,7 +11,7 @@
 /* The message for an outage of at least 12 hours gives the date of its start as well as the time. */
 #define LONG_OUTAGE_MS (12 * 60 * 60 * 1000)
 
-/* tests/e2e/test_events.py reads the rows of this table. */
+/* tests/e2e/diagnosis/test_events.py reads the rows of this table. */
 /* clang-format off */
 const struct event_kind EVENT_KINDS[] = {
     [HISTORY_FOUND] = {.message = "cluster $ was created", .flags = EVENT_NOTIFIED},

@@ -1,0 +1,184 @@
+"""Tests a VIP that every node announces by BGP. The router spreads clients over all nodes (ECMP), and may
+switch a connection to another node at any time."""
+
+import errno
+import re
+import socket
+
+import pytest
+from backend_host import Host
+from bgp_fabric import AS, ROUTER, Fabric
+from cluster import CALM, UNSAFE, kernel, run, wait_until
+
+VIP = "10.9.0.50"
+ECHO = """
+import socketserver
+class Echo(socketserver.BaseRequestHandler):
+    def handle(self):
+        while said := self.request.recv(64):
+            self.request.sendall(said)
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address, daemon_threads, request_queue_size = True, True, 256
+Server(("", 7), Echo).serve_forever()
+"""
+CLIENTS = 60
+
+
+class MultipathFabric(Fabric):
+    """A fabric whose router uses all paths to a VIP, and chooses among them by addresses and ports."""
+
+    router = re.sub(r"protocol bgp third.*\n", "", ROUTER.replace("protocol kernel {", "protocol kernel { merge paths yes;"))
+
+    def __init__(self, n=3, **kwargs):
+        super().__init__(n, **kwargs)
+        run("ip", "netns", "exec", self.client, "sysctl", "-qw", "net.ipv4.fib_multipath_hash_policy=1")
+        self.hosts = [Host(self, number, VIP) for number in (201, 202)]
+        self.servers = [host.start_server("/usr/bin/python3", "-c", ECHO) for host in self.hosts]
+        for host in self.hosts:
+            host.run("ip", "route", "add", "default", "via", "10.77.0.250")
+
+    def list_next_hops(self):
+        """Returns the names of the nodes that are the router's next hops for the VIP."""
+        shown = run("ip", "netns", "exec", self.client, "ip", "route", "show", VIP).stdout
+        return {node.name for node in self if re.search(rf"via {re.escape(node.ip4)}\b", shown)}
+
+    def close(self):
+        for server in [server for host in getattr(self, "hosts", []) for server in host.servers] + getattr(self, "servers", []):
+            server.kill()
+            server.wait()
+        super().close()
+
+
+class Clients:
+    """A set of long-lived connections from beyond the router to the VIP."""
+
+    def __init__(self, cluster):
+        self.sockets = kernel.inside(cluster.far, lambda: [self._connect_to_vip() for _ in range(CLIENTS)])
+
+    @staticmethod
+    def _connect_to_vip():
+        return socket.create_connection((VIP, 7), timeout=20)
+
+    def assert_all_echo(self):
+        """Sends a message on every connection, and asserts that each is echoed."""
+        for number, one in enumerate(self.sockets):
+            one.sendall(b"%04d" % number)
+        for number, one in enumerate(self.sockets):
+            assert one.recv(64) == b"%04d" % number
+
+    def close(self):
+        for one in self.sockets:
+            one.close()
+
+
+@pytest.fixture(scope="module")
+def fabric():
+    with MultipathFabric(3, profile=CALM) as made:
+        made.start().wait_formed()
+        a = made.any()
+        a.vipctl("settings", "set", f"bgp.as={AS}")
+        made.start_birds()
+        wait_until(lambda: {row["state"] for row in a.vipctl("bgp")["rows"]} == {"up"}, 60, "all sessions")
+        a.vipctl("vip", "add", VIP, "--name", "web", "--bgp", "--every-node", "--wait")
+        a.vipctl("service", "add", "echo", "--vip", "web", "--port", "7", "--to", "10.77.0.201,10.77.0.202", "--mode", "direct", "--wait")
+        wait_until(lambda: made.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways")
+        yield made
+
+
+@pytest.fixture
+def clients(fabric):
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 60, "the router has three ways")
+    made = Clients(fabric)
+    made.assert_all_echo()
+    yield made
+    made.close()
+
+
+def pick_owner_and_other_node(fabric):
+    owner = fabric.vip("web")["owner"]
+    return owner, next(node.name for node in fabric if node.name != owner)
+
+
+def test_no_connection_breaks_when_a_node_is_drained(fabric, clients):
+    for name in pick_owner_and_other_node(fabric):
+        fabric.any(but=[name]).vipctl("drain", name, "--wait")
+        wait_until(lambda gone=name: fabric.list_next_hops() == {"a", "b", "c"} - {gone}, 30, "the router has two ways")
+        clients.assert_all_echo()
+        fabric.any().vipctl("undrain", name, "--wait")
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+        clients.assert_all_echo()
+
+
+@pytest.mark.parametrize("which", [0, 1], ids=["its owner", "another node"])
+def test_no_connection_breaks_when_a_daemon_hangs(fabric, clients, which):
+    """The hung node's BIRD keeps announcing its route. The other nodes' routes are preferred as soon as the cluster has fenced that
+    node."""
+    name = pick_owner_and_other_node(fabric)[which]
+    fabric[name].stop()
+    try:
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {name}, 30, "the router has two ways")
+        clients.assert_all_echo()
+    finally:
+        fabric[name].cont()
+    fabric.wait_formed()
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 30, "the router has three ways again")
+    clients.assert_all_echo()
+
+
+@pytest.mark.parametrize("_round", range(5))
+def test_connections_keep_their_backend_when_the_pool_changes(fabric, clients, _round):
+    """After the set of backends changes, the hash no longer leads to the backends of open connections.
+    Each node must therefore know the flows of the others, even the newest. The test is repeated
+    because a single run can pass by chance, if a node's timer for flow synchronisation happens to fire
+    in time."""
+    a = fabric.any()
+    other = pick_owner_and_other_node(fabric)[1]
+    a.vipctl("service", "drain", "echo", "10.77.0.201")
+    try:
+        a.vipctl("drain", other, "--wait")
+        wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"} - {other}, 30, "the router has two ways")
+        clients.assert_all_echo()
+    finally:
+        a.vipctl("undrain", other, "--wait")
+        a.vipctl("service", "undrain", "echo", "10.77.0.201", "--wait")
+
+
+def test_owner_answers_traffic_that_matches_no_service(fabric):
+    """Whichever node the router chooses, a connection to a port without a service is refused instead of timing out."""
+
+    def connect_to_closed_port():
+        with socket.socket() as one:
+            one.settimeout(3)
+            return one.connect_ex((VIP, 9))
+
+    assert {kernel.inside(fabric.far, connect_to_closed_port) for _ in range(30)} == {errno.ECONNREFUSED}
+    assert fabric.answers_ping(VIP)
+
+
+def test_status_lists_the_nodes_that_announce_the_vip(fabric):
+    a = fabric.any()
+    owner = fabric.vip("web")["owner"]
+    assert {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}
+    for command in (("status",), ("explain", "vip", "web")):
+        said = " ".join(a.vipctl_raw(*command).stdout.split())
+        assert re.search(r"announce.*\ba, b and c\b", said), said
+    assert f"only {owner} handles other traffic" in said
+
+
+def test_every_node_option_requires_bgp(fabric):
+    for command in (("add", "10.77.3.9", "--every-node"), ("set", "web", "--bgp", "no")):
+        done = fabric.any().vipctl_raw("vip", *command)
+        assert done.returncode == UNSAFE and "--every-node" in done.stderr, done
+
+
+@pytest.mark.parametrize("_round", range(3))
+def test_disabling_the_vip_resets_connections_on_all_nodes(fabric, clients, _round):
+    """The owner resets the connections, including those that another node began to forward only milliseconds ago."""
+    a = fabric.any()
+    a.vipctl("vip", "disable", "web", "--wait")
+    try:
+        for one in clients.sockets:
+            with pytest.raises(ConnectionResetError):
+                one.recv(64)
+    finally:
+        a.vipctl("vip", "enable", "web", "--wait")

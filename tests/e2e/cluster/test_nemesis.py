@@ -1,0 +1,105 @@
+"""The nemesis in short, and that it finds what it looks for. In long: tests/nemesis --rounds 200."""
+
+import os
+import re
+
+import pytest
+
+from faults import KINDS
+from ground import find_cgroup2
+from nemesis_runs import TIMEOUT_S, begin, end, nemesis, violation_first
+from pairs import ARBITERS
+from seeds import RUN_SEED
+
+# (rounds, seed, nodes, profile), each in a process of its own, and for about as long
+SHORT_CAMPAIGNS = [(32, 25, 3, "default"), (28, 26, 5, "fast")]
+LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "default"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
+SEED = "25"
+PAIR_ROUNDS = 10
+# Each seed has several power losses, so that a takeover does not depend on one of them.
+PAIR_SEEDS = {"none": "13", "shared-folder": "17", "etcd": "8", "gateway": "22"}
+
+
+def run_together(campaigns, options):
+    """Returns (exit code, what it printed) for each campaign."""
+    running = [
+        begin("--rounds", str(rounds), "--seed", str(seed), "--nodes", str(nodes), "--profile", profile, *options)
+        for rounds, seed, nodes, profile in campaigns
+    ]
+    try:
+        return [end(process) for process in running]
+    finally:
+        for process in running:
+            if process.poll() is None:
+                process.terminate()
+                process.wait(60)
+
+
+def check_campaigns(campaigns, say, *options):
+    """Returns what they printed. One runs for each processor, because its daemons and its witness, all real-time processes, can fill one."""
+    processors = len(os.sched_getaffinity(0))
+    ended = []
+    for first in range(0, len(campaigns), processors):
+        ended += run_together(campaigns[first:first + processors], options)
+    for (rounds, *_), (code, text) in zip(campaigns, ended):
+        assert code == 0, violation_first(text)
+        assert re.search(rf"^rounds {rounds}, .*double ownership 0 ms", text, re.MULTILINE), text
+        say(text.splitlines()[-1])
+    return "".join(text for _, text in ended)
+
+
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.limit(TIMEOUT_S + 60)
+def test_every_kind_of_fault(say):
+    text = check_campaigns(SHORT_CAMPAIGNS, say, "--in-turn")
+    struck = set(re.findall(r"^([a-z-]+) +[1-9]\d* +\d", text, re.MULTILINE))
+    assert struck == {kind for kind, fault in KINDS.items() if not fault.by_name and not fault.missing()}, text
+    missing = [f"{kind}: {fault.missing()}" for kind, fault in KINDS.items() if fault.missing()]
+    if missing:
+        pytest.skip(f"the other faults have passed; {'; '.join(missing)}")
+
+
+@pytest.mark.release
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.limit(TIMEOUT_S + 60)
+def test_random_faults(say):
+    check_campaigns(LONG_CAMPAIGNS, say)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(find_cgroup2() is None, reason="no cgroup v2 controller is mounted")
+def test_a_daemon_is_frozen_without_cgroup_v1():
+    hide_v1 = '[ ! -d /sys/fs/cgroup/freezer ] || mount -t tmpfs none /sys/fs/cgroup/freezer; exec "$0" "$@"'
+    code, text = end(begin("--faults", "freeze", "--rounds", "1", "--seed", SEED, "--profile", "wan",
+                           before=["unshare", "--mount", "sh", "-ec", hide_v1]))  # fmt: skip
+    assert code == 0 and "round 1: freeze" in text, violation_first(text)
+
+
+@pytest.mark.slow
+@pytest.mark.limit(TIMEOUT_S + 60)
+@pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
+def test_a_pair_survives_random_faults(arbiter, say):
+    code, text = nemesis("--nodes", "2", "--arbiter", arbiter, "--rounds", str(PAIR_ROUNDS), "--seed", PAIR_SEEDS[arbiter])
+    assert code == 0, violation_first(text)
+    assert re.search(rf"^rounds {PAIR_ROUNDS}, .*double ownership 0 ms", text, re.MULTILINE), text
+    assert re.search(r"^takeovers [1-9]", text, re.MULTILINE), text
+    say("; ".join(text.splitlines()[-2:]))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("nodes", ["3", "2"])
+def test_what_is_planted_is_found(nodes):
+    code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)
+    assert code == 0 and "selftest: all found" in text, text
+
+
+def test_a_wrong_argument_is_told():
+    code, text = nemesis("--faults", "kil")
+    assert code == 2 and "no such fault: kil" in text, text
+
+
+def test_an_arbiter_needs_two_nodes():
+    code, text = nemesis("--arbiter", "gateway")
+    assert code == 2 and "only a pair has an arbiter" in text, text

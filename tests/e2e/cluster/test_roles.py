@@ -1,0 +1,135 @@
+"""Tests role checks of nodes: one node passing is healthy, none is a fault, and two is critical."""
+
+import pytest
+
+from cluster import CALM, DONE, FAILED, UNSAFE, Cluster, wait_until
+from service_probes import read_metric, serve_folder
+
+WAIT_S = 30
+
+
+@pytest.fixture(scope="module")
+def running():
+    with Cluster(3, profile=CALM) as made:
+        for node in made:
+            (node.folder / "www").mkdir()
+            serve_folder(node.netns, "8008", node.folder / "www")
+        made.start().wait_formed()
+        give_role(made, "a")
+        made["a"].vipctl("check", "add", "primary", "--http", "http://{address}:8008/primary", "--role",
+                         "--every", "500ms", "--fall", "3", "--rise", "1")  # fmt: skip
+        made["a"].vipctl("vip", "add", "10.77.1.1/16", "--name", "db", "--require", "primary", "--wait")
+        yield made
+
+
+@pytest.fixture
+def cluster(running):
+    give_role(running, "a")
+    wait_until_healthy(running, "a")
+    return running
+
+
+def give_role(cluster, *names):
+    for node in cluster:
+        if node.name in names:
+            (node.folder / "www/primary").touch()
+        else:
+            (node.folder / "www/primary").unlink(missing_ok=True)
+
+
+def list_check_problems(node):
+    return [row["text"] for row in node.vipctl("status")["problems"] if row["check"] in ("checks", "held")]
+
+
+def wait_until_healthy(cluster, holder):
+    results = {node.name: "passes" if node.name == holder else "fails" for node in cluster}
+    wait_until(lambda: cluster["a"].vipctl("check", "show", "primary")["nodes"] == results, WAIT_S, f"only {holder} passes", every=0.1)
+    wait_until(lambda: cluster.owner("db") is cluster[holder], WAIT_S, f"{holder} holds the VIP")
+
+
+def list_events(node, since=0):
+    return [row for row in node.vipctl("history") if row["subject"] == "primary" and row["index"] > since]
+
+
+def wait_for_event(node, kind, since):
+    return wait_until(lambda: [row for row in list_events(node, since) if row["kind"] == kind], WAIT_S, kind, every=0.1)[0]
+
+
+def test_one_passing_node_is_healthy(cluster):
+    assert list_check_problems(cluster["b"]) == []
+    wait_until(lambda: cluster["b"].vipctl("status")["survives"], WAIT_S, "the loss of any node is survived")
+    wait_until(lambda: cluster["b"].vipctl_raw("doctor").returncode == DONE, WAIT_S, "doctor finds no problem")
+    for node in cluster:
+        wait_until(lambda n=node: read_metric(n, 'vipd_check_role_holders{check="primary"}') == 1, WAIT_S, "one holder")
+        assert read_metric(node, 'vipd_check_up{check="primary"}') == 1
+    assert "check-fails" not in {row["kind"] for row in list_events(cluster["a"])}
+    refused = cluster["a"].vipctl_raw("drain", "a")
+    assert refused.returncode == UNSAFE and "first move the role of check primary" in refused.stderr
+
+
+def test_node_that_denies_the_role_loses_it_without_waiting_for_fall(cluster):
+    node = cluster["a"]
+    options = ["--http", "http://{address}:8008/primary", "--every", "3s", "--fall", "100", "--rise", "1"]
+    node.vipctl("check", "add", "patient", *options, "--role")
+    node.vipctl("check", "add", "plain", *options)
+    node.vipctl("vip", "add", "10.77.1.2/16", "--name", "other", "--require", "patient,plain", "--force")
+    try:
+        wait_until(lambda: cluster.owner("other") is node, WAIT_S, "a passes both checks")
+        give_role(cluster, "b")
+        wait_until(lambda: node.vipctl("check", "show", "patient")["nodes"]["a"] == "fails", WAIT_S, "a has lost the role", every=0.1)
+        assert node.vipctl("check", "show", "plain")["nodes"]["a"] == "passes"
+    finally:
+        node.vipctl("vip", "del", "other", "--wait")
+        for name in ("patient", "plain"):
+            node.vipctl("check", "del", name)
+
+
+def test_loss_is_not_survived_if_no_other_node_could_hold_the_vip(cluster):
+    node = cluster["a"]
+    node.vipctl("vip", "set", "db", "--nodes", "a")
+    wait_until(lambda: node.vipctl("status")["survives"] is False, WAIT_S, "the loss of a is not survived")
+    assert node.vipctl_raw("maintenance", "run", "--yes", "--", "true").returncode == UNSAFE
+    node.vipctl("vip", "set", "db", "--nodes", "all")
+
+
+def test_switchover_raises_no_alarm(cluster):
+    since = cluster["a"].vipctl("status")["index"]
+    give_role(cluster, "b")
+    wait_until_healthy(cluster, "b")
+    events = {(row["kind"], row["node"], row["severity"]) for row in list_events(cluster["a"], since)}
+    assert events == {("role-lost", "a", "info"), ("role-gained", "b", "info")}
+
+
+@pytest.mark.parametrize(("holders", "problem", "kind", "severity"), [
+    ("", "check primary: no node has the role", "role-missing", "warning"),
+    ("ac", "check primary: a and c have the role that only one node should have", "role-split", "critical"),
+])  # fmt: skip
+def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problem, kind, severity):
+    node = cluster["b"]
+    since = node.vipctl("status")["index"]
+    give_role(cluster, *holders)
+    assert wait_for_event(node, kind, since)["severity"] == severity
+    assert list_check_problems(node) == [problem]
+    assert node.vipctl_raw("doctor").returncode == FAILED
+    assert read_metric(node, 'vipd_check_role_holders{check="primary"}') == len(holders)
+    refused = node.vipctl_raw("maintenance", "run", "--yes", "--", "true")
+    assert refused.returncode == UNSAFE and "the role check primary, but exactly one node should" in refused.stderr
+
+    node.vipctl("leader", "transfer", cluster.any(but=[cluster.leader().name]).name, "--wait")
+    give_role(cluster, "a")
+    assert wait_for_event(node, f"{kind}-end", since)["over"]
+    assert [row["kind"] for row in list_events(node, since)].count(kind) == 1
+
+
+@pytest.mark.parametrize(("leader", "order"), [("b", "cba"), ("a", "bca")])
+def test_maintenance_takes_the_node_with_the_role_last_and_lets_the_role_move(cluster, tmp_path, leader, order):
+    if cluster.leader().name != leader:
+        cluster["a"].vipctl("leader", "transfer", leader, "--wait")
+    a, c = (cluster[name].folder / "www/primary" for name in "ac")
+    has_vip = f"ip -n {cluster['a'].netns} addr | grep -q 10.77.1.1/"
+    command = f"echo $VIPD_NODE >>{tmp_path}/order; if [ $VIPD_NODE = a ]; then {has_vip} && mv {a} {c}; fi"
+    done = cluster["c"].vipctl_raw("maintenance", "run", "--yes", "--settle", "2s", "--", "sh", "-c", command)
+    assert done.returncode == DONE, done
+    assert "a has the role of check primary" in done.stdout
+    assert (tmp_path / "order").read_text().split() == list(order)
+    wait_until_healthy(cluster, "c")

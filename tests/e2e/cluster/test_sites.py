@@ -1,0 +1,118 @@
+"""Whole sites under the nemesis, and the proof that its rules can fail."""
+
+import contextlib
+import random
+import re
+import shutil
+
+import pytest
+
+from cluster import PATIENCE_S, wait_until
+from seeds import RUN_SEED
+from sites import story
+from sites.plan import FEATURE_CHANCES, NODE_NAMES
+from sites.rules import Referee
+from sites.run import draw
+from sites.site import Site
+from sites.violations import RULES, Violation, read_known
+from nemesis_runs import TIMEOUT_S, nemesis, violation_first
+
+FIXED_SEEDS = [
+    44466,  # Two nodes and a witness: a unit is broken on the passive node, and the active one is drained.
+    4940,  # A pair: a node is replaced, a UPS shuts both down, and only the first one boots.
+]
+PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
+NEW_SEEDS_N = 12
+KNOWN = read_known()
+OTHER_KNOWN_SEEDS = sorted({entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
+
+pytestmark = pytest.mark.limit(TIMEOUT_S + 60)
+needs_hosts = pytest.mark.skipif(not all(map(shutil.which, ["systemd-nspawn", "nginx"])), reason="packages are missing: tests/install all")
+
+
+def run_story(seed, say, *options):
+    code, text = nemesis("--site", "--seed", str(seed), *options)
+    assert code == 0, violation_first(text)
+    say("\n".join([text.splitlines()[-1], *re.findall(r"^  (?:stall|inconclusive): .*", text, re.MULTILINE)]))
+    return text
+
+
+@needs_hosts
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_KNOWN_SEEDS)])
+def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
+    text = run_story(seed, say, "--profile", "wan")
+    missed = [name for name, entry in KNOWN.items() if entry["seed"] == seed and f"  known as {name}:" not in text]
+    has_stalled = "  stall: " in text  # A VIP may then have left the node that the story strikes.
+    assert not missed or has_stalled, f"if {missed} is fixed, delete it from tests/known-violations.toml\n{text}"
+
+
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.slow
+@pytest.mark.alone
+@pytest.mark.parametrize("number", range(NEW_SEEDS_N))
+def test_a_new_seed_shows_no_new_violation(number, say):
+    run_story(RUN_SEED + number, say)
+
+
+def plant_second_holder(site, vip):
+    """The witness answers for the VIP for a moment. Its daemon is stopped meanwhile, and so cannot prevent that."""
+    host = site.hosts["w"]
+    host.systemctl("stop", "vipd")
+    host.node.exec("ip", "address", "add", f"{vip.address}/32", "dev", "eth0")
+    wait_until(site.observers[-1].double_ms, PATIENCE_S, "two nodes answer", every=0.3)
+    host.node.exec("ip", "address", "del", f"{vip.address}/32", "dev", "eth0")
+    host.systemctl("start", "vipd")
+
+
+@needs_hosts
+@pytest.mark.release
+@pytest.mark.slow
+def test_planted_faults_are_found():
+    class Sabotage(story.PowerLoss):
+        """Behind vipd's back, a firewall locks the client out, and a route disappears."""
+
+        is_planned = is_fault_of_vip = True
+
+        def perform(self, site):
+            rule = f"table ip planted {{ chain input {{ type filter hook input priority 0; tcp dport {web.server_port} drop; }}; }}"
+            for node in site.network:
+                node.exec("nft", rule)
+            site.network["b"].exec("ip", "route", "del", "default")
+
+        def record(self, state):
+            pass
+
+    plan, steps = draw(PLANTED_SEED)
+    web, db = plan.vips
+    with contextlib.ExitStack() as stack:
+        site = Site(plan, stack)
+        site.start("wan")
+        referee = Referee(site)
+        referee.acknowledged.add("never-added")
+        sabotage = Sabotage(random.Random(0), site.state)
+        sabotage.vip = db
+        referee.run_step(sabotage)
+        plant_second_holder(site, db)
+        referee.run_step(steps[-1])
+    assert {violation.rule for violation in referee.violations if violation.find_entry(KNOWN) is None} == RULES
+
+
+def test_seeds_draw_every_shape_feature_and_step():
+    drawn = [draw(seed) for seed in range(200)]
+    assert {plan.shape for plan, _ in drawn} == set(NODE_NAMES)
+    assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == set(FEATURE_CHANCES)
+    assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, story.Mend}
+
+
+def test_an_entry_covers_only_its_rules_in_its_circumstances():
+    known = {"entry": {"rules": ["advice"], "when": ["no-quorum", "node-off"]}}
+    assert Violation("advice", "", {"no-quorum", "node-off", "held"}).find_entry(known) == "entry"
+    assert Violation("advice", "", {"no-quorum"}).find_entry(known) is None
+    assert Violation("status", "", {"no-quorum", "node-off"}).find_entry(known) is None
+
+
+def test_a_site_refuses_the_options_of_rounds():
+    code, text = nemesis("--site", "--nodes", "5")
+    assert code == 2 and "--nodes cannot be used with --site" in text, text

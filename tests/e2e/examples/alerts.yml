@@ -1,0 +1,126 @@
+# Alerts of cluster-examples/monitoring/vipd.rules.yml on figures that were made up: promtool test rules
+rule_files: [../../../cluster-examples/monitoring/vipd.rules.yml]
+evaluation_interval: 15s
+tests:
+  - name: a cluster that is well, of which c is cut off and has its own view
+    interval: 15s
+    input_series:
+      - {series: 'vipd_up{cluster="p", instance="a"}', values: '1x400'}
+      - {series: 'vipd_up{cluster="p", instance="c"}', values: '1x400'}
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x400'}
+      - {series: 'vipd_quorum{cluster="p", instance="c"}', values: '0x400'}
+      - {series: 'vipd_leader{cluster="p", instance="a"}', values: '1x400'}
+      - {series: 'vipd_leader{cluster="p", instance="c"}', values: '0x400'}
+      - {series: 'vipd_survives{cluster="p", instance="a"}', values: '1x400'}
+      - {series: 'vipd_survives{cluster="p", instance="c"}', values: '0x400'}
+      - {series: 'vipd_vips{cluster="p", instance="a", state="unheld"}', values: '0x400'}
+      - {series: 'vipd_vips{cluster="p", instance="c", state="unheld"}', values: '9x400'}
+      - {series: 'vipd_node_up{cluster="p", instance="a", node="b"}', values: '1x400'}
+      - {series: 'vipd_node_up{cluster="p", instance="c", node="b"}', values: '0x400'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="web"}', values: '1x400'}
+      - {series: 'vipd_vip_reached{cluster="p", instance="a", vip="web"}', values: '1x400'}
+      - {series: 'vipd_vip_reached{cluster="p", instance="c", vip="web"}', values: '0x400'}
+      - {series: 'vipd_vip_held{cluster="p", instance="c", vip="web"}', values: '0x400'}
+      - {series: 'vipd_fences_total{cluster="p", instance="a", node="c"}', values: '0x40 1x360'}
+      - {series: 'vipd_elections_total{cluster="p", instance="a"}', values: '0x40 1x360'}
+      - {series: 'vipd_moves_total{cluster="p", instance="a", reason="drain"}', values: '0x40 1x360'}
+      - {series: 'vipd_service_dropped_packets_total{cluster="p", instance="a", reason="not_allowed"}', values: '0+5x400'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
+      - {expr: 'ALERTS', eval_time: 90m, exp_samples: []}
+
+  - name: a node dies for good, and what remains would not survive another one
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x100'}
+      - {series: 'vipd_survives{cluster="p", instance="a"}', values: '1x8 0x92'}
+      - {series: 'vipd_node_up{cluster="p", instance="a", node="b"}', values: '1x8 0x92'}
+      - {series: 'vipd_moves_total{cluster="p", instance="a", reason="crash"}', values: '0x8 4x92'}
+      - {series: 'vipd_vips{cluster="p", instance="a", state="unheld"}', values: '0x8 1x92'}
+      - {series: 'up{job="vipd", cluster="p", instance="b"}', values: '1x8 0x92'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="VipMovedUnplanned"}', value: 1}, {labels: '{alertname="VipUnheld"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="VipUnheld"}', value: 1}
+          - {labels: '{alertname="VipdNodeDown"}', value: 1}
+          - {labels: '{alertname="VipdNotRedundant"}', value: 1}
+          - {labels: '{alertname="VipdFiguresMissing"}', value: 1}
+    alert_rule_test:
+      - alertname: VipdNodeDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {cluster: p, node: b, severity: ticket}
+            exp_annotations:
+              summary: Node b is down or unreachable
+              action: systemctl status vipd and vipctl doctor on that node; vipctl node remove if it is gone for good
+
+  - name: the majority is lost
+    interval: 15s
+    input_series:
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x4 0x40'}
+      - {series: 'vipd_leader{cluster="p", instance="a"}', values: '1x4 0x40'}
+      - {series: 'vipd_vips{cluster="p", instance="a", state="unheld"}', values: '0x4 3x40'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="VipdNoMajority"}', value: 1}, {labels: '{alertname="VipdNoLeader"}', value: 1}]
+
+  - name: a role moves, is missing for long, and is held twice; a service has no backend
+    interval: 15s
+    input_series:
+      - {series: 'vipd_check_role_holders{cluster="p", instance="a", check="primary"}', values: '1x4 2 1 0 0 1x7 0x11 2x11'}
+      - {series: 'vipd_service_role_holders{cluster="p", instance="a", service="db"}', values: '1x4 2 1 0 0 1x7 0x11 2x11'}
+      - {series: 'vipd_service_up{cluster="p", instance="a", service="db"}', values: '1x6 0 0 1x7 0x11 1x11'}
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[4m])
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="VipdRoleMissing"}', value: 1}, {labels: '{alertname="VipdServiceDown"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing", severity="page"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="VipdRoleSplit"}', value: 2}]
+
+  - name: everything else that may be wrong
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="web"}', values: '1x200'}
+      - {series: 'vipd_vip_held{cluster="p", instance="b", vip="web"}', values: '1x200'}
+      - {series: 'vipd_vip_reached{cluster="p", instance="a", vip="web"}', values: '0x200'}
+      - {series: 'vipd_vip_unit_failed{cluster="p", instance="a", vip="web"}', values: '1x200'}
+      - {series: 'node_textfile_mtime_seconds{cluster="p", instance="a", file="/var/lib/prometheus/node-exporter/vipd.prom"}', values: '0x200'}
+      - {series: 'vipd_fences_total{cluster="p", instance="a", node="b"}', values: '0+0.1x200'}
+      - {series: 'vipd_elections_total{cluster="p", instance="a"}', values: '0+0.1x200'}
+      - {series: 'vipd_loop_delay_seconds_bucket{cluster="p", instance="a", le="0.1"}', values: '0+1x200'}
+      - {series: 'vipd_loop_delay_seconds_bucket{cluster="p", instance="a", le="0.25"}', values: '0+9x200'}
+      - {series: 'vipd_loop_delay_seconds_bucket{cluster="p", instance="a", le="+Inf"}', values: '0+9x200'}
+      - {series: 'vipd_check_up{cluster="p", instance="a", check="gw"}', values: '0x200'}
+      - {series: 'vipd_bgp_session_up{cluster="p", instance="a", neighbor="10.0.0.1", dev="eth0"}', values: '0x200'}
+      - {series: 'vipd_hooks_failed_total{cluster="p", instance="a"}', values: '0+1x200'}
+      - {series: 'vipd_hooks_dropped_total{cluster="p", instance="a"}', values: '0x200'}
+      - {series: 'vipd_backend_up{cluster="p", instance="a", service="shop", backend="10.0.0.9:80"}', values: '0x200'}
+      - {series: 'vipd_service_dropped_packets_total{cluster="p", instance="a", reason="no_backend"}', values: '0+1x200'}
+      - {series: 'vipd_connections_unproven_total{cluster="p", instance="a"}', values: '0+1x200'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{alertname="VipHeldTwice"}', value: 1}
+          - {labels: '{alertname="VipUnreached"}', value: 1}
+          - {labels: '{alertname="VipUnitFails"}', value: 1}
+          - {labels: '{alertname="VipdFiguresOld"}', value: 1}
+          - {labels: '{alertname="VipdNodeFlaps"}', value: 1}
+          - {labels: '{alertname="VipdLeaderFlaps"}', value: 1}
+          - {labels: '{alertname="VipdLoopLate"}', value: 1}
+          - {labels: '{alertname="VipdCheckFails"}', value: 1}
+          - {labels: '{alertname="VipdBgpSessionDown"}', value: 1}
+          - {labels: '{alertname="VipdBgpNoSession"}', value: 1}
+          - {labels: '{alertname="VipdHookFails"}', value: 1}
+          - {labels: '{alertname="VipdBackendDown"}', value: 1}
+          - {labels: '{alertname="VipdServiceRefuses"}', value: 1}
+          - {labels: '{alertname="VipdWrongKey"}', value: 1}

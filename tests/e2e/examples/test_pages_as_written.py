@@ -1,0 +1,208 @@
+"""Runs the commands of the README and the steps of docs/from-keepalived.md as they are written there."""
+
+import contextlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+import witness as witnesses
+from cluster import TOP, ip_batch, wait_until
+from machines import Machines
+
+pytestmark = pytest.mark.slow
+
+README = (TOP / "README.md").read_text()
+VIP = "10.1.0.50"
+
+# These lines of the README build or install vipd, or run examples. The values are the tests that run them.
+RUN_ELSEWHERE = {
+    r"sudo apt install |git clone |vipd/src/packages/build": "tests/vm/readme",
+    r"sudo dnf install ": "tests/vm/platforms",  # It installs the package with rpm, as Debian has no repository for dnf.
+    r"cluster-examples/quickstart/run": "tests/e2e/core/test_quickstart.py",
+}
+
+# The machines have no sshd and no mirror. Like apt, this ssh fails unless the remote command becomes root.
+SSH = '#!/bin/sh\n[ "$2" = sudo ] && echo "$1" >>/var/tmp/ssh.log\n'
+SCP = '#!/bin/sh\n[ "${{1#*:}}" = /etc/keepalived/keepalived.conf ] && cp "{folder}/${{1%%:*}}.conf" "$2"\n'
+
+ROUTER_CONF = """\
+router id 10.1.0.250;
+protocol device {}
+protocol bgp { local as 65000; neighbor range 10.1.0.0/24 external; ipv4 { import all; export none; }; }
+"""
+
+KEEPALIVED_CONF = """\
+vrrp_script alive {{
+    script "/usr/bin/test -d /run"
+    interval 1
+}}
+vrrp_instance web {{
+    state {state}
+    interface eth0
+    virtual_router_id 51
+    priority {priority}
+    virtual_ipaddress {{
+        10.1.0.50/24
+    }}
+    track_script {{
+        alive
+    }}
+}}
+"""
+
+
+def get_section(page, heading):
+    return page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
+def list_code_lines(text):
+    """Returns the lines of the text's code blocks, each as a pair of the command and its comment."""
+    lines = [line for block in re.findall(r"```\n(.*?)```", text, re.DOTALL) for line in block.splitlines() if line.strip()]
+    return [tuple(part.strip() for part in line.partition("  #")[::2]) for line in lines]
+
+
+def make_cluster_as_the_readme_says(machines, until=None):
+    """Types the lines that have a prompt, up to the one that contains `until`. Returns the output of the last one."""
+    token, output = None, ""
+    for line, _ in list_code_lines(get_section(README, "A cluster in three commands")):
+        typed = re.fullmatch(r"([abc])\$ (.*)", line)
+        if not typed:
+            continue
+        if until and until in line:
+            break
+        machine = machines.machines["abc".index(typed[1])]
+        output = machine.shell(re.sub(r"vipd1:\S+", token or "", typed[2])).stdout
+        if "vipctl init" in line:
+            token = re.search(r"vipd1:\S+", output)[0]
+            machine.vipctl("settings set timing=wan --wait")  # On a busy machine, a faster timing would fence nodes.
+    return output
+
+
+def test_every_code_block_of_the_readme_is_run_by_a_test():
+    rest = README.replace(get_section(README, "A cluster in three commands"), "")
+    for command, _ in list_code_lines(rest):
+        tests = [test for pattern, test in RUN_ELSEWHERE.items() if re.match(pattern, command)]
+        assert tests and (TOP / tests[0]).exists(), command
+
+
+def provide_what_the_examples_assume(machines):
+    a = machines.machines[0]
+    for machine in machines.machines:
+        ip_batch(["link add lan0 type veth peer name lan1", "link set lan1 up", "link set lan0 up"], machine.node.netns)
+        ip_batch(["route add default via 10.1.0.250"], machine.node.netns)
+    for name, priority in (("a", 101), ("b", 100)):
+        a.path(f"/var/tmp/{name}.conf").write_text(KEEPALIVED_CONF.format(state="BACKUP", priority=priority))
+    a.put_program("ssh", SSH)
+    wait_until(lambda: all("lan0" in str(a.vipctl(f"node show {name}")["links"]) for name in "abc"), 20, "the nodes report lan0")
+
+
+def start_bird_like_its_unit(machine):
+    """Does what the units of the package vipd-bgp do."""
+    command = re.search(r"^ExecStart=(.*)", (TOP / "src/io/bgp/vipd-bgp.service").read_text(), re.MULTILINE)[1]
+    wait_until(machine.path("/var/lib/vipd/bgp/bird.conf").exists, 10, "vipd has written BIRD's file")
+    machine.shell(f"setsid {command} -u vipd -g vipd >>/run/journal 2>&1 &")
+
+
+def run_router(machines):
+    """Returns a context in which the client is a BGP router."""
+    config = machines.folder / "router.conf"
+    config.write_text(ROUTER_CONF)
+    return in_background("ip", "netns", "exec", machines.client, "bird", "-f", "-c", config, "-s", machines.folder / "router.ctl")
+
+
+@contextlib.contextmanager
+def in_background(*command):
+    process = witnesses.spawn(command, stdin=subprocess.DEVNULL)
+    try:
+        yield process
+    finally:
+        process.kill()  # A command on a machine ends with that machine.
+        process.wait()
+
+
+@pytest.mark.skipif(not shutil.which("bird"), reason="BIRD is not installed")
+def test_readme_commands_work_in_their_order():
+    with Machines(3) as machines, run_router(machines):
+        a = machines.machines[0]
+        machines.install_vipd()
+        status = make_cluster_as_the_readme_says(machines)
+        assert re.search(rf"^web +{VIP}/24 +[abc] +held", status, re.MULTILINE), status
+        wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
+
+        provide_what_the_examples_assume(machines)
+        introduction, table = get_section(README, "What you can do").split("\n|", 1)
+        a.shell("useradd --user-group eva; USER=eva; " + re.search(r"`(sudo usermod [^`]*)`", introduction)[1])
+        commands = re.findall(r"`(vipctl [^`]*)`", table)
+        assert len(commands) >= 15
+        for command in commands:
+            if command == "vipctl web":
+                with in_background(a.enter_script, *command.split()):
+                    wait_until(lambda: a.shell("curl -sf http://127.0.0.1:7480/api/vips", code=None).stdout, 10, "the page replies")
+                continue
+            if command.endswith("--bgp"):
+                start_bird_like_its_unit(a)
+                wait_until(lambda: a.shell(f"{command} --dry-run", code=None).returncode == 0, 30, "a node has a session with the router")
+            output = a.shell(command, user="eva").stdout
+            if command == "vipctl export":
+                a.path("/var/tmp/cluster.yaml").write_text(output)
+        assert sorted(a.path("/var/tmp/ssh.log").read_text().split()) == [machine.address for machine in machines.machines]
+
+
+@pytest.mark.skipif(not shutil.which("keepalived"), reason="keepalived is not installed")
+def test_steps_of_the_switch_from_keepalived():
+    page = get_section((TOP / "docs/from-keepalived.md").read_text(), "Switching over")
+    with Machines(3) as machines:
+        a, b, _ = machines.machines
+        for machine, state, priority in ((a, "MASTER", 101), (b, "BACKUP", 100)):
+            machine.path("/etc/keepalived").mkdir()
+            machine.path("/etc/keepalived/keepalived.conf").write_text(KEEPALIVED_CONF.format(state=state, priority=priority))
+            machine.shell("systemctl enable keepalived; systemctl start keepalived")
+        for host, machine in (("lb1", a), ("lb2", b)):
+            shutil.copy(machine.path("/etc/keepalived/keepalived.conf"), machines.folder / f"{host}.conf")
+        a.put_program("scp", SCP.format(folder=machines.folder))
+
+        # Step 1
+        machines.install_vipd()
+        make_cluster_as_the_readme_says(machines, until="vip add")
+        wait_until(lambda: machines.list_holders(VIP) == ["a"], 30, "keepalived holds the address on a")
+        wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), 20, "the cluster knows that")
+
+        # Step 2
+        conversion, switch = re.findall(r"```\n.*?```", page, re.DOTALL)
+        for command, _ in list_code_lines(conversion):
+            done = a.shell(command)
+        assert "+ vip web" in done.stdout and f"node a has {VIP} now" in done.stderr, done
+
+        # Step 3
+        for program in a.path("/var/tmp/new").glob("*.d/*"):
+            for machine in machines.machines:
+                machine.path(f"/etc/vipd/{program.parent.name}").mkdir(exist_ok=True)
+                shutil.copy(program, machine.path(f"/etc/vipd/{program.parent.name}"))
+
+        # Step 4: the comments say where each line is typed. The lines of one node are typed into one shell.
+        on_master = []
+        lines = list_code_lines(switch)
+        for command, comment in lines:
+            if "where it is backup" in comment:
+                b.shell(command)
+            elif "on every node" not in comment:
+                on_master.append(command)
+        output = a.shell("\n".join(on_master)).stdout
+        assert re.findall(r"^([+~]) vip web", output, re.MULTILINE) == ["+", "~"], output  # `wait` hides the exit code of the first apply.
+        for machine in (a, b):
+            machine.shell(next(command for command, comment in lines if "on every node" in comment))
+        wait_until(lambda: a.vipctl("vip show web")["state"] == "held", 20, "vipd holds the VIP")
+        assert len(machines.list_holders(VIP)) == 1 and not a.vipctl("diff -f cluster.yaml")["differs"]
+        assert [row["kind"] for row in a.vipctl("history --vip web")].count("vip-add") == 1
+        wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
+
+        # The way back
+        stop, start = re.search(r"\*\*To go back\*\*, run `([^`]*)` on all nodes, then `([^`]*)`", page).groups()
+        for machine in machines.machines:
+            machine.shell(stop)
+        assert machines.list_holders(VIP) == []
+        for machine in (a, b):
+            machine.shell(start)
+        wait_until(lambda: machines.list_holders(VIP) == ["a"] and machines.client_reaches(VIP), 30, "keepalived holds the address again")

@@ -1,0 +1,26 @@
+"""Restarts a daemon that then gets no acks, and asks whether a client is served."""
+
+import signal
+
+import control
+from cluster import run, wait_until
+
+WAIT_S = 20
+# With these heartbeat and lease times, a lease lasts longer than a test needs from the restart to its last
+# assertion.
+LONG_LEASE = "{interval: 100ms, suspect: 9s, promise: 10s, margin: 50ms, election: 10s}"
+DROP_DATAGRAMS = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nmeta l4proto udp drop\n}\n}\n"
+
+
+def client_can_ping(cluster, address):
+    return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
+
+
+def restart_without_acks(node):
+    """Restarts the daemon so that it catches up with the Raft log over TCP, but receives no heartbeat
+    acks and therefore gets no lease."""
+    node.signal(signal.SIGUSR2)
+    assert node.process.wait(WAIT_S) == 0
+    node.exec("nft", "-f", "-", input=DROP_DATAGRAMS)
+    node.start()
+    wait_until(lambda: (control.ask(node.control, "daemon") or {}).get("caught_up"), WAIT_S, "the table has caught up")

@@ -1,0 +1,200 @@
+"""Tests how the eBPF programs are attached: other software gets the qdiscs, and a daemon with only the rights of its systemd unit replaces
+the programs of the previous one without their descriptors."""
+
+import contextlib
+import json
+import pathlib
+import shutil
+import signal
+import time
+
+import pytest
+
+import attached
+import tcx_programs
+from cluster import CALM, PATIENCE_S, VIPD, Cluster, ip, ip_batch, run, wait_until
+from restarts import client_can_ping
+from traffic import SEQUENTIAL_CLIENT, SERVER, run_script, start_script
+
+needs_tcx = pytest.mark.skipif(not tcx_programs.kernel_supports_tcx(), reason="the kernel has no tcx hook (Linux 6.6)")
+
+VIP = "10.77.1.1"
+BACKEND = "10.77.0.201"
+CNI_PATH = pathlib.Path("/usr/lib/cni")
+CAPABILITIES = "-all,+net_admin,+net_raw,+bpf"
+UID = 900
+LIKE_THE_UNIT = ("nice", "-n", "-15",
+                 "setpriv", f"--reuid={UID}", f"--regid={UID}", "--clear-groups", "--no-new-privs", "--pdeathsig=KILL",
+                 f"--bounding-set={CAPABILITIES}", f"--inh-caps={CAPABILITIES}", f"--ambient-caps={CAPABILITIES}")
+
+
+def start_unprivileged(node):
+    program = node.cluster.folder / "vipd"  # The user may be unable to enter the build directory.
+    if not program.exists():
+        shutil.copy(VIPD, program)
+    node.write_config()
+    run("chown", UID, node.cluster.folder, node.cluster.key, program)
+    run("chown", "-R", UID, node.folder)
+    node.start(before=LIKE_THE_UNIT, vipd=program)
+
+
+def wait_service_answers(netns):
+    wait_until(lambda: len(run_script(netns, SEQUENTIAL_CLIENT, VIP, "80", "2").splitlines()) == 2, PATIENCE_S, "the service answers")
+
+
+@contextlib.contextmanager
+def hold_vip(start, n_nodes=1, interfaces="[eth0]"):
+    """Starts each node of a cluster with `start`, adds a VIP, and yields its owner."""
+    with Cluster(n_nodes, profile=CALM) as cluster:
+        for node in cluster:
+            node.extra["interfaces"] = interfaces
+            start(node)
+        yield cluster.wait_formed().add_vip(f"{VIP}/16", "--name", "web")
+
+
+@contextlib.contextmanager
+def serve_vip(start, interfaces="[eth0]"):
+    """Yields the only node of a cluster that has a VIP with a service."""
+    with hold_vip(start, interfaces=interfaces) as node:
+        ip("-n", node.cluster.client, "addr", "add", f"{BACKEND}/16", "dev", "eth0")
+        with start_script(node.cluster.client, SERVER, BACKEND, 8080):
+            node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", f"{BACKEND}:8080", "--wait")
+            wait_service_answers(node.cluster.watcher)
+            yield node
+
+
+def start_without_tcx(node):
+    node.start(before=attached.without_tcx())
+
+
+def add_namespace(cluster, name):
+    netns = f"{cluster.prefix}-{name}"
+    cluster.netns.append(netns)
+    ip("netns", "add", netns)
+    return netns
+
+
+def wait_for_pass_over_interfaces(node):
+    """Adds an interface, and waits for its packet fence. The daemon has then visited all older interfaces."""
+    ip_batch(["link add last0 type veth peer name last1", "link set last0 up"], node.netns)
+    wait_until(lambda: attached.list_kinds(node, "last0"), PATIENCE_S, "the new interface has a packet fence")
+    ip("-n", node.netns, "link", "del", "last0")
+
+
+def run_cni_plugin(node, netns, plugin, **settings):
+    variables = ("CNI_COMMAND=ADD", f"CNI_CONTAINERID={netns}", f"CNI_NETNS=/run/netns/{netns}", "CNI_IFNAME=eth0", f"CNI_PATH={CNI_PATH}")
+    network = {"cniVersion": "0.4.0", "name": "pods", "type": plugin, **settings}
+    done = node.exec("env", *variables, CNI_PATH / plugin, input=json.dumps(network), check=False)
+    assert done.returncode == 0, done.stdout
+    return json.loads(done.stdout)
+
+
+@contextlib.contextmanager
+def assert_no_ping_is_lost(cluster):
+    def wait_for_reply():
+        now_ns = time.monotonic_ns()
+        wait_until(lambda: any(sent_ns > now_ns for sent_ns, _ in witness.of(VIP).ping_seqs), PATIENCE_S, "a new ping is answered")
+
+    with cluster.witness(VIP, period_ms=50, ping_ms=5) as witness:
+        wait_for_reply()
+        yield
+        wait_for_reply()
+        assert witness.of(VIP).lost_pings() == 0
+
+
+def restart_unprivileged(node):
+    earlier_ids = set(attached.read_records(node))
+    node.signal(signal.SIGUSR2)
+    node.process.wait(PATIENCE_S)
+    start_unprivileged(node)
+    node.cluster.wait_formed().wait_held("web")
+    wait_for_pass_over_interfaces(node)
+    wait_until(lambda: earlier_ids.isdisjoint(attached.read_records(node)), PATIENCE_S, "the earlier programs are gone")
+
+
+@pytest.mark.skipif(not (CNI_PATH / "bandwidth").exists(), reason="the CNI plugins are missing: tests/install container")
+@pytest.mark.parametrize("start", [start_unprivileged, start_without_tcx])
+def test_container_with_a_bandwidth_limit_gets_its_network(start):
+    with serve_vip(start, interfaces=None) as node:
+        pod = add_namespace(node.cluster, "pod")
+        ipam = {"type": "static", "addresses": [{"address": "10.88.0.2/24", "gateway": "10.88.0.1"}], "routes": [{"dst": "0.0.0.0/0"}]}
+        result = run_cni_plugin(node, pod, "bridge", bridge="cni0", isGateway=True, ipam=ipam)
+        wait_for_pass_over_interfaces(node)
+        run_cni_plugin(node, pod, "bandwidth", prevResult=result, egressRate=10**7, egressBurst=10**6)
+        wait_for_pass_over_interfaces(node)
+        wait_service_answers(pod)
+        assert attached.has_fence(node, "cni0")
+        assert "the packet fence is active" in node.vipctl_raw("doctor").stdout
+
+
+def test_without_tcx_a_guest_interface_has_filters_only_outside_a_bridge():
+    with serve_vip(start_without_tcx) as node:
+        ip_batch(["link add br0 up type bridge", "link add veth0 up type veth peer name uplink", "link set uplink up"], node.netns)
+        wait_until(lambda: attached.has_balancer(node, "veth0"), PATIENCE_S, "the interface has both programs")
+        ip_batch(["link add br1 up type bridge", "link set uplink master br1", "link set veth0 master br0"], node.netns)
+        wait_until(lambda: "veth0" not in attached.find_clsact_interfaces(node), PATIENCE_S, "the qdisc is free")
+        assert attached.has_fence(node, "uplink")
+        ip("-n", node.netns, "link", "set", "veth0", "nomaster")
+        wait_until(lambda: attached.has_fence(node, "veth0"), PATIENCE_S, "the packet fence is back")
+
+
+@needs_tcx
+def test_traffic_shaper_gets_the_ingress_qdisc_and_the_fence_outlives_the_daemon():
+    with serve_vip(start_unprivileged) as node:
+        for dev in ("eth0", "lo"):
+            node.exec("tc", "qdisc", "add", "dev", dev, "handle", "ffff:", "ingress")
+        wait_service_answers(node.cluster.watcher)
+        wait_service_answers(node.netns)
+
+        node.kill()
+        wait_until(lambda: not node.has(VIP), PATIENCE_S, "the address has expired")
+        ip("-n", node.netns, "addr", "add", f"{VIP}/32", "dev", "eth0")
+        wait_until(lambda: not client_can_ping(node.cluster, VIP), PATIENCE_S, "the lease has expired")
+        assert not any(client_can_ping(node.cluster, VIP) for _ in range(4))  # These pings outlast the margin of the address's lifetime.
+
+        shutil.rmtree(node.data)  # Even a daemon that knows nothing of the killed one replaces its programs.
+        ip("-n", node.netns, "addr", "del", f"{VIP}/32", "dev", "eth0")
+        start_unprivileged(node)
+        node.cluster.wait_formed().add_vip(f"{VIP}/16")
+        wait_until(lambda: client_can_ping(node.cluster, VIP), PATIENCE_S, "the VIP answers")
+
+
+@needs_tcx
+def test_interface_that_moves_into_a_container_takes_no_program_along():
+    """Docker creates both ends of a veth pair on the host. Unlike a qdisc, a tcx program survives the move to another namespace."""
+    with hold_vip(start_unprivileged, interfaces=None) as node:
+        ip("-n", node.netns, "link", "add", "veth0", "up", "type", "veth", "peer", "name", "veth1")
+        wait_for_pass_over_interfaces(node)
+        assert attached.list_kinds(node, "veth1") == []
+        assert attached.has_fence(node, "veth0")
+
+
+@needs_tcx
+@pytest.mark.alone
+def test_restart_without_a_descriptor_store_loses_no_ping():
+    with hold_vip(start_unprivileged, n_nodes=3) as node:
+        guests = [f"link add veth{i} up master docker0 type veth peer name guest{i}" for i in range(40)]
+        ip_batch(["link add docker0 up type bridge", *guests], node.netns)
+        wait_for_pass_over_interfaces(node)
+        for _ in range(2):
+            with assert_no_ping_is_lost(node.cluster):
+                restart_unprivileged(node)
+        assert attached.list_kinds(node, "eth0") == attached.list_kinds(node, "veth39") == ["fence"]
+
+
+@needs_tcx
+def test_restarts_remove_the_qdiscs_and_programs_of_earlier_daemons_and_of_nobody_else():
+    with serve_vip(start_without_tcx) as node:
+        ip("-n", node.netns, "link", "add", "side0", "up", "type", "veth", "peer", "name", "side1")
+        wait_for_pass_over_interfaces(node)
+        assert attached.find_clsact_interfaces(node) == {"lo", "eth0", "side0"}
+        restart_unprivileged(node)
+        wait_until(lambda: not attached.find_clsact_interfaces(node), PATIENCE_S, "the qdiscs are gone")
+
+        tcx_programs.attach_program(node, "accepts")
+        restart_unprivileged(node)
+        assert [attached.list_kinds(node, side=side) for side in tcx_programs.SIDES] == [["fence", "balance", "unknown"]] * 2
+        wait_service_answers(node.cluster.watcher)
+
+        assert node.terminate() == 0
+        assert (attached.list_kinds(node), attached.list_kinds(node, "lo"), attached.read_records(node)) == (["unknown"], [], {})

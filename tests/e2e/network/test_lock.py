@@ -1,0 +1,139 @@
+"""Tests vipd while another process holds the kernel's rtnl lock, which guards all network configuration and may be held for seconds."""
+
+import pathlib
+import signal
+
+import pytest
+
+import attached
+from cluster import CALM, HARNESS, TOP, Cluster, wait_until
+from restarts import LONG_LEASE, client_can_ping, restart_without_acks
+from rtnl_lock import hold_rtnl_lock
+from witness import compiled
+
+TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
+SLOW_KERNEL_MESSAGE = "the kernel was slow"
+LEASE_GAINED_MESSAGE = "this node has a lease from a quorum"
+LEASE_LOST_MESSAGE = "this node has lost its lease"
+# rtnl_requests.c prints these three messages.
+START_REQUEST_MESSAGE = "before the event loop"
+LOOP_STARTED_MESSAGE = "the event loop has started"
+LOOP_REQUEST_MESSAGE = "on the event loop"
+
+
+@pytest.mark.alone
+def test_held_rtnl_lock_causes_no_lease_loss():
+    with Cluster(3, profile=TIMING) as cluster:
+        cluster.start().wait_formed()
+        node = cluster.any()
+        vips = [cluster.vip4(number) for number in range(6)]
+        for change in ("add", "del"):
+            marks = {other.name: len(other.log_text()) for other in cluster}
+            with hold_rtnl_lock(node.netns):
+                node.vipctl("vip", change, *vips, *["--no-probe"][: change == "add"])
+            if change == "add":
+                cluster.wait_held(*vips)
+            else:
+                wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
+            told = "".join(other.log_text()[marks[other.name] :] for other in cluster)
+            assert SLOW_KERNEL_MESSAGE in told and LEASE_LOST_MESSAGE not in told
+
+
+@pytest.mark.alone
+def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
+    with Cluster(3, profile=TIMING) as cluster:
+        cluster.start().wait_formed()
+        vip = cluster.vip4(0)
+        owner = cluster.add_vip(vip, "--name", "web", "--no-probe")
+        successor = next(node for node in cluster if node is not owner)
+        owner.vipctl("service", "add", "site", "--vip", "web", "--port", "53/udp", "--to", "10.77.0.250:9000", "--wait")
+        logged = len(owner.log_text())
+        with hold_rtnl_lock(owner.netns):
+            successor.vipctl("vip", "move", "web", "--to", successor.name)
+        wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
+        assert SLOW_KERNEL_MESSAGE in owner.log_text()[logged:] and LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
+
+
+@pytest.mark.alone
+def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
+    """The test reads /proc/net/route, because that file does not wait for the lock."""
+    gateway_in_proc = "FB004D0A"  # 10.77.0.251
+
+    with Cluster(3, profile=TIMING) as cluster:
+        cluster.start().wait_formed()
+        owner = cluster.add_vip(cluster.vip4(0), "--name", "web", "--no-probe")
+        routes = pathlib.Path(f"/proc/{owner.process.pid}/net/route")
+        for route, is_expected in (("198.51.100.0/24 via 10.77.0.251", True), ("none", False)):
+            with hold_rtnl_lock(owner.netns):
+                owner.vipctl("vip", "set", "web", "--route", route, "--wait")
+                assert (gateway_in_proc in routes.read_text()) == is_expected
+
+
+@pytest.mark.alone
+def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
+    with Cluster(3, profile=LONG_LEASE) as cluster:
+        cluster.start().wait_formed()
+        leader = cluster.leader()
+        owner, third = (node for node in cluster if node is not leader)
+        address = cluster.vip4(0).split("/")[0]
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--nodes", owner.name)
+        held_since = cluster.vip("web")["since_ms"]
+        restart_without_acks(owner)
+        logged = len(owner.log_text())
+
+        third.stop()  # From now on, the leader needs the restarted node for a quorum.
+        with hold_rtnl_lock(owner.netns, seconds=6) as holder:
+            owner.exec("nft", "delete", "table", "inet", "deaf")
+            wait_until(lambda: LEASE_GAINED_MESSAGE in owner.log_text()[logged:], 15, "the new daemon has a lease")
+            leader.vipctl("vip", "add", cluster.vip4(1), "--name", "spare", "--disabled")
+            assert client_can_ping(cluster, address)
+            assert holder.poll() is None
+            holder.kill()
+        third.cont()
+
+        assert list(cluster.wait_held("web")) == [owner]
+        assert cluster.vip("web")["since_ms"] == held_since
+        wait_until(lambda: client_can_ping(cluster, address), 15, "the VIP replies under the new packet fence")
+
+
+def test_event_loop_makes_no_request_that_takes_the_rtnl_lock():
+    """The requests that a daemon makes before its event loop runs show that the library notices such requests."""
+    library = compiled(TOP / "build" / "e2e", HARNESS / "rtnl_requests.c", ["-shared", "-fPIC"])
+
+    def start(node):
+        node.start(before=("env", f"LD_PRELOAD={library}"))
+
+    def count_load_balancers():
+        return sum(attached.has_balancer(node, "lo") for node in cluster)
+
+    def add_service(node):
+        node.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.250:9000", "--wait")
+        wait_until(lambda: count_load_balancers() == len(cluster.nodes), 15, "every node has attached the load balancer")
+
+    with Cluster(3, profile=CALM) as cluster:
+        for node in cluster:
+            start(node)
+        cluster.wait_formed()
+        owner = cluster.add_vip(cluster.vip4(0), "--name", "web", "--route", "198.51.100.0/24 via 10.77.0.251")
+        cluster.add_vip(cluster.vip6(0), "--name", "six", "--vmac", "7")
+        add_service(owner)
+
+        for number in (signal.SIGUSR2, signal.SIGKILL):
+            owner.signal(number)
+            owner.process.wait(20)
+            start(owner)
+            cluster.wait_formed().wait_held("web", "six")
+
+        owner.vipctl("drain", owner.name, "--wait")
+        owner.vipctl("service", "del", "site", "--wait")
+        wait_until(lambda: count_load_balancers() == 0, 15, "every node has detached the load balancer")
+        owner.vipctl("vip", "del", "six", "--wait")
+        add_service(owner)
+        for node in cluster:
+            node.terminate()
+        assert count_load_balancers() == 0
+
+        for node in cluster:
+            assert START_REQUEST_MESSAGE in node.log_text()
+            assert LOOP_STARTED_MESSAGE in node.log_text()
+            assert LOOP_REQUEST_MESSAGE not in node.log_text()
