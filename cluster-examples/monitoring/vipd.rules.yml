@@ -13,6 +13,14 @@ groups:
           summary: "{{ $value }} VIPs of cluster {{ $labels.cluster }} are not held by any node"
           action: "vipctl status lists the VIPs; vipctl explain vip NAME shows the reason"
 
+      - alert: VipNotServing
+        expr: max by (cluster, vip) (vipd_vip_serving == 0 and vipd_vip_held == 1)
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "VIP {{ $labels.vip }} is held, but is not serving its clients"
+          action: "vipctl status names the check, unit or service that fails"
+
       - alert: VipUnreached
         expr: max by (cluster, vip) (vipd_vip_reached) == 0
         for: 1m

@@ -36,6 +36,7 @@ static const struct
     [PROBLEM_ROLE_MISSING] = {"role-missing", NULL},
     [PROBLEM_ROLE_DUPLICATED] = {"role-duplicated", NULL},
     [PROBLEM_VIP_UNHELD] = {"vip-unheld", NULL},
+    [PROBLEM_VIP_NOT_SERVING] = {"vip-not-serving", NULL},
     [PROBLEM_LONG_LEASE_WAIT] = {"long-lease-wait", NULL},
     [PROBLEM_VIP_FLAPPING] = {"vip-flapping", NULL},
     [PROBLEM_VIP_UNREACHABLE] = {"vip-unreachable", NULL},

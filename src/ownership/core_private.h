@@ -229,6 +229,7 @@ void outage_record_lease_change(struct core *core, bool running, time_ns now); /
 void outage_defer_to_other_leader(struct core *core); /* by another node: it knows more */
 /* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
 bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
+bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);
 
 /* stages.c */
 void stages_table_changed(struct core *core, time_ns now);

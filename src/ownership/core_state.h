@@ -465,6 +465,13 @@ struct core
         struct histogram lasted;
     } outage;
 
+    struct /* serving_watch.c */
+    {
+        uint64_t term;                  /* the leader's term in which the rest was observed */
+        uint64_t faulty[BIT_WORDS];     /* the VIPs that had a fault at the last scan (table/serving.h) */
+        time_ns faulty_since[VIPS_MAX]; /* 0 if the VIP has had no fault since it last served */
+    } serving;
+
     struct /* reach.c */
     {
         struct asked_vip queue[REACH_QUEUE]; /* for the next heartbeats, a ring */

@@ -57,12 +57,13 @@ enum command_type
     COMMAND_PAIR,        /* It sets or withdraws the terms of a pair (table/pair.h). Since format 6. */
     COMMAND_ALARM,       /* It records the state of a service's backends, or of a role (table/alarm.h). Since format 6. */
     COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
+    COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/serving.h). Since format 7. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_LONG_LEASE
+#define COMMAND_LAST COMMAND_SERVING
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -73,6 +74,22 @@ struct move
     int8_t to;      /* node slot or SLOT_NONE */
     enum reason reason;
     uint64_t moved; /* the VIP's `moved` that it replaces (L0) */
+};
+
+enum serving_change
+{
+    SERVING_OUTAGE_BEGINS = 0, /* The VIPs are held, but not serving. */
+    SERVING_OUTAGE_ENDS,
+};
+#define SERVING_CHANGES_N 2
+ASSERT_ENUM_COUNT(serving_change, SERVING_CHANGES_N);
+
+struct serving_command
+{
+    enum serving_change change;
+    int64_t since_ms; /* the Unix time at which an outage began */
+    uint32_t n_vips;
+    const struct move *vips; /* Only `vip` and `moved` are used. */
 };
 
 struct found_node
@@ -379,6 +396,7 @@ struct command
             uint32_t n_vips;
             const uint16_t *vips;      /* slots */
         } outage;
+        struct serving_command serving;
         char mark[NAME_SIZE]; /* COMMAND_MARK */
         struct group group;
         struct apply_command apply;

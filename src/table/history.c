@@ -185,7 +185,7 @@ void history_seek_event(struct history_iterator *walk, const struct table *table
 static bool is_packable_event_kind(enum history_kind kind)
 {
     return kind == HISTORY_MOVE || kind == HISTORY_VIP_ADD || kind == HISTORY_VIP_SET ||
-           kind == HISTORY_VIP_DELETE;
+           kind == HISTORY_VIP_DELETE || kind == HISTORY_NOT_SERVING || kind == HISTORY_NOT_SERVING_END;
 }
 
 /* Returns whether two events come from the same command and differ at most in their VIP and nodes. */

@@ -91,8 +91,10 @@ enum history_kind
     HISTORY_REPAIRED, /* The provider did not send the VIP to its owner `to`, whose program has corrected that. */
     HISTORY_UNIT_FAILS, /* A unit of the VIP does not run on its owner `to`. */
     HISTORY_UNIT_RUNS,
+    HISTORY_NOT_SERVING, /* Since format 7. The VIP is held by `from`, but is not serving (table/serving.h). */
+    HISTORY_NOT_SERVING_END,
 };
-#define HISTORY_KINDS_N 80
+#define HISTORY_KINDS_N 82
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */
@@ -128,5 +130,11 @@ struct history
     uint32_t names_len;      /* ... which are in history_names, */
     uint64_t names_at;       /* from here on */
 };
+
+/* Returns whether the entry sums up an outage in which VIPs were held, but not serving. */
+static inline bool history_is_outage_of_held_vips(const struct history *entry)
+{
+    return entry->kind == HISTORY_OUTAGE && entry->reason == REASON_HEALTH;
+}
 
 #endif

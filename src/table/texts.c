@@ -291,6 +291,10 @@ const char *history_kind_text(enum history_kind kind)
         return "unit-fails";
     case HISTORY_UNIT_RUNS:
         return "unit-runs";
+    case HISTORY_NOT_SERVING:
+        return "not-serving";
+    case HISTORY_NOT_SERVING_END:
+        return "not-serving-end";
     case HISTORY_REPAIRED:
         return "repaired";
     case HISTORY_OUTAGE:

@@ -54,6 +54,8 @@ uint32_t format_since(enum command_type type)
     case COMMAND_ALARM:
     case COMMAND_LONG_LEASE:
         return 6;
+    case COMMAND_SERVING:
+        return 7;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

@@ -258,6 +258,7 @@ struct vip
     uint64_t moved;  /* index of the last move */
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
+    int64_t unserved_since_ms; /* the start of the recorded outage in which it is held but not serving; 0 = none */
     uint64_t refused;   /* set of nodes whose kernel refused the address, and may do so still */
     uint64_t refused_by_unit; /* the nodes whose last refusal was the failure of a unit; see vip_get_unit_failures() */
     uint64_t unreached; /* set of nodes where it was held and no client could have reached it, lately */

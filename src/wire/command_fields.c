@@ -163,6 +163,11 @@ static FIELDS(OUTAGE,
     BOOL(command, outage.no_majority),
     POINTER(command, outage.vips, outage.n_vips, VIPS_MAX, VIP_SLOT_FIELDS));
 
+static FIELDS(SERVING,
+    UINT_UPTO(command, serving.change, SERVING_CHANGES_N - 1),
+    INT64(command, serving.since_ms),
+    POINTER(command, serving.vips, serving.n_vips, VIPS_MAX, MOVE));
+
 static FIELDS(FORMAT,
     UINT(command, upgrade.was),
     UINT(command, upgrade.format));
@@ -393,6 +398,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_PAIR] = PAIR,
         [COMMAND_ALARM] = ALARM,
         [COMMAND_LONG_LEASE] = LONG_LEASE,
+        [COMMAND_SERVING] = SERVING,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

@@ -132,7 +132,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, provider_node, NODES_MAX, .since = 6),
     UINT_UPTO(vip, dry_run_node, NODES_MAX, .since = 6),
     BOOL(vip, has_dry_run_passed, .since = 6),
-    UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6));
+    UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6),
+    INT64(vip, unserved_since_ms, .since = 7));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

@@ -43,6 +43,11 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
         *ret_array = command->vip_del.vips;
         command->vip_del.vips = NULL;
         return sizeof command->vip_del.vips[0];
+    case COMMAND_SERVING:
+        *ret_n = command->serving.n_vips;
+        *ret_array = command->serving.vips;
+        command->serving.vips = NULL;
+        return sizeof command->serving.vips[0];
     case COMMAND_CONFLICT:
         *ret_n = command->conflict.n_items;
         *ret_array = command->conflict.items;

@@ -188,6 +188,20 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_WARNING,
         .alert = "VipdServicesRefused",
     },
+    [HISTORY_NOT_SERVING] = {
+        .message = "VIP $ is held, but is not serving its clients",
+        .flags = EVENT_NOTIFIED | EVENT_OF_VIP | EVENT_BEGINS_PROBLEM,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdVipNotServing",
+        .label = "vip",
+    },
+    [HISTORY_NOT_SERVING_END] = {
+        .message = "the outage of VIP $ has ended",
+        .flags = EVENT_NOTIFIED | EVENT_OF_VIP | EVENT_ENDS_PROBLEM,
+        .severity = SEVERITY_CRITICAL,
+        .alert = "VipdVipNotServing",
+        .label = "vip",
+    },
     [HISTORY_UNIT_FAILS] = {
         .message = "a systemd unit of VIP $ failed on @",
         .flags = VIP_ON_NODE,
@@ -513,6 +527,9 @@ enum event_cause api_get_event_cause(const struct table *table, const struct his
     if (entry->kind == HISTORY_CHECK_FAILS) {
         return EVENT_CAUSE_CHECK_FAILED;
     }
+    if (entry->kind == HISTORY_NOT_SERVING || history_is_outage_of_held_vips(entry)) {
+        return EVENT_CAUSE_NOT_SERVING;
+    }
     if (entry->kind == HISTORY_OUTAGE) {
         return entry->no_majority ? EVENT_CAUSE_NO_QUORUM : EVENT_CAUSE_NO_HOLDER;
     }
@@ -617,7 +634,7 @@ static void describe_outage(const struct table *table, const struct history *ent
     } else {
         buffer_print(out, "%u VIPs were", entry->missed);
     }
-    buffer_append(out, " not held by any node");
+    buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " not held by any node");
     if (!entry->no_majority) {
         buffer_print(out, " from %s to %s", from, until);
     }

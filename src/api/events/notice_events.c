@@ -184,6 +184,9 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
         /* No filter hides the event that a notification to this receiver could not be delivered. */
         return true;
     }
+    if (history_is_outage_of_held_vips(entry)) {
+        return false; /* Its start and its end have their own events. */
+    }
     if (event->severity < receiver->severity) {
         return false;
     }

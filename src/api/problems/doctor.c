@@ -27,6 +27,7 @@
 #include "api/vip/provider.h"
 #include "api/vip/check.h"
 #include "api/vip/group.h"
+#include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
 #include "ownership/view/standing.h"
@@ -687,6 +688,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_foreign(call);
         find_checks(call);
         find_unheld(call);
+        api_add_serving_finding(call);
         api_add_unit_findings(call);
         api_add_provider_findings(call);
         find_restless(call);

@@ -20,6 +20,7 @@ static const struct
     const char *check;
     const char *ok_message; /* what `vipctl doctor` prints if the category has no finding, or NULL */
 } CATEGORIES[] = {
+    { "serving", NULL },
     { "founding", NULL },
     { "address", NULL },
     { "interfaces", NULL },

@@ -8,7 +8,7 @@
 #include "base/problem_cause.h"
 
 /* There is one category for each row of CATEGORIES in finding.c, and a last one for all other findings. */
-#define FINDING_CATEGORIES_N 22
+#define FINDING_CATEGORIES_N 23
 
 /* The findings that have been collected so far. */
 struct findings

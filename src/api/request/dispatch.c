@@ -154,6 +154,7 @@ static bool is_noop_command(const struct table *table, const struct command *com
     case COMMAND_PAIR:
     case COMMAND_ALARM:
     case COMMAND_LONG_LEASE:
+    case COMMAND_SERVING:
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
 #endif

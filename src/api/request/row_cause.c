@@ -161,6 +161,8 @@ const char *api_event_cause_to_string(enum event_cause cause)
         return "shut-down";
     case EVENT_CAUSE_NO_QUORUM:
         return "no-quorum";
+    case EVENT_CAUSE_NOT_SERVING:
+        return "not-serving";
     case EVENT_CAUSE_NO_HOLDER:
         return "no-holder";
     }

@@ -52,6 +52,7 @@ enum event_cause
     EVENT_CAUSE_SHUT_DOWN,
     EVENT_CAUSE_NO_QUORUM,
     EVENT_CAUSE_NO_HOLDER,
+    EVENT_CAUSE_NOT_SERVING,
 };
 
 /* Identifies a reason why a node may be unable to hold VIPs. Each line of `explain node` tests for one such

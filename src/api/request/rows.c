@@ -14,6 +14,7 @@
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
+#include "api/vip/serving.h"
 #include "ownership/core.h"
 #include "ownership/view/standing.h"
 #include "table/attribute/attribute.h"
@@ -258,6 +259,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
                   api_vip_state_to_string(state), vip->moved_ms, api_get_vip_state_start_ms(call, slot, state), reason_text(vip->reason));
     enum reached reached = api_get_vip_reachability(call, slot, state, why);
     api_put_reachability(call, row, reached);
+    api_put_serving(call, row, slot, state == VIP_HELD);
     if (state == VIP_HELD) {
         value_fill(call->arena, row, "unit_state %s?", api_describe_units_state(call, slot));
     }

@@ -145,6 +145,12 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
     const char *node = get_text(own, "node");
     bool many = vipd_count(rows) > METRICS_VIPS_EACH;
 
+    family(metrics, "vip_serving", "gauge", "Whether the VIP is held, and neither a required check, its unit nor all backends of a service fail.");
+    FOR_EACH (row, rows) {
+        if (vipd_get(row, "serving") != NULL && (!many || has_text(row, "owner", node))) {
+            sample(metrics, "vip", get_text(row, "name"), get_bool(row, "serving"));
+        }
+    }
     family(metrics, "vip_reached", "gauge", "Whether other nodes get an answer from the VIP; absent if no node can probe it.");
     FOR_EACH (row, rows) {
         if (vipd_type(vipd_get(row, "reached")) == VIPD_BOOL && (!many || has_text(row, "owner", node))) {

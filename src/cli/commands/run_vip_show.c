@@ -111,7 +111,7 @@ static void show_hooks(struct cli *cli, const struct vipd_value *row)
 
 static void show(struct cli *cli, const struct vipd_value *row)
 {
-    fields_show(cli, "name:name address:address state:state reachable:reached why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
+    fields_show(cli, "name:name address:address state:state reachable:reached not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
     if (vipd_get(row, "nodes") == NULL) {
         fields_show(cli, "nodes:nodes", row, field);
     }

@@ -374,7 +374,8 @@ static bool is_vip_unreachable(const struct vipd_value *vip)
 
 static bool is_vip_healthy(const struct vipd_value *vip)
 {
-    return has_text(vip, "state", "held") && !is_vip_unreachable(vip) && vipd_get(vip, "failing") == NULL;
+    return has_text(vip, "state", "held") && !is_vip_unreachable(vip) && vipd_get(vip, "failing") == NULL &&
+           vipd_get(vip, "serving_why") == NULL;
 }
 
 static const char *format_vip_status_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
@@ -391,6 +392,10 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
     if (streq(key, "state") && is_vip_unreachable(row)) {
         *ret = COLOUR_BAD;
         return "unreachable";
+    }
+    if (streq(key, "state") && vipd_get(row, "serving_why") != NULL) {
+        *ret = COLOUR_BAD;
+        return "not serving";
     }
     if (!streq(key, "reason")) {
         return NULL;

@@ -35,6 +35,8 @@ static const struct phrase EVENT_KINDS[] = {
     {"repaired", "routing repaired"},
     {"unit-fails", "unit failed"},
     {"unit-runs", "unit recovered"},
+    {"not-serving", "not serving"},
+    {"not-serving-end", "outage ended"},
     {"unreached", "VIP unreachable"},
     {"reached", "VIP reachable"},
     {"conflict-taken", "address in use"},

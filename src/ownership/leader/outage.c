@@ -305,6 +305,9 @@ bool outage_propose_history_entry(struct core *core, time_ns now, struct actions
     core->outage.look_at = now + SCAN_INTERVAL_NS + (time_ns)core->table->vips_end * SCAN_INTERVAL_PER_VIP_NS;
     scan_vips_for_outages(core, now);
     core_deadline_with_slack(actions, core->outage.look_at, SCAN_SLACK_NS);
+    if (serving_watch_scan_vips(core, now, actions)) {
+        return true;
+    }
     if (core->outage.n_back == 0 || core->wall_ms - core->outage.until_ms < OUTAGE_GROUPING_MS ||
         core->table->format < OUTAGE_FORMAT) {
         return false;

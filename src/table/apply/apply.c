@@ -100,6 +100,8 @@ static void apply_body(const struct apply *apply)
         return apply_alarm(apply);
     case COMMAND_LONG_LEASE:
         return apply_long_lease(apply);
+    case COMMAND_SERVING:
+        return apply_serving(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_NOTIFY_SET:

@@ -139,6 +139,7 @@ void apply_store_document_services(const struct apply *apply);
 
 /* apply_reachability_report.c */
 void apply_outage(const struct apply *apply);
+void apply_serving(const struct apply *apply);
 
 /* apply_receiver.c */
 void apply_notify_set(const struct apply *apply);

@@ -56,7 +56,7 @@ async function loadVipDetails(name) {
       [
         "State",
         [
-          createBadge(vip.state),
+          createVipStateBadge(vip),
           " since ",
           formatTimeOrDate(vip.state_since_ms),
           " (",
@@ -82,6 +82,8 @@ async function loadVipDetails(name) {
       ],
       ["Address", vip.address],
       ["Interface", vip.dev],
+      ["Not serving", vip.serving_why],
+      ["Units", vip.unit && formatVipUnits(vip)],
       ["Group", vip.group],
       ["Last move", createAgeElement(vip.since_ms)],
       ["Other hosts", why.hosts],

@@ -93,6 +93,8 @@ function createProblemList(problems) {
   );
 }
 
+const hasUnservedVip = (problems) => problems.some((problem) => problem.cause === "vip-not-serving");
+
 function formatHealthHeadline({ quorum, vips, nodes, problems }) {
   const missing = nodes.filter((node) => STATE_TONES[node.status] === "bad").length;
   const wrong =
@@ -104,6 +106,9 @@ function formatHealthHeadline({ quorum, vips, nodes, problems }) {
   }
   if (vips.unheld > 0) {
     return `${formatCount(vips.unheld, "VIP is", "VIPs are")} not held by any node`;
+  }
+  if (hasUnservedVip(problems)) {
+    return "Not every VIP is serving its clients";
   }
   if (problems.length === 0) {
     return vips.total === 0 ? "The cluster is ready" : "All VIPs are held";
@@ -159,7 +164,7 @@ const getOutageDurations = () =>
 const ICON_COLOURS = { good: "#2a9d5c", warn: "#d9822b", bad: "#d03b36" };
 
 function getHealthTone(status, problems) {
-  if (status.vips.unheld > 0 || !status.quorum) {
+  if (status.vips.unheld > 0 || !status.quorum || hasUnservedVip(problems)) {
     return "bad";
   }
   return problems.length > 0 ? "warn" : "good";
@@ -224,7 +229,9 @@ function renderHealthSummary(status) {
             ],
             ["Nodes up", status.quorum ? String(up) : "?", ` of ${nodes.length}`],
             services ? ["Backends up", String(services.up), ` of ${services.backends}`] : null,
-            [`Outages, last ${period}`, String(outages.length), formatOutageDurations(outages)],
+            hasUnservedVip(problems)
+              ? [`Outages, last ${period}`, String(outages.length + 1), " · one is ongoing"]
+              : [`Outages, last ${period}`, String(outages.length), formatOutageDurations(outages)],
           ]
             .filter(Boolean)
             .map(([name, value, rest]) =>

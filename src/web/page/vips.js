@@ -20,7 +20,9 @@ const maskStateWithoutQuorum = (vip) =>
   known.status?.quorum === false && vip.state !== "disabled"
     ? { ...vip, state: "unknown", owner: null, reached: null }
     : vip;
-const isVipHealthy = (vip) => vip.state === "held" && vip.reached !== false && !vip.failing;
+const isHeldButNotServing = (vip) => vip.state === "held" && vip.serving === false;
+const isVipHealthy = (vip) =>
+  vip.state === "held" && vip.reached !== false && vip.serving !== false && !vip.failing;
 
 function filterAndSortVips() {
   const words = getElement("vip-text").value.toLowerCase().split(/\s+/).filter(Boolean);
@@ -57,17 +59,28 @@ function formatVipOwner(vip) {
 
 const describeMissingOwner = (vip) => (vip.state === "unknown" ? "unknown" : "none");
 
-/* Returns the reason why a VIP is unheld, unreachable or failing a check, or null if the VIP has none of
- * these problems. */
+/* Returns the reason why a VIP is unheld, unreachable, not serving or failing a check, or null if the VIP has
+ * none of these problems. */
 function describeVipProblem(vip) {
   if (vip.state === "unheld" || vip.reached === false) {
     return vip.why;
   }
+  if (isHeldButNotServing(vip)) {
+    return vip.serving_why;
+  }
   return vip.failing ? `fails ${vip.failing.join(", ")}` : null;
 }
 
+function createVipStateBadge(vip) {
+  if (vip.reached === false) {
+    return createBadge("unreachable", "bad");
+  }
+  return isHeldButNotServing(vip) ? createBadge("not serving", "bad") : createBadge(vip.state);
+}
+
+const formatVipUnits = (vip) => `${vip.unit.join(", ")}${vip.unit_state ? ` (${vip.unit_state})` : ""}`;
+
 function createVipRow(vip) {
-  const isUnreachable = vip.reached === false;
   const why = describeVipProblem(vip);
   return createElement(
     "tr",
@@ -82,14 +95,11 @@ function createVipRow(vip) {
       "th",
       { scope: "row", title: vip.name },
       createElement("a", { href: buildDetailUrl("vip", vip.name) }, vip.name),
+      vip.unit ? createElement("small", { class: "units" }, formatVipUnits(vip)) : null,
     ),
     createElement("td", { "data-of": "address" }, vip.address),
     createElement("td", { "data-of": "owner", "data-none": !vip.owner }, formatVipOwner(vip)),
-    createElement(
-      "td",
-      { "data-of": "state" },
-      isUnreachable ? createBadge("unreachable", "bad") : createBadge(vip.state),
-    ),
+    createElement("td", { "data-of": "state" }, createVipStateBadge(vip)),
     createElement("td", { "data-of": "since" }, createAgeElement(vip.state_since_ms)),
     createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || vip.why || describeMoveReason(vip)),
   );

@@ -58,6 +58,20 @@ tests:
               summary: Node b is down or unreachable
               action: systemctl status vipd and vipctl doctor on that node; vipctl node remove if it is gone for good
 
+  - name: the application of web is dead on every node, mail works, and old is disabled
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="web"}', values: '1x20'}
+      - {series: 'vipd_vip_serving{cluster="p", instance="a", vip="web"}', values: '1x4 0x16'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="mail"}', values: '1x20'}
+      - {series: 'vipd_vip_serving{cluster="p", instance="a", vip="mail"}', values: '1x20'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="old"}', values: '0x20'}
+      - {series: 'vipd_vip_serving{cluster="p", instance="a", vip="old"}', values: '0x20'}
+    promql_expr_test:
+      - expr: count by (alertname, vip, severity) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="VipNotServing", vip="web", severity="page"}', value: 1}]
+
   - name: the majority is lost
     interval: 15s
     input_series:

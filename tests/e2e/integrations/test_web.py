@@ -321,6 +321,22 @@ def test_open_tabs_load_the_new_page_after_an_upgrade(chrome):
 
 
 @needs_browser
+def test_page_shows_a_vip_that_is_not_serving_in_red_above_the_nodes(chrome):
+    scene = scenes.make_large_scene()
+    vip = next(vip for vip in scene.vips if vip["state"] == "held")
+    vip.update(serving=False, serving_why="nginx.service is not running", unit=["nginx.service"], unit_state="failed")
+    scene.vips = [vip]
+    scene.add_problem("serving", "a VIP is held, but not serving", cause="vip-not-serving")
+    with scenes.Server(VIPCTL, scene) as url:
+        open_page(chrome, url)
+        wait_element_shows(chrome, "#vip-table", "nginx.service (failed)")
+        wait_element_shows(chrome, "#vip-table [data-is=bad]", "not serving")
+        wait_element_shows(chrome, "#health [data-is=bad]", "Not every VIP is serving")
+        assert chrome.find_element("id", "vips").location["y"] < chrome.find_element("id", "nodes").location["y"]
+        assert_no_browser_errors(chrome)
+
+
+@needs_browser
 def test_page_escapes_names_and_paginates_many_vips(chrome):
     """The scene has 10,000 VIPs on 64 nodes, and one VIP's name is an HTML injection."""
     scene = scenes.make_large_scene()

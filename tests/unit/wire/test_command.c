@@ -324,6 +324,9 @@ static struct command sample(enum command_type type)
     case COMMAND_PAIR:
         command.pair = (struct pair_command){PAIR_RECORD_SPLIT_BRAIN, {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
         break;
+    case COMMAND_SERVING:
+        command.serving = (struct serving_command){SERVING_OUTAGE_ENDS, INT64_MAX, 3, mem.moves};
+        break;
     case COMMAND_LONG_LEASE:
         command.long_lease.index = UINT64_MAX;
         break;

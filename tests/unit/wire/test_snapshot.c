@@ -635,6 +635,9 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_PAIR:
         command->pair = (struct pair_command){(enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
+    case COMMAND_SERVING:
+        command->serving = (struct serving_command){(enum serving_change)below(SERVING_CHANGES_N), below(100000), n, moves};
+        break;
     case COMMAND_LONG_LEASE:
         command->long_lease.index = table.long_lease.index;
         break;

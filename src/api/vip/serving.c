@@ -1,0 +1,107 @@
+/* Describes the VIPs that are held, but not serving. See serving.h. */
+
+#include "api/vip/serving.h"
+
+#include "api/events/notices.h"
+#include "api/problems/finding.h"
+#include "api/request/object.h"
+#include "table/serving.h"
+#include "wire/value.h"
+
+#define NAMED_VIPS_MAX 5
+
+struct diagnosis
+{
+    const char *why;     /* NULL if the VIP has no fault */
+    const char *command; /* shows the details */
+};
+
+static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
+{
+    const struct serving_fault fault = serving_find_fault(call->table, slot);
+    const char *owner = api_get_node_name(call->table, call->table->vips[slot].owner);
+
+    switch (fault.kind) {
+    case SERVING_FAULT_NONE:
+        break;
+    case SERVING_FAULT_UNIT:
+        return (struct diagnosis){api_format(call, "%s is not running on %s", fault.name, owner),
+                                  api_format(call, "journalctl -u vipd  # on %s", owner)};
+    case SERVING_FAULT_CHECK:
+        return (struct diagnosis){api_format(call, "its owner %s fails the check %s", owner, fault.name),
+                                  api_format(call, "vipctl check show %s", fault.name)};
+    case SERVING_FAULT_BACKENDS:
+        return (struct diagnosis){api_format(call, "all backends of service %s fail", fault.name),
+                                  api_format(call, "vipctl service show %s", fault.name)};
+    }
+    return (struct diagnosis){.why = NULL};
+}
+
+void api_put_serving(const struct api_call *call, struct value *row, int slot, bool is_held)
+{
+    if (!is_held) {
+        value_put_bool(call->arena, row, "serving", false);
+        return;
+    }
+    const char *why = diagnose_held_vip(call, slot).why;
+    value_fill(call->arena, row, "serving %d, serving_why %s?", why == NULL, why);
+}
+
+static bool is_held_and_selected(const struct api_call *call, int slot)
+{
+    const struct receiver *receiver = call->findings->receiver;
+    char why[API_EXPLANATION_SIZE];
+
+    if (receiver != NULL && !notice_filter_matches_vip(call->table, receiver, slot)) {
+        return false;
+    }
+    return api_get_vip_state(call->view, slot, why) == VIP_HELD;
+}
+
+/* Adds the problem of `n_vips` VIPs. Only the fault of the first one is explained. */
+static void add_problem(const struct api_call *call, int first, uint32_t n_vips, const char *names)
+{
+    const struct vip *vip = &call->table->vips[first];
+    const struct diagnosis diagnosis = diagnose_held_vip(call, first);
+    const char *since = api_format_since_time(call, vip->unserved_since_ms);
+    struct finding finding = {.check = "serving",
+                              .cause = PROBLEM_VIP_NOT_SERVING,
+                              .vip = vip->name,
+                              .since_ms = vip->unserved_since_ms,
+                              .command = diagnosis.command};
+    const char *message;
+
+    if (n_vips == 1) {
+        message = api_format(call, "VIP %s is held, but not serving%s: %s", names, since, diagnosis.why);
+    } else {
+        message = api_format(call, "%u VIPs are held, but not serving%s: %s%s", n_vips, since, names,
+                             n_vips > NAMED_VIPS_MAX ? ", ..." : "");
+        finding.effect = api_format(call, "%s: %s", vip->name, diagnosis.why);
+    }
+    api_add_finding(call, message, &finding);
+}
+
+void api_add_serving_finding(const struct api_call *call)
+{
+    uint64_t faulty[VIPS_MAX / 64];
+    const char *names = "";
+    int first = SLOT_NONE;
+    uint32_t n_vips = 0;
+
+    serving_find_faulty_vips(call->table, faulty);
+    FOR_VIPS(slot, vip, call->table) {
+        if (!bitset_test(faulty, slot) || !is_held_and_selected(call, slot)) {
+            continue;
+        }
+        if (n_vips == 0) {
+            first = slot;
+            names = vip->name;
+        } else if (n_vips < NAMED_VIPS_MAX) {
+            names = api_format(call, "%s, %s", names, vip->name);
+        }
+        n_vips++;
+    }
+    if (n_vips > 0) {
+        add_problem(call, first, n_vips, names);
+    }
+}

@@ -1,0 +1,127 @@
+/* The leader watches whether held VIPs serve their clients, and records each lasting change in the table. The
+ * history and the notifications follow from these records. See docs/design/serving.md. */
+
+#include "ownership/core_private.h"
+#include "table/serving.h"
+
+/* A fault that a move mends within this time is no outage. */
+#define FAULT_GRACE_NS (2000 * MS)
+/* While a role moves, no server passes its check for a few intervals. */
+#define ROLE_GRACE_NS (10000 * MS)
+
+/* Returns whether the VIP is held, and its owner has started its units. */
+static bool is_started(const struct core *core, int slot, time_ns now)
+{
+    return state_held(core, slot, now) && !core_units_are_starting(core, slot);
+}
+
+/* Notes since when each VIP has had a fault. That time outlasts moves to nodes on which the VIP fails too. */
+static void update_fault_times(struct core *core, time_ns now)
+{
+    bool is_new_term = core->serving.term != core->lead.term;
+
+    core->serving.term = core->lead.term;
+    serving_find_faulty_vips(core->table, core->serving.faulty);
+    for (int slot = 0; slot < core->table->vips_end; slot++) {
+        const struct vip *vip = &core->table->vips[slot];
+        time_ns *since = &core->serving.faulty_since[slot];
+        bool is_faulty = bitset_test(core->serving.faulty, slot);
+
+        if (*since == 0) {
+            if (is_faulty && state_held(core, slot, now)) {
+                *since = now;
+            }
+        } else if (is_new_term || vip->owner == SLOT_NONE || (!is_faulty && is_started(core, slot, now))) {
+            *since = 0;
+        }
+    }
+}
+
+static bool has_outage_begun(const struct core *core, int slot, time_ns now)
+{
+    time_ns since = core->serving.faulty_since[slot];
+
+    if (since == 0 || now < since + FAULT_GRACE_NS || core->table->vips[slot].unserved_since_ms != 0) {
+        return false;
+    }
+    if (!bitset_test(core->serving.faulty, slot) || !state_held(core, slot, now)) {
+        return false;
+    }
+    return now >= since + ROLE_GRACE_NS || !serving_find_fault(core->table, slot).is_role;
+}
+
+/* Returns whether the VIP's required checks pass on its owner. A restarted owner has no results at first. */
+static bool do_checks_pass(const struct table *table, const struct vip *vip)
+{
+    FOR_BITS(check, table_checks_of(table, vip) & table->required) {
+        if (!has_bit(table->checks[check].passing, vip->owner)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool has_outage_ended(const struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (vip->unserved_since_ms == 0) {
+        return false;
+    }
+    if (!vip->settings.enabled) {
+        return true;
+    }
+    return !bitset_test(core->serving.faulty, slot) && is_started(core, slot, now) &&
+           do_checks_pass(core->table, vip);
+}
+
+static bool is_change_due(const struct core *core, enum serving_change change, int slot, time_ns now)
+{
+    switch (change) {
+    case SERVING_OUTAGE_BEGINS:
+        return has_outage_begun(core, slot, now);
+    case SERVING_OUTAGE_ENDS:
+        return has_outage_ended(core, slot, now);
+    }
+    return false;
+}
+
+/* Proposes one command for all VIPs for which the change is due. Returns false if there are none. */
+static bool propose_change(struct core *core, enum serving_change change, time_ns now,
+                           struct actions *actions)
+{
+    struct serving_command serving = {.change = change, .vips = core->lead.moves};
+
+    FOR_VIPS(slot, vip, core->table) {
+        if (is_change_due(core, change, slot, now)) {
+            core->lead.moves[serving.n_vips] =
+                (struct move){.vip = (uint16_t)slot, .to = vip->owner, .moved = vip->moved};
+            serving.n_vips++;
+        }
+    }
+    if (serving.n_vips == 0) {
+        return false;
+    }
+    if (change == SERVING_OUTAGE_BEGINS) {
+        time_ns since = core->serving.faulty_since[serving.vips[0].vip];
+        serving.since_ms = core->wall_ms - (int64_t)((now - since) / MS);
+    }
+    leader_command(core, COMMAND_SERVING)->serving = serving;
+    leader_propose(core, actions);
+    return true;
+}
+
+/* Scans all VIPs, and proposes a COMMAND_SERVING if one is due. Returns whether it did. */
+bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions)
+{
+    if (core->table->format < SERVING_FORMAT) {
+        return false;
+    }
+    update_fault_times(core, now);
+    for (int change = 0; change < SERVING_CHANGES_N; change++) {
+        if (propose_change(core, (enum serving_change)change, now, actions)) {
+            return true;
+        }
+    }
+    return false;
+}
