@@ -156,6 +156,7 @@ def test_steps_of_the_switch_from_keepalived():
     with Machines(3) as machines:
         a, b, _ = machines.machines
         for machine, state, priority in ((a, "MASTER", 101), (b, "BACKUP", 100)):
+            machine.shell("ip route add default via 10.1.0.254")  # It tells the host's own address from keepalived's.
             machine.path("/etc/keepalived").mkdir()
             machine.path("/etc/keepalived/keepalived.conf").write_text(KEEPALIVED_CONF.format(state=state, priority=priority))
             machine.shell("systemctl enable keepalived; systemctl start keepalived")
@@ -165,8 +166,8 @@ def test_steps_of_the_switch_from_keepalived():
 
         # Step 1
         machines.install_vipd()
-        make_cluster_as_the_readme_says(machines, until="vip add")
         wait_until(lambda: machines.list_holders(VIP) == ["a"], 30, "keepalived holds the address on a")
+        make_cluster_as_the_readme_says(machines, until="vip add")
         wait_until(lambda: VIP in str(a.vipctl("node show a")["links"]), 20, "the cluster knows that")
 
         # Step 2
