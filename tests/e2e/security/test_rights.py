@@ -287,13 +287,14 @@ def test_readers_elsewhere_keep_no_administrator_out(cluster):
             reader.wait()
 
 
-def delays(node):
-    """How often something was due in the loop, and how often it waited for no more than 50 ms."""
+def loop_work(node):
+    """Returns the processor time of the loop so far, in microseconds, and for several bounds how many iterations took more."""
     families = {family["name"]: family["samples"] for family in control.ask(node.control, "metrics")["families"]}
-    samples = families["loop_delay_seconds"]
-    return samples[-1]["value"], next(sample["value"] for sample in samples if sample["le_us"] == 50000)
+    *buckets, total = families["loop_work_seconds"]
+    return total["sum_us"], {bucket["le_us"]: total["value"] - bucket["value"] for bucket in buckets}
 
 
+@pytest.mark.alone
 def test_a_readers_documents_hold_up_no_loop():
     """Some hundred milliseconds of a processor for each that is judged, and as much for forty that are exported at once: a lease of the
     default timing has not much more."""
@@ -315,12 +316,13 @@ def test_a_readers_documents_hold_up_no_loop():
         assert not [ms for ms in busy if ms > 100], busy
 
         node.vipctl("apply", "-f", path, "--timeout", "60s")
-        before = delays(node)
+        work_before, longer_before = loop_work(node)
         with asks(node, "export") as reader:
             for _ in range(5):
                 assert reader.stdout.readline() == b"\n"
-        times, soon = (now - then for now, then in zip(delays(node), before))
-        assert soon > times / 2, (times, soon)  # a busy machine makes some of them wait, too
+        work, longer = loop_work(node)
+        bound = max(bound for bound in longer if bound <= (work - work_before) / 5 / 2)
+        assert longer[bound] - longer_before[bound] < 4, "the rounds were not spread over many iterations"
 
 
 def test_readers_documents_keep_no_administrator_out(cluster):
