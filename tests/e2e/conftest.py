@@ -20,7 +20,9 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "web"))
 import cluster as clusters  # noqa: E402
 import witness as witnesses  # noqa: E402
 from desk import Desk, maintained  # noqa: E402
+from isolation import isolate  # noqa: E402
 from scene import Scene  # noqa: E402
+from stall_watcher import StallWatcher  # noqa: E402
 
 
 LIMIT_S = 300  # of a test, and of what its fixtures do before and after it, each
@@ -93,6 +95,7 @@ def pytest_configure(config):
         obstacle = clusters.run(clusters.TOP / "tests/machine").stdout.strip()
         if obstacle:
             raise pytest.UsageError(f"the end-to-end tests cannot run here: {obstacle}")
+        isolate()
         config.pluginmanager.register(Teller(config))
         if "E2E_DURATIONS" in os.environ:
             config.pluginmanager.register(Durations(pathlib.Path(os.environ["E2E_DURATIONS"])))
@@ -218,6 +221,11 @@ class Durations:
         terminalreporter.section("slowest files")
         for file, seconds in files.most_common(SLOWEST_FILES_N):
             terminalreporter.line(f"{seconds:6.0f} s {file}")
+        folders = collections.Counter()
+        for file, seconds in files.items():
+            folders[os.path.dirname(file)] += seconds
+        for folder, seconds in folders.most_common():
+            terminalreporter.line(f"{seconds:6.0f} s {folder}/")
         terminalreporter.line(f"{files.total():6.0f} s in all; {self.path} has each test")
 
 
@@ -228,6 +236,7 @@ class Teller:
         self.config = config
         self.workers = []
         self.run = None
+        self.stalls = StallWatcher() if config.getoption("numprocesses", None) else None  # A process that runs tests keeps one thread.
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_newgateway(self, gateway):
@@ -247,6 +256,7 @@ class Teller:
             crash = getattr(report.longrepr, "reprcrash", None)
             terminal.write(f"\n    {report.nodeid} failed: {crash or report.longrepr}\n", flush=True)
             if self.workers:  # A parallel run is a long one, so the details cannot wait for its end.
+                report.sections.append(("stalls", self.stalls.describe_last(report.duration) or "There was none."))
                 details = [report.longreprtext, *(f"--- {title}\n{text}" for title, text in report.sections)]
                 terminal.write(textwrap.indent("\n".join(details), "    | ") + "\n", flush=True)
         if report.when == "teardown":
