@@ -26,6 +26,10 @@ FREEZER = FREEZER_V1 = pathlib.Path("/sys/fs/cgroup/freezer")
 if not (FREEZER_V1 / "cgroup.procs").exists():
     FREEZER = find_cgroup2() or FREEZER_V1
 MEMORY = pathlib.Path("/sys/fs/cgroup/memory")
+MEMORY_USAGE, MEMORY_LIMIT, NO_LIMIT = "memory.usage_in_bytes", "memory.limit_in_bytes", "-1"
+if find_cgroup2() and "memory" in (find_cgroup2() / "cgroup.subtree_control").read_text().split():
+    MEMORY = find_cgroup2()
+    MEMORY_USAGE, MEMORY_LIMIT, NO_LIMIT = "memory.current", "memory.max", "max"
 DISK_KIB = 24 * 1024
 RENEW_S = 40  # a node is removed: drained, demoted, fenced, cleared, deleted
 ASK_S = 2  # how long a node is asked before another one is
@@ -53,7 +57,7 @@ class Ground(Cluster):
             for top, folders in ((FREEZER, self.freezers), (MEMORY, self.memories)):
                 for node in self if self.cgroup_missing(top) is None else ():
                     folders[node] = top / f"{self.prefix}-{node.name}"
-                    folders[node].mkdir()
+                    folders[node].mkdir(exist_ok=True)  # In version 2, one group has both controllers.
         except BaseException:
             self.close()
             raise
@@ -170,8 +174,8 @@ class Ground(Cluster):
     def starve(self, node, spare):
         """Leaves the node's daemon `spare` bytes, and somebody who wants them, too."""
         folder = self.memories[node]
-        usage = int((folder / "memory.usage_in_bytes").read_text())
-        (folder / "memory.limit_in_bytes").write_text(str(usage + spare))
+        usage = int((folder / MEMORY_USAGE).read_text())
+        (folder / MEMORY_LIMIT).write_text(str(usage + spare))
         self.starved.add(node)
         self.hog_process = witnesses.spawn([sys.executable, pathlib.Path(__file__).with_name("hog.py"), folder], stdin=subprocess.DEVNULL)
 
@@ -181,7 +185,7 @@ class Ground(Cluster):
             self.hog_process.wait()
             self.hog_process = None
         for node in self.starved:
-            (self.memories[node] / "memory.limit_in_bytes").write_text("-1")
+            (self.memories[node] / MEMORY_LIMIT).write_text(NO_LIMIT)
         self.doomed |= self.starved
         self.starved.clear()
 
