@@ -1,4 +1,4 @@
-"""Tests the list of the default tier's end-to-end tests, and the report of skipped tests at the end of tests/run."""
+"""Tests the report of skipped tests at the end of tests/run."""
 
 import pathlib
 import subprocess
@@ -11,14 +11,6 @@ REASONS = [("this kernel has no VLANs", 0), ("needs root", 1), ("keepalived is n
 
 def report_skips(path):
     return subprocess.run([TESTS / "skips.py", path], capture_output=True, text=True)
-
-
-def test_the_default_tier_names_tests_that_exist():
-    lines = [line for line in (TESTS / "e2e/core.txt").read_text().splitlines() if line and not line.startswith("#")]
-    assert lines
-    for line in lines:
-        file, _, test = line.partition("::")
-        assert (f"def {test}(" if test else "def test_") in (TESTS / "e2e" / file).read_text(), line
 
 
 @pytest.mark.parametrize("reason, status", REASONS)

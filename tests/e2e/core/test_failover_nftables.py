@@ -1,10 +1,18 @@
-"""Runs the tests of the guarantee in test_failover.py on nodes whose fence uses nftables."""
+"""Repeats with the nftables fence those tests of test_failover.py in which the fence decides."""
 
 import pytest
 
 from scene import Scene
-from test_failover import *  # noqa: F401, F403: pytest collects the imported tests.
-from test_failover import PROFILE
+from test_failover import (  # noqa: F401
+    PROFILE,
+    test_a_stopped_owner_wakes_after_many_leases,
+    test_all_nodes_are_restarted,
+    test_the_interface_goes_down_and_up,
+    test_the_majority_is_lost,
+    test_the_owner_is_in_the_minority,
+    test_the_owner_is_killed,
+    test_the_owner_loses_its_power,
+)
 
 
 @pytest.fixture(scope="module")

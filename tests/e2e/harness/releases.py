@@ -1,5 +1,6 @@
 """Builds the daemon of an earlier release from the git history, and upgrades clusters that run it."""
 
+import contextlib
 import fcntl
 import os
 import pathlib
@@ -12,6 +13,7 @@ import pytest
 from cluster import PATIENCE_S, TOP, run, wait_until
 
 RELEASE_0_5 = "8450897f"
+LAST_RELEASE = "3db4ff18"
 BUILD_S = 600
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
 GIT = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]  # The tests run as root, also in another user's clone.
@@ -54,3 +56,9 @@ def finish_upgrade(*nodes):
     for node in nodes:
         upgrade_node(node)
     wait_until(has_newest_format, 30, "the switch of the data format")
+
+
+if __name__ == "__main__":  # tests/run builds them in advance, because a compiler would disturb the tests that run beside it.
+    for release in (RELEASE_0_5, LAST_RELEASE):
+        with contextlib.suppress(pytest.skip.Exception):
+            print(build_vipd(release))

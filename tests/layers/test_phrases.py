@@ -1,0 +1,26 @@
+"""An assertion that a phrase is absent can no longer fail once the message is reworded. So the phrase must be in the source."""
+
+import ast
+import errno
+import os
+import pathlib
+import re
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+
+
+def list_absent_phrases(path):
+    """Yields the line and the text of each `assert "several words" not in ...`."""
+    assertions = (node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.Assert))
+    for node in (node for assertion in assertions for node in ast.walk(assertion.test)):
+        match node:
+            case ast.Compare(left=ast.Constant(value=str(text)), ops=[ast.NotIn()]) if re.search("[a-z] [a-z]", text, re.IGNORECASE):
+                yield node.lineno, text
+
+
+def test_each_phrase_that_must_be_absent_can_be_printed():
+    source = "".join(path.read_text(errors="replace") for path in (TOP / "src").rglob("*") if path.is_file())
+    printable = re.sub(r'"\s*\n\s*"', "", source) + " ".join(map(os.strerror, errno.errorcode))
+    phrases = [(f"{path.name}:{line}", text) for path in TOP.glob("tests/e2e/*/test_*.py") for line, text in list_absent_phrases(path)]
+    assert phrases
+    assert [(place, text) for place, text in phrases if text not in printable] == []
