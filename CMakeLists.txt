@@ -139,16 +139,20 @@ layer(daemon USES api io)
 add_executable(vipd src/daemon/main.c)
 target_link_libraries(vipd PRIVATE daemon)
 
-# Mails, webhooks and the requests of HTTPS checks are sent by programs of their own, so that libcurl is no part of the daemon.
+# The TLS handshakes of HTTPS checks must not delay the daemon.
+layer(https USES io_check PkgConfig::OPENSSL)
+add_executable(vipd-https src/https/main.c)
+target_link_libraries(vipd-https PRIVATE https)
+add_dependencies(vipd vipd-https)
+
+# Mails and webhooks are sent by a program of their own, so that libcurl is no part of the daemon.
 layer(notify USES base)
 if(CURL_FOUND)
   add_executable(vipd-notify src/notify/main.c)
   target_link_libraries(vipd-notify PRIVATE notify PkgConfig::CURL)
-  add_executable(vipd-https src/https/main.c)
-  target_link_libraries(vipd-https PRIVATE vipd_options PkgConfig::CURL)
-  add_dependencies(vipd vipd-notify vipd-https)
+  add_dependencies(vipd vipd-notify)
 else()
-  message(WARNING "HTTPS checks and notifications by mail and webhook are left out: libcurl is missing. ${prepare}")
+  message(WARNING "notifications by mail and webhook are left out: libcurl is missing. ${prepare}")
 endif()
 
 # The only program that runs as root: it starts and stops the systemd units that follow VIPs.

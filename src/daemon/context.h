@@ -89,6 +89,7 @@ struct context
 
     /* The following pointers are NULL until the daemon's startup has opened them. */
     struct launcher *launcher;
+    struct check_scheduler *check_scheduler;
     struct worker *workers[WORKERS_N];
     struct requester *requester; /* makes the requests that wait for the kernel's rtnl lock */
     struct netlink *netlink;

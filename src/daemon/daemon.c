@@ -15,6 +15,7 @@
 #include "daemon/dispatch.h"
 #include "daemon/modules.h"
 #include "daemon/timer.h"
+#include "io/check/scheduler.h"
 #include "io/peers/openssl.h"
 #include "io/process/manager.h"
 #include "io/process/pages.h"
@@ -81,6 +82,8 @@ static void close_all(void *ud)
     arbiter_close(modules->arbiter);
     owed_claim_close(modules->owed_claim);
     backends_close(modules->backends);
+    check_scheduler_close(d->context.check_scheduler);
+    d->context.check_scheduler = NULL;
     units_close(modules->units);
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
     hooks_close(modules->hooks, has_addresses_left);
@@ -353,6 +356,10 @@ static int open_parts(struct daemon *d)
     }
     rv = allow_files();
     if (rv != 0) {
+        return rv;
+    }
+    rv = check_scheduler_open(&d->context.check_scheduler, d->context.launcher);
+    if (log_error(LOG_FATAL, "starting the scheduler of health checks", rv) != 0) {
         return rv;
     }
     rv = open_data_directory(d);

@@ -1,122 +1,198 @@
-/* vipd-https makes the request of one run of an HTTPS health check, so that libcurl is no part of the daemon.
- *
- * vipd opens the TCP connection and passes it as standard input. The environment has the rest: VIPD_URL, and
- * either VIPD_CA, the path of the certificates to trust, or VIPD_INSECURE. The program prints the HTTP status
- * or an error, and exits with 0 if the status is 2xx or 3xx. vipd kills it when the check's time is up. */
+/* vipd-https makes the requests of all HTTPS health checks of a node, so that the daemon's real-time thread
+ * spends no time on handshakes. It runs until the daemon closes its socket (io/check/https_message.h). */
 
-#include <errno.h>
-#include <stdbool.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/resource.h>
 
-/* The successor of CURLOPT_PROTOCOLS needs libcurl 7.85. Older versions would allow every protocol. */
-#define CURL_DISABLE_DEPRECATION
-#include <curl/curl.h>
+#include "base/heap.h"
+#include "https/exchange.h"
 
-#define STATUS_SWITCHING_PROTOCOLS 101
-#define STATUS_FIRST_FINAL 200
-#define STATUS_FIRST_ERROR 400
+#define RUNS_MAX 2048 /* The daemon's scheduler starts fewer. */
+#define SCHEME "https://"
 
-/* Gives libcurl the connection that vipd has opened. This is the CURLOPT_OPENSOCKETFUNCTION. */
-static curl_socket_t get_inherited_socket(void *user_data, curlsocktype purpose,
-                                          struct curl_sockaddr *address)
+struct run
 {
-    return STDIN_FILENO;
+    struct exchange *exchange;
+    int connection;
+    int channel;
+    short events; /* what the exchange waits for */
+};
+
+static struct run runs[RUNS_MAX];
+static size_t n_runs;
+
+static void send_to_daemon(int channel, const void *message, size_t size)
+{
+    (void)!send(channel, message, size, 0); /* This fails only if the daemon has cancelled the run. */
 }
 
-/* Keeps libcurl from calling connect(). This is the CURLOPT_SOCKOPTFUNCTION. */
-static int declare_socket_connected(void *user_data, curl_socket_t fd, curlsocktype purpose)
+static bool receive_request(int channel, struct https_request *ret)
 {
-    return CURL_SOCKOPT_ALREADY_CONNECTED;
-}
-
-/* Returns the status of the final response, or 0 if there has been none, or only interim ones. */
-static long get_final_status(CURL *curl)
-{
-    long status = 0;
-
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-    return status >= STATUS_FIRST_FINAL || status == STATUS_SWITCHING_PROTOCOLS ? status : 0;
-}
-
-/* Ends the transfer at the final status line, because the rest of a response may be long or slow. This is the
- * CURLOPT_HEADERFUNCTION. */
-static size_t end_transfer_at_final_http_status(char *line, size_t size, size_t n, void *user_data)
-{
-    if (get_final_status(user_data) != 0) {
-        return 0;
+    if (recv(channel, ret, sizeof *ret, MSG_TRUNC) != sizeof *ret) {
+        return false;
     }
-    return size * n;
+    ret->query.host[HTTP_TEXT_SIZE - 1] = '\0';
+    ret->query.path[HTTP_TEXT_SIZE - 1] = '\0';
+    ret->query.expect[HTTP_TEXT_SIZE - 1] = '\0';
+    ret->ca_path[PATH_MAX - 1] = '\0';
+    return ret->version == HTTPS_MESSAGE_VERSION;
 }
 
-static void configure_verification(CURL *curl, const char *ca_path)
+/* Takes over both descriptors. If the channel is closed without a result, the check counts as not run. */
+static void start_run(const struct https_descriptors *descriptors)
 {
-    if (getenv("VIPD_INSECURE") != NULL) {
-        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
-        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-        curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
-    } else if (ca_path != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, ca_path);
-        /* With VIPD_CA, the host's own certificates are not trusted. */
-        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    AUTO_CLOSE int connection = descriptors->connection;
+    AUTO_CLOSE int channel = descriptors->channel;
+    struct https_request request;
+    struct check_result error;
+    const int on = 1;
+
+    if (n_runs == RUNS_MAX || !receive_request(channel, &request)) {
+        return;
+    }
+    struct exchange *exchange = exchange_new(&request, connection, &error);
+    if (exchange == NULL) {
+        send_to_daemon(channel, &error, sizeof error);
+        return;
+    }
+    /* Without this option, the request merely waits for the server to acknowledge the handshake. */
+    (void)setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    send_to_daemon(channel, "", 1);
+    runs[n_runs++] = (struct run){.exchange = exchange,
+                                  .connection = fd_take_ownership(&connection),
+                                  .channel = fd_take_ownership(&channel),
+                                  .events = POLLOUT};
+}
+
+/* Ends a run, and moves the last one to its place. */
+static void remove_run(struct run *run)
+{
+    exchange_free(run->exchange);
+    fd_close(&run->connection);
+    fd_close(&run->channel);
+    n_runs--;
+    *run = runs[n_runs];
+}
+
+static void continue_run(struct run *run)
+{
+    struct check_result result;
+
+    run->events = exchange_continue(run->exchange, &result);
+    if (run->events == 0) {
+        send_to_daemon(run->channel, &result, sizeof result);
+        remove_run(run);
     }
 }
 
-/* Makes the request and prints its result. Returns whether the check has passed. */
-static bool request_url(CURL *curl, const char *url, const char *ca_path)
+/* Starts the daemon's next run. Returns false if the daemon has closed its socket. */
+static bool accept_run(void)
 {
-    char error[CURL_ERROR_SIZE] = "";
+    struct https_descriptors descriptors = {.connection = -1, .channel = -1};
+    char byte = 0;
+    struct iovec vector = {.iov_base = &byte, .iov_len = sizeof byte};
+    struct msghdr header = {.msg_iov = &vector,
+                            .msg_iovlen = 1,
+                            .msg_control = &descriptors,
+                            .msg_controllen = sizeof descriptors};
+    ssize_t n = recvmsg(STDIN_FILENO, &header, 0);
 
-    curl_easy_setopt(curl, CURLOPT_URL, url);
-    curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
-    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "vipd/" VIPD_VERSION);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
-    curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, get_inherited_socket);
-    curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, declare_socket_connected);
-    curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, end_transfer_at_final_http_status);
-    curl_easy_setopt(curl, CURLOPT_HEADERDATA, curl);
-    configure_verification(curl, ca_path);
-
-    CURLcode result = curl_easy_perform(curl);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, NULL);
-
-    long status = get_final_status(curl);
-    if (status != 0) {
-        printf("status %ld", status);
-        return status >= STATUS_FIRST_FINAL && status < STATUS_FIRST_ERROR;
+    if (n <= 0) {
+        return n < 0 && errno == EAGAIN;
     }
-    if (result == CURLE_PEER_FAILED_VERIFICATION) {
-        printf("the certificate is not accepted (see --ca and --insecure): ");
+    start_run(&descriptors);
+    return true;
+}
+
+static int serve_daemon(void)
+{
+    static struct pollfd fds[2 * RUNS_MAX + 1];
+
+    for (;;) {
+        struct pollfd *from_daemon = &fds[2 * n_runs];
+
+        for (size_t i = 0; i < n_runs; i++) {
+            fds[2 * i] = (struct pollfd){.fd = runs[i].channel};
+            fds[2 * i + 1] = (struct pollfd){.fd = runs[i].connection, .events = runs[i].events};
+        }
+        *from_daemon = (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
+        if (poll(fds, 2 * n_runs + 1, -1) < 0 && errno != EINTR) {
+            perror("poll");
+            return EXIT_FAILURE;
+        }
+        /* The loop goes backwards because of the way in which runs are removed. */
+        for (size_t i = n_runs; i-- > 0;) {
+            if (fds[2 * i].revents != 0) {
+                remove_run(&runs[i]);
+            } else if (fds[2 * i + 1].revents != 0) {
+                continue_run(&runs[i]);
+            }
+        }
+        if (from_daemon->revents != 0 && !accept_run()) {
+            return EXIT_SUCCESS;
+        }
     }
-    printf("%s", error[0] != '\0' ? error : curl_easy_strerror(result));
-    return false;
+}
+
+/* Serves vipd 0.6, which still runs after its package has been upgraded. It starts this program for each run,
+ * with the connection as standard input and the request in the environment. */
+static int serve_single_run(const char *host_and_path)
+{
+    struct https_request request = {.is_insecure = getenv("VIPD_INSECURE") != NULL};
+    const char *ca_path = getenv("VIPD_CA");
+    size_t host_len = strcspn(host_and_path, "/");
+    struct check_result result;
+
+    text_copy_padded(request.query.host, sizeof request.query.host, host_and_path, host_len);
+    TEXT_COPY(request.query.path, host_and_path + host_len);
+    TEXT_COPY(request.ca_path, ca_path != NULL ? ca_path : "");
+
+    struct exchange *exchange = exchange_new(&request, STDIN_FILENO, &result);
+    if (exchange != NULL) {
+        struct pollfd connection = {.fd = STDIN_FILENO, .events = POLLOUT};
+        while (connection.events != 0) {
+            (void)poll(&connection, 1, -1); /* After an error, the step is merely tried too early. */
+            connection.events = exchange_continue(exchange, &result);
+        }
+        exchange_free(exchange);
+    }
+    printf("%s", result.detail);
+    return result.outcome == CHECK_PASSED ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static bool is_started_by_daemon(void)
+{
+    int type = 0;
+    socklen_t size = sizeof type;
+
+    return getsockopt(STDIN_FILENO, SOL_SOCKET, SO_TYPE, &type, &size) == 0 && type == SOCK_SEQPACKET;
+}
+
+static void raise_open_files_limit(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit); /* With the old limit, fewer runs can be concurrent. */
+    }
 }
 
 int main(void)
 {
     const char *url = getenv("VIPD_URL");
-    const char *ca_path = getenv("VIPD_CA");
 
-    if (url == NULL) {
-        printf("vipd-https is started by vipd, for each run of an HTTPS check\n");
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (url != NULL && strncmp(url, SCHEME, strlen(SCHEME)) == 0) {
+        return serve_single_run(url + strlen(SCHEME));
+    }
+    if (!is_started_by_daemon()) {
+        printf("vipd-https is started by vipd, for its HTTPS checks\n");
         return EXIT_FAILURE;
     }
-    if (ca_path != NULL && access(ca_path, R_OK) < 0) {
-        printf("cannot read %s: %s", ca_path, strerror(errno));
-        return EXIT_FAILURE;
-    }
-    CURL *curl = curl_easy_init();
-    if (curl == NULL) {
-        printf("cannot initialise libcurl");
-        return EXIT_FAILURE;
-    }
-    bool has_passed = request_url(curl, url, ca_path);
-    curl_easy_cleanup(curl);
-    return has_passed ? EXIT_SUCCESS : EXIT_FAILURE;
+    raise_open_files_limit();
+    return serve_daemon();
 }

@@ -34,7 +34,7 @@ MAY_INCLUDE = {
     "client": {"base", "table", "wire"},
     "import": {"base", "table"},
     "notify": {"base"},
-    "https": set(),
+    "https": {"base", "io/check"},
     "units": {"base"},
     "cli": {"base", "import"},  # besides the public library in include/vipd/
     "web": {"base", "cli"},
@@ -98,8 +98,8 @@ THIRD_PARTY = {
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),
     r"systemd/sd-daemon\.h": ("libsystemd's readiness", re.compile(r"^(io/process/manager|units/main)\.c$")),
     r"systemd/sd-bus\.h": ("libsystemd's D-Bus client", None),
-    r"curl/.*": ("libcurl", re.compile(r"^(notify|https)/main\.c$")),
-    r"openssl/.*": ("OpenSSL", re.compile(r"^io/peers/(tls|tls_key|seal)\.c$")),
+    r"curl/.*": ("libcurl", re.compile(r"^notify/main\.c$")),
+    r"openssl/.*": ("OpenSSL", re.compile(r"^(io/peers/(tls|tls_key|seal)\.c|https/(trust\.[ch]|exchange\.c))$")),
     r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),
 }
 

@@ -1,26 +1,27 @@
 /* Runs the health checks that the core says are this node's, and brings it their results.
  *
- * Happy path: the table has a check, its timer runs it at once and then every `every`, each run's result goes to the core.
- * Failure modes: a run cannot be started, or the one before is still there (a process that cannot be killed, a file on a
- * dead server): that counts as a failure; the definition changes or goes: its run is given up. */
+ * The scheduler runs each check at once and then every `every`. If the definition changes or goes, its run is given up. */
 
 #include "daemon/checks/health.h"
 
 #include <stdlib.h>
 
-#include "io/check/check.h"
+#include "base/buffer.h"
+#include "io/check/scheduler.h"
 
 /* While the cluster waits for a check's verdict, its interval is at most its timeout plus this pause. */
 #define RECHECK_PAUSE_MS 1000u
 
+/* If a check cannot run for this long, its runs count as failed, so that another node gets the VIP. */
+#define NOT_RUN_GRACE_MS 30000u
+
 struct health_watch
 {
-    struct handles handles;
-    uv_timer_t timer;
     struct health_checks *health;
     uint8_t check;
     uint64_t changed; /* the definition that is watched */
-    struct check_run *run;
+    struct scheduled_check *schedule;
+    uint64_t not_run_since_ms; /* 0 if the last run took place */
     uint64_t return_index; /* that of `health` when the run began */
     uint8_t first_runs;    /* the successful runs that are missing for the first verdict; 0 after a failure */
     char detail[CHECK_DETAIL_SIZE];
@@ -36,7 +37,6 @@ struct health_checks
     uint64_t return_index;                    /* maintenance_get_return_index() as of the last poll */
 };
 
-static void on_due(uv_timer_t *timer);
 static uint32_t choose_interval_ms(const struct health_watch *watch);
 
 /* Returns to the configured interval once the check has its first verdict, or as soon as a run fails. */
@@ -46,47 +46,56 @@ static void count_first_run(struct health_watch *watch, bool passed)
         return;
     }
     watch->first_runs = passed ? (uint8_t)(watch->first_runs - 1) : 0;
-    uint32_t interval_ms = choose_interval_ms(watch);
-    if (interval_ms != uv_timer_get_repeat(&watch->timer)) {
-        uv_timer_start(&watch->timer, on_due, interval_ms, interval_ms);
-    }
+    scheduled_check_set_interval(watch->schedule, choose_interval_ms(watch));
 }
 
-static void on_result(void *ud, bool passed, const char *detail)
+/* Returns whether a result counts towards the check's verdict, and records since when none has. */
+static bool should_count_result(struct health_watch *watch, enum check_outcome outcome)
+{
+    if (outcome != CHECK_NOT_RUN) {
+        watch->not_run_since_ms = 0;
+        return true;
+    }
+    if (watch->not_run_since_ms == 0) {
+        watch->not_run_since_ms = daemon_now_ms();
+    }
+    return daemon_now_ms() - watch->not_run_since_ms >= NOT_RUN_GRACE_MS;
+}
+
+static void on_result(void *ud, const struct check_result *result)
 {
     struct health_watch *watch = ud;
+    bool passed = result->outcome == CHECK_PASSED;
     struct health_checks *health = watch->health;
     struct api_check_counters *count = api_get_check_counters(health->context->metrics, health->context->table, watch->check);
 
+    text_format(watch->detail, sizeof watch->detail, "%s%s", result->outcome == CHECK_NOT_RUN ? "not run: " : "", result->detail);
+    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
+    if (!should_count_result(watch, result->outcome)) {
+        return;
+    }
     count_first_run(watch, passed);
     count->runs++;
     count->failures += !passed;
-    TEXT_COPY(watch->detail, detail);
-    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
-    bool is_http = health->context->table->checks[watch->check].spec.kind == CHECK_HTTP;
-    bool is_denied = is_http && check_is_http_denial(passed, detail);
+    bool is_denied = result->outcome == CHECK_DENIED;
     POST_EVENT(health->context, EV_HEALTH,
                .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied, .return_index = watch->return_index});
 }
 
-static void on_due(uv_timer_t *timer)
+static void prepare_job(void *ud, struct check_job *job)
 {
-    struct health_watch *watch = timer->data;
+    struct health_watch *watch = ud;
     struct health_checks *health = watch->health;
     bool has_ipv4_gateway = host_get_gateways(health->host, 4)->n > 0;
     const struct gateways *gateways = host_get_gateways(health->host, has_ipv4_gateway ? 4 : 6);
     const struct node *self = context_find_node(health->context, health->context->self);
-    const struct check_job job = {.spec = &health->context->table->checks[watch->check].spec,
-                                  .dir = health->context->config->checks_dir,
-                                  .address = self ? &self->at.addr : NULL,
-                                  .node = health->context->name,
-                                  .launcher = health->context->launcher,
-                                  .gateway = gateways->n > 0 ? gateways->hops : NULL};
 
-    if (watch->run == NULL) {
-        watch->return_index = health->return_index;
-    }
-    check_start(&watch->run, health->context->loop, &job, on_result, watch);
+    job->spec = &health->context->table->checks[watch->check].spec;
+    job->dir = health->context->config->checks_dir;
+    job->address = self ? &self->at.addr : NULL;
+    job->node = health->context->name;
+    job->gateway = gateways->n > 0 ? gateways->hops : NULL;
+    watch->return_index = health->return_index;
 }
 
 static uint32_t choose_interval_ms(const struct health_watch *watch)
@@ -118,10 +127,34 @@ static void follow_maintenance(struct health_checks *health)
         if (watch == NULL) {
             continue;
         }
-        uint32_t interval_ms = choose_interval_ms(watch);
-        bool runs_at_once = return_index != 0 && watch->run == NULL;
-        uv_timer_start(&watch->timer, on_due, runs_at_once ? 0 : interval_ms, interval_ms);
+        scheduled_check_set_interval(watch->schedule, choose_interval_ms(watch));
+        if (return_index != 0) {
+            scheduled_check_run_now(watch->schedule);
+        }
     }
+}
+
+/* Starts the check in that slot. Returns NULL if memory runs out. */
+static struct health_watch *start_watch(struct health_checks *health, uint8_t check, uint64_t changed)
+{
+    static const struct scheduled_check_ops OPS = {.prepare_job = prepare_job, .on_result = on_result};
+    const struct check_spec *spec = &health->context->table->checks[check].spec;
+    struct health_watch *watch = HEAP_NEW(struct health_watch, 1);
+
+    if (!watch) {
+        return NULL;
+    }
+    *watch = (struct health_watch){.health = health, .check = check, .changed = changed};
+    watch->schedule = scheduled_check_new(health->context->check_scheduler, CHECK_OF_NODE, &OPS, watch);
+    if (!watch->schedule) {
+        free(watch);
+        return NULL;
+    }
+    if (core_own_check(health->context->core, check) == DAMPING_UNKNOWN) {
+        watch->first_runs = spec->rise;
+    }
+    scheduled_check_start(watch->schedule, spec->kind, choose_interval_ms(watch));
+    return watch;
 }
 
 /* `changed`: the definition to watch; 0 = none. Without memory it has no results until the table changes. */
@@ -133,37 +166,22 @@ static void follow(struct health_checks *health, uint8_t check, uint64_t changed
         return;
     }
     if (watch) {
-        check_abandon(&watch->run);
-        handles_close(watch);
+        scheduled_check_free(watch->schedule);
+        free(watch);
     }
     health->checks[check] = (struct api_check){.runs = changed != 0, .detail = ""};
-    watch = NULL;
-    if (changed != 0) {
-        watch = HANDLES_NEW(struct health_watch, health->context->loop, NULL);
-    }
-    health->watched[check] = watch;
-    if (watch) {
-        watch->health = health;
-        watch->check = check;
-        watch->changed = changed;
-        if (core_own_check(health->context->core, check) == DAMPING_UNKNOWN) {
-            watch->first_runs = health->context->table->checks[check].spec.rise;
-        }
-        handles_add_timer(watch, &watch->timer);
-        uv_timer_start(&watch->timer, on_due, 0, choose_interval_ms(watch));
-    }
+    health->watched[check] = changed != 0 ? start_watch(health, check, changed) : NULL;
 }
 
 void health_poll(struct health_checks *health)
 {
+    if (health->checks_changed != health->context->table->changed) {
+        for (uint8_t i = 0; i < CHECKS_MAX; i++) {
+            follow(health, i, core_runs_check(health->context->core, i) ? health->context->table->checks[i].changed : 0);
+        }
+        health->checks_changed = health->context->table->changed;
+    }
     follow_maintenance(health);
-    if (health->checks_changed == health->context->table->changed) {
-        return;
-    }
-    for (uint8_t i = 0; i < CHECKS_MAX; i++) {
-        follow(health, i, core_runs_check(health->context->core, i) ? health->context->table->checks[i].changed : 0);
-    }
-    health->checks_changed = health->context->table->changed;
 }
 
 const struct api_check *health_results(const struct health_checks *health)

@@ -1,5 +1,7 @@
 #include "daemon/services/backend_health.h"
 
+#include "base/buffer.h"
+
 #define SILENT_RUNS_PER_REFUSED_PORT 10
 
 bool backend_health_was_refused(const struct backend_health *health)
@@ -21,7 +23,7 @@ static uint8_t count_required_passes(const struct service_check *check, const st
 
 static void update_health_state_reason(struct backend_health *health, const struct backend_result *result)
 {
-    bool is_recovering = result->has_passed && health->damping.verdict == DAMPING_FAILS;
+    bool is_recovering = result->outcome == CHECK_PASSED && health->damping.verdict == DAMPING_FAILS;
 
     if (!is_recovering) {
         TEXT_COPY(health->why, result->detail);
@@ -37,12 +39,18 @@ bool backend_health_add_result(struct backend_health *health, const struct servi
                                const struct backend_result *result)
 {
     struct damping *damping = &health->damping;
-    bool is_silence = result->passes_by_silence && result->has_passed;
+    bool is_silence = result->passes_by_silence && result->outcome == CHECK_PASSED;
     bool is_about_to_fail = damping->row > 0 && !damping->last && damping->verdict != DAMPING_FAILS;
     uint8_t rise = count_required_passes(check, result);
 
+    if (result->outcome == CHECK_NOT_RUN) {
+        if (damping->verdict != DAMPING_FAILS) { /* The reason of a failure is more informative. */
+            text_format(health->why, sizeof health->why, "not run: %s", result->detail);
+        }
+        return false;
+    }
     health->counters.runs++;
-    if (!result->has_passed) {
+    if (result->outcome != CHECK_PASSED) {
         health->counters.failures++;
     }
     health->n_silent_runs = is_silence ? (uint8_t)MIN(health->n_silent_runs + 1, UINT8_MAX) : 0;
@@ -52,11 +60,11 @@ bool backend_health_add_result(struct backend_health *health, const struct servi
     if (damping->verdict == DAMPING_UNKNOWN) {
         rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
-    health->has_last_run_failed = !result->has_passed;
+    health->has_last_run_failed = result->outcome != CHECK_PASSED;
     /* A role check tests whether the server is, for example, a database's primary. If the server answers with
      * an HTTP error status, one failed run is enough. */
-    uint8_t fall = check->role && result->is_denied ? 1 : check->fall;
-    bool has_changed = damping_result(damping, result->has_passed, fall, rise, result->now_ms);
+    uint8_t fall = check->role && result->outcome == CHECK_DENIED ? 1 : check->fall;
+    bool has_changed = damping_result(damping, result->outcome == CHECK_PASSED, fall, rise, result->now_ms);
     update_health_state_reason(health, result);
     if (has_changed) {
         health->counters.changes++;

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "api/service/service.h"
+#include "io/check/result.h"
 #include "ownership/leader/damping.h"
 #include "table/service.h"
 
@@ -25,8 +26,7 @@ struct backend_health
 /* The result of one run of a check. */
 struct backend_result
 {
-    bool has_passed;
-    bool is_denied; /* The server of an HTTP or HTTPS check has answered with an error status. */
+    enum check_outcome outcome;
     const char *detail;
     int64_t now_ms;
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "daemon/timer.h"
-#include "io/check/check.h"
+#include "io/check/scheduler.h"
 #include "table/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
@@ -14,13 +14,11 @@
 
 struct checked_backend
 {
-    struct handles handles;
-    uv_timer_t timer;
     struct backends *backends;
     int service;
     struct backend_status status;
     struct service_check check; /* the definition with which the timer was started */
-    struct check_run *run;
+    struct scheduled_check *schedule;
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
 
@@ -63,7 +61,8 @@ struct backends
      */
     uint64_t caught_up_index;
     bool checks_any;
-    int services_end; /* one past the highest slot in use; the memory after it stays untouched */
+    struct check_spec spec; /* for the run that is being started */
+    int services_end;       /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
 
@@ -133,13 +132,11 @@ static void wake_dispatcher(void *ud)
     POST_EVENT(backends->context, EV_CONTINUE);
 }
 
-static void record_check_result(struct checked_backend *backend, bool has_passed, const char *detail)
+static void record_check_result(struct checked_backend *backend, enum check_outcome outcome,
+                                const char *detail)
 {
     struct backend_health *health = &backend->status.health;
-    enum service_check_kind kind = get_service(backend)->check.kind;
-    bool is_http = kind == SERVICE_CHECK_HTTP || kind == SERVICE_CHECK_HTTPS;
-    struct backend_result result = {.has_passed = has_passed,
-                                    .is_denied = is_http && check_is_http_denial(has_passed, detail),
+    struct backend_result result = {.outcome = outcome,
                                     .detail = detail,
                                     .now_ms = (int64_t)daemon_now_ms(),
                                     .passes_by_silence = is_udp_port_check(backend)};
@@ -216,7 +213,7 @@ static int redirect_check_connection_to_vip(void *ud, const struct endpoint *own
                                          &vip);
 }
 
-static void on_vip_probe_result(void *ud, bool has_passed, const char *detail);
+static void on_vip_probe_result(void *ud, const struct check_result *result);
 
 /*
  * Starts a TCP probe of the selected VIP at the backend. `own` is this host's address on the backend's link,
@@ -226,22 +223,25 @@ static void start_vip_probe(struct checked_backend *backend, const struct addr *
 {
     const struct endpoint at = make_backend_endpoint(backend, 0);
     struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = backend->check.timeout_ms};
-    const struct check_job job = {.spec = &spec, .own = own, .opening = redirect_check_connection_to_vip};
+    const struct check_job job = {
+        .spec = &spec, .own = own, .opening = redirect_check_connection_to_vip, .opening_ud = backend};
+    static const struct check_ops OPS = {.on_result = on_vip_probe_result};
 
     endpoint_format(&at, spec.target);
     backend->probes_own_address = !own;
-    check_start(&backend->vip_probe, backend->backends->context->loop, &job, on_vip_probe_result, backend);
+    /* Without memory, the next run of the check starts another probe. */
+    (void)!check_start(&backend->vip_probe, backend->backends->context->loop, &job, &OPS, backend);
 }
 
-static void on_vip_probe_result(void *ud, bool has_passed, const char *detail)
+static void on_vip_probe_result(void *ud, const struct check_result *result)
 {
     struct checked_backend *backend = ud;
-    bool has_timed_out = !has_passed && streq(detail, CHECK_SILENT);
+    bool has_timed_out = result->outcome == CHECK_TIMED_OUT;
 
     if (has_timed_out && !backend->probes_own_address) {
         check_abandon(&backend->vip_probe);
         start_vip_probe(backend, NULL);
-    } else {
+    } else if (result->outcome != CHECK_NOT_RUN) {
         backend->lacks_vip = backend->probes_own_address && !has_timed_out;
     }
 }
@@ -264,13 +264,14 @@ static const struct addr *find_source_for_vip_test(const struct checked_backend 
 
 /* ---------------------------------------------------------------- Running the health checks */
 
-static void on_check_result(void *ud, bool has_passed, const char *detail)
+static void on_check_result(void *ud, const struct check_result *result)
 {
     struct checked_backend *backend = ud;
+    bool has_passed = result->outcome == CHECK_PASSED;
     bool lacks_vip = has_passed && backend->lacks_vip;
 
     if (backend->checks_at_vip) {
-        lacks_vip = !has_passed && streq(detail, CHECK_SILENT);
+        lacks_vip = result->outcome == CHECK_TIMED_OUT;
         if (has_passed) {
             /* The next run tests the next VIP. After a failure, the same VIP is tested again. */
             select_vip_to_test(backend, true);
@@ -278,10 +279,10 @@ static void on_check_result(void *ud, bool has_passed, const char *detail)
     }
     if (lacks_vip) {
         record_check_result(
-            backend, false,
+            backend, CHECK_FAILED,
             "no answer at the VIP's address: check that the backend has the VIP on its interface lo");
     } else {
-        record_check_result(backend, has_passed, detail);
+        record_check_result(backend, result->outcome, result->detail);
     }
 }
 
@@ -317,16 +318,14 @@ static bool make_check_spec(const struct service *service, const struct endpoint
     abort();
 }
 
-static void run_check(uv_timer_t *timer)
+static void prepare_check_job(void *ud, struct check_job *job)
 {
-    struct checked_backend *backend = timer->data;
+    struct checked_backend *backend = ud;
     const struct context *context = backend->backends->context;
     const struct endpoint checked = make_backend_endpoint(backend, get_service(backend)->check.port);
-    const struct endpoint served = make_backend_endpoint(backend, 0);
     const struct addr *own = find_source_for_vip_test(backend);
-    struct check_spec spec;
 
-    bool makes_connection = make_check_spec(get_service(backend), &checked, &spec);
+    bool makes_connection = make_check_spec(get_service(backend), &checked, &backend->backends->spec);
     backend->checks_at_vip = own && makes_connection;
     if (!own) {
         backend->lacks_vip = false;
@@ -342,27 +341,26 @@ static void run_check(uv_timer_t *timer)
          * another port could always come first, and get all of them.
          */
         uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
-        uv_timer_set_repeat(timer, backend->check.every_ms * percent / 100);
+        scheduled_check_set_interval(backend->schedule, (uint32_t)(backend->check.every_ms * percent / 100));
     }
-    const struct check_job job = {.spec = &spec,
-                                  .dir = context->config->checks_dir,
-                                  .node = context->name,
-                                  .backend = ENDPOINT_TEXT(&served),
-                                  .udp_port = checked.port,
-                                  .launcher = context->launcher,
-                                  .own = backend->checks_at_vip ? own : NULL,
-                                  .opening = redirect_check_connection_to_vip};
-    check_start(&backend->run, context->loop, &job, on_check_result, backend);
+    job->spec = &backend->backends->spec;
+    job->dir = context->config->checks_dir;
+    job->node = context->name;
+    job->backend = make_backend_endpoint(backend, 0);
+    job->udp_port = checked.port;
+    job->own = backend->checks_at_vip ? own : NULL;
+    job->opening = redirect_check_connection_to_vip;
+    job->opening_ud = backend;
 }
 
 /* Starts the backend's timer, or stops it if the backend is removed and has no connections. */
 static void update_check_timer(struct checked_backend *backend)
 {
     if (backend->is_removed && backend->status.n_open == 0) {
-        uv_timer_stop(&backend->timer);
-    } else if (!uv_is_active((const uv_handle_t *)&backend->timer)) {
-        uv_timer_start(&backend->timer, run_check, backend->run ? backend->check.every_ms : 0,
-                       backend->check.every_ms);
+        scheduled_check_stop(backend->schedule);
+    } else {
+        scheduled_check_start(backend->schedule, choose_check_kind(get_service(backend)),
+                              backend->check.every_ms);
     }
 }
 
@@ -390,7 +388,7 @@ static void update_backend(struct checked_backend *backend, const struct service
         health->damping = (struct damping){0};
         backend->backends->services[backend->service].status.is_fresh = false;
         backend->had_failed = false;
-        uv_timer_stop(&backend->timer);
+        scheduled_check_stop(backend->schedule);
     }
     backend->takes_no_connections = takes_no_connections;
     backend->is_removed = is_removed;
@@ -398,7 +396,7 @@ static void update_backend(struct checked_backend *backend, const struct service
         backend->check = service->check;
         health->has_last_run_failed = false;
         health->why[0] = '\0';
-        uv_timer_stop(&backend->timer);
+        scheduled_check_stop(backend->schedule);
     }
     if (!is_removed) { /* A removed backend's timer is updated when its flows are next counted. */
         update_check_timer(backend);
@@ -409,7 +407,9 @@ static void update_backend(struct checked_backend *backend, const struct service
 static struct checked_backend *create_backend(struct backends *backends, int service,
                                               const struct backend *in_table)
 {
-    struct checked_backend *backend = HANDLES_NEW(struct checked_backend, backends->context->loop, NULL);
+    static const struct scheduled_check_ops OPS = {.prepare_job = prepare_check_job,
+                                                   .on_result = on_check_result};
+    struct checked_backend *backend = HEAP_NEW(struct checked_backend, 1);
 
     if (!backend) {
         return NULL;
@@ -418,15 +418,19 @@ static struct checked_backend *create_backend(struct backends *backends, int ser
     backend->service = service;
     backend->status.at = in_table->at;
     backend->had_failed = in_table->has_failed;
-    handles_add_timer(backend, &backend->timer);
+    backend->schedule = scheduled_check_new(backends->context->check_scheduler, service, &OPS, backend);
+    if (!backend->schedule) {
+        free(backend);
+        return NULL;
+    }
     return backend;
 }
 
 static void destroy_backend(struct checked_backend *backend)
 {
-    check_abandon(&backend->run);
+    scheduled_check_free(backend->schedule);
     check_abandon(&backend->vip_probe);
-    handles_close(backend);
+    free(backend);
 }
 
 /* Starts and stops checks to match the service's current backends. Backends that stay keep their results. */

@@ -1,29 +1,26 @@
-/* Happy path: a connection, an echo or a program is started, something comes back, tell() passes it on, and everything is closed. Failure modes: the time is
+/* Happy path: a connection, an echo or a program is started, something comes back, report() passes it on, and everything is closed. Failure modes: the time is
  * up, or it cannot even start (told as failed); given up (everything is closed, nobody is told). */
 
 #include "base/buffer.h"
 #include "io/check/check.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "base/file.h"
-#include "base/utf8.h"
-#include "io/check/http_status.h"
 #include "io/net/echo.h"
 #include "io/process/child.h"
 #include "table/target.h"
 
-#define HTTPS_PROGRAM "vipd-https"
-#define HTTP_STATUS_DETAIL "status " /* The detail of an HTTP answer begins with this, also in the output of vipd-https. */
-#define ANSWER_MAX 512 /* bytes of a line of an HTTP answer that are read */
+#define HTTPS_ACCEPT_TIMEOUT_MS 10000 /* vipd-https has hung if it does not begin a handshake within this time. */
 
 struct check_run
 {
@@ -31,119 +28,145 @@ struct check_run
     uv_timer_t timer;
     uv_poll_t poll;
     struct check_run **place; /* NULL: it was given up */
-    check_result *result;
+    const struct check_ops *ops;
     void *ud;
+    bool is_starting;
+    struct check_result at_timeout; /* what the timer reports: that the time is up, or why the run could not start */
     enum check_kind kind;
     char text[CHECK_TARGET_SIZE]; /* the target's; `target` points into it */
-    char own_host[ENDPOINT_TEXT_MAX]; /* what `target.host` points to instead, for {address} */
     struct target target;
 
-    char answer[ANSWER_MAX + 1]; /* http */
-    size_t n;
-    bool interim; /* within an answer that is not the final one */
+    struct http_query query;
+    struct http_response response;
 
     struct echo echo; /* ping */
     struct echo_tag tag;
     int udp; /* connected, a datagram is on its way; -1: none */
 
-    struct child *child; /* exec, file, process, https */
+    struct child *child; /* exec, file, process */
 
-    struct /* The program of an https check is started when the connection is open, and then needs these parts of the job. */
+    struct /* The request of an https check is passed on when the connection is open, and then needs these parts of the job. */
     {
-        struct launcher *launcher;
+        struct https_client *client;
         const char *dir;
         check_file_name ca;
         bool insecure;
+        uint64_t left_ms; /* the rest of the check's timeout, which pauses until the handshake begins */
     } https;
 };
 
-static void start_https_request(struct check_run *run);
-
-/* Only the first word counts. */
-static void PRINTF(3, 4) tell(struct check_run *run, bool passed, const char *format, ...)
+/* Only the first result counts. */
+static void report(struct check_run *run, struct check_result result)
 {
-    char detail[CHECK_DETAIL_SIZE];
-    va_list args;
-
-    if (run->handles.closed) {
-        return;
+    if (run->is_starting) {
+        run->at_timeout = result;
+    } else if (!run->handles.closed) {
+        handles_close(run);
+        run->ops->on_result(run->ud, &result);
     }
-    va_start(args, format);
-    vsnprintf(detail, sizeof detail, format, args);
-    va_end(args);
-    utf8_replace_controls(detail, ' '); /* some of it was written by others */
-    handles_close(run);
-    run->result(run->ud, passed, detail);
+}
+#define REPORT(run, ...) report(run, check_make_result(__VA_ARGS__))
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct check_run *run = timer->data;
+
+    report(run, run->at_timeout);
+}
+
+/* Closes the run's socket, and polls `fd` in its place. It takes over `fd`, which may be a -errno. Returns 0 or -errno. */
+static int replace_socket(struct check_run *run, int fd, int events, uv_poll_cb callback)
+{
+    AUTO_CLOSE int replacement = fd;
+
+    if (replacement < 0) {
+        return replacement;
+    }
+    (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
+    if (dup3(replacement, run->handles.fd, O_CLOEXEC) < 0) {
+        return -errno;
+    }
+    return uv_poll_start(&run->poll, events, callback);
 }
 
 /* ------------------------------------------------------------------
- * tcp: a connection stands. http: and its answer has a status of 2xx or 3xx; nothing behind that line is read. */
-
-/* Before the final answer others may come, with a status of 1xx and lines up to an empty one (RFC 9110, 15.2). */
-static void judge(struct check_run *run, const char *line)
-{
-    if (run->interim) {
-        run->interim = line[0] != '\0';
-        return;
-    }
-    unsigned status = http_parse_status_line(line);
-    if (status == 0) {
-        tell(run, false, "the answer is not HTTP: %.60s", line);
-    } else if (status < 200 && status != 101) {
-        run->interim = true;
-    } else {
-        tell(run, status >= 200 && status < 400, HTTP_STATUS_DETAIL "%u", status);
-    }
-}
-
-bool check_is_http_denial(bool passed, const char *detail)
-{
-    return !passed && strncmp(detail, HTTP_STATUS_DETAIL, strlen(HTTP_STATUS_DETAIL)) == 0;
-}
+ * tcp: a connection stands. http: and its answer is good (http.h). */
 
 static void on_answer(uv_poll_t *poll, int status, int events)
 {
     struct check_run *run = poll->data;
-    char *answer = run->answer;
-    ssize_t n = read(run->handles.fd, answer + run->n, ANSWER_MAX - run->n);
+    char bytes[HTTP_READ_BYTES];
 
     if (status < 0) {
         (void)uv_poll_start(poll, UV_READABLE, on_answer); /* libuv stops a handle whose socket has an error, before all is read */
     }
+    ssize_t n = read(run->handles.fd, bytes, sizeof bytes);
     if (n < 0 && errno == EAGAIN) {
         return;
     }
-    if (n <= 0 && (run->n == 0 || run->interim)) {
-        tell(run, false, "connection closed without a response: %s", uv_strerror(n < 0 ? -errno : UV_EOF));
+    if (n <= 0) {
+        http_end_response(&run->response, n < 0 ? uv_strerror(-errno) : NULL);
+    } else if (!http_parse_response(&run->response, bytes, (size_t)n)) {
+        return;
     }
-    run->n += (size_t)MAX(n, 0);
-    answer[run->n] = '\0';
-    for (char *end = strchr(answer, '\n'); end; end = strchr(answer, '\n')) {
-        char *line_end = end > answer && end[-1] == '\r' ? end - 1 : end;
-        *line_end = '\0';
-        judge(run, answer);
-        run->n -= (size_t)(end + 1 - answer);
-        memmove(answer, end + 1, run->n + 1);
-    }
-    if (run->interim && run->n == ANSWER_MAX) {
-        run->n = 1; /* of a long line it is enough that it is not empty */
-    } else if (n <= 0 || run->n == ANSWER_MAX) {
-        judge(run, answer);
-    }
+    report(run, run->response.result);
 }
 
 static void send_http_request(struct check_run *run)
 {
-    const struct target *target = &run->target;
-    char request[CHECK_TARGET_SIZE * 2 + 128];
-    int n = TEXT_PRINT(request, "GET %s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: vipd/" VIPD_VERSION "\r\nAccept: */*\r\nConnection: close\r\n\r\n",
-                       target->text[0] == '\0' ? "/" : target->text, target->host_len, target->host);
+    char request[HTTP_REQUEST_SIZE];
+    size_t len = http_format_request(&run->query, request);
 
-    if (send(run->handles.fd, request, (size_t)n, MSG_NOSIGNAL) < 0) { /* a new connection has room for it */
-        tell(run, false, "cannot send the request: %s", uv_strerror(-errno));
+    run->response.query = &run->query;
+    if (send(run->handles.fd, request, len, MSG_NOSIGNAL) < 0) { /* a new connection has room for it */
+        REPORT(run, CHECK_FAILED, "cannot send the request: %s", uv_strerror(-errno));
     } else {
         (void)uv_poll_start(&run->poll, UV_READABLE, on_answer);
     }
+}
+
+static void on_https_reply(uv_poll_t *poll, int status, int events)
+{
+    struct check_run *run = poll->data;
+    struct check_result reply;
+    ssize_t n = recv(run->handles.fd, &reply, sizeof reply, 0);
+
+    if (n < 0 && errno == EAGAIN) {
+        return;
+    }
+    if (n == 1) {
+        (void)uv_timer_start(&run->timer, on_timer, run->https.left_ms, 0);
+    } else if (n == sizeof reply && reply.outcome <= CHECK_NOT_RUN) {
+        REPORT(run, reply.outcome, "%.*s", CHECK_DETAIL_SIZE - 1, reply.detail);
+    } else {
+        REPORT(run, CHECK_NOT_RUN, "program " HTTPS_PROGRAM ": %s", https_client_get_last_exit(run->https.client, "no result"));
+    }
+}
+
+static void on_https_program_hung(uv_timer_t *timer)
+{
+    struct check_run *run = timer->data;
+
+    https_client_kill_process(run->https.client);
+    REPORT(run, CHECK_NOT_RUN, "program " HTTPS_PROGRAM " did not respond, and was killed");
+}
+
+/* Passes the open connection to the program that makes the request (src/https/main.c). */
+static void start_https_request(struct check_run *run)
+{
+    struct https_request request = {.version = HTTPS_MESSAGE_VERSION, .is_insecure = run->https.insecure, .query = run->query};
+
+    if (run->https.ca[0] != '\0') {
+        TEXT_PRINT(request.ca_path, "%s/%s", run->https.dir, run->https.ca);
+    }
+    int channel = https_client_send_request(run->https.client, &request, run->handles.fd);
+    int err = replace_socket(run, channel, UV_READABLE, on_https_reply);
+    if (err < 0) {
+        REPORT(run, CHECK_NOT_RUN, "program " HTTPS_PROGRAM ": %s", https_client_get_last_exit(run->https.client, strerror(-err)));
+        return;
+    }
+    run->https.left_ms = uv_timer_get_due_in(&run->timer);
+    (void)uv_timer_start(&run->timer, on_https_program_hung, HTTPS_ACCEPT_TIMEOUT_MS, 0);
 }
 
 static void on_connected(uv_poll_t *poll, int status, int events)
@@ -152,12 +175,12 @@ static void on_connected(uv_poll_t *poll, int status, int events)
     int err = socket_await(run->handles.fd, 0);
 
     if (err < 0) {
-        tell(run, false, "%s", uv_strerror(err));
+        REPORT(run, CHECK_FAILED, "%s", uv_strerror(err));
         return;
     }
     switch (run->kind) {
     case CHECK_TCP:
-        tell(run, true, "connected");
+        REPORT(run, CHECK_PASSED, "connected");
         break;
     case CHECK_HTTP:
         if (run->target.is_https) {
@@ -175,7 +198,7 @@ static void on_connected(uv_poll_t *poll, int status, int events)
 }
 
 /* From a port that is known before the first packet. It goes to a host on the link, and no further than that. */
-static int open_from(int fd, const struct check_job *job, void *ud)
+static int open_from(int fd, const struct check_job *job)
 {
     struct sockaddr_storage from;
     struct endpoint own = {.addr = *job->own};
@@ -193,7 +216,7 @@ static int open_from(int fd, const struct check_job *job, void *ud)
     if (err < 0) {
         return err;
     }
-    return job->opening(ud, &own);
+    return job->opening(job->opening_ud, &own);
 }
 
 static int connect_to_target(struct check_run *run, const struct check_job *job)
@@ -207,7 +230,7 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
         return err;
     }
     if (job->own) {
-        err = open_from(fd, job, run->ud);
+        err = open_from(fd, job);
         if (err != 0) {
             return err;
         }
@@ -221,22 +244,24 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
 static void start_connection(struct check_run *run, const struct check_job *job)
 {
     if (run->target.is_own_address && !job->address) {
-        tell(run, false, "this node does not know its address yet");
+        REPORT(run, CHECK_NOT_RUN, "this node does not know its address yet");
         return;
     }
     if (run->target.is_own_address) {
         run->target.at.addr = *job->address;
-        run->target.host = endpoint_format(&run->target.at, run->own_host);
-        run->target.host_len = (int)strlen(run->own_host);
+        endpoint_format(&run->target.at, run->query.host);
+    } else if (run->target.host) {
+        text_copy_padded(run->query.host, sizeof run->query.host, run->target.host, (size_t)run->target.host_len);
     }
-    run->https.launcher = job->launcher;
+    TEXT_COPY(run->query.path, run->target.text);
+    run->https.client = job->https;
     run->https.dir = job->dir;
     TEXT_COPY(run->https.ca, job->spec->ca);
     run->https.insecure = job->spec->insecure;
 
     int err = connect_to_target(run, job);
     if (err) {
-        tell(run, false, "%s", uv_strerror(err));
+        REPORT(run, check_classify_error(err), "%s", uv_strerror(err));
     }
 }
 
@@ -263,15 +288,15 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
     }
     switch (outcome) {
     case ECHO_UNREACHABLE:
-        tell(run, false, "host is unreachable");
+        REPORT(run, CHECK_FAILED, "host is unreachable");
         break;
     case ECHO_REPLIED:
     case ECHO_REPLIED_LOCALLY:
     case ECHO_REPLY_BLOCKED: /* This does not occur, because the socket of a check replies to no echoes. */
         if (is_udp_port_closed(run)) {
-            tell(run, false, "nothing is listening on the port");
+            REPORT(run, CHECK_FAILED, "nothing is listening on the port");
         } else {
-            tell(run, true, "answered");
+            REPORT(run, CHECK_PASSED, "answered");
         }
         break;
     }
@@ -321,7 +346,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
     struct echo_source source = {0};
 
     if (to->addr.family == 0 && !job->gateway) {
-        tell(run, false, "there is no default route");
+        REPORT(run, CHECK_FAILED, "there is no default route");
         return;
     }
     if (to->addr.family == 0) {
@@ -334,7 +359,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
     run->echo = (struct echo){.family = to->addr.family, .id = (uint16_t)run->tag.token};
     int err = send_ping(run, job, &source);
     if (err < 0) {
-        tell(run, false, "%s", strerror(-err));
+        REPORT(run, check_classify_error(err), "%s", strerror(-err));
     }
 }
 
@@ -390,31 +415,39 @@ static int look_for_process(const char *name)
     return 1;
 }
 
+static enum check_outcome classify_child_result(const struct child_result *result)
+{
+    switch (result->end) {
+    case CHILD_TIMED_OUT:
+        return CHECK_TIMED_OUT;
+    case CHILD_REFUSED:
+        return check_classify_error(-result->fork_errno);
+    case CHILD_EXITED:
+    case CHILD_SIGNALLED:
+    case CHILD_FLOODED:
+        break;
+    }
+    return result->passed ? CHECK_PASSED : CHECK_FAILED;
+}
+
 static void on_ended(void *ud, const struct child_result *result)
 {
     struct check_run *run = ud;
+    enum check_outcome outcome = classify_child_result(result);
 
     switch (run->kind) {
     case CHECK_FILE:
     case CHECK_PROCESS:
-        tell(run, result->passed, "%s", result->end == CHILD_TIMED_OUT ? CHECK_SILENT : result->output);
+        REPORT(run, outcome, "%s", outcome == CHECK_TIMED_OUT ? run->at_timeout.detail : result->output);
         break;
     case CHECK_EXEC:
         if (result->end == CHILD_REFUSED) {
-            tell(run, false, "program %s: %s", run->target.text, result->why);
+            REPORT(run, outcome, "program %s: %s", run->target.text, result->why);
         } else {
-            tell(run, result->passed, "%s", result->why);
+            REPORT(run, outcome, "%s", result->why);
         }
         break;
     case CHECK_HTTP:
-        if (result->end == CHILD_EXITED && result->output[0] != '\0') {
-            tell(run, result->passed, "%s", result->output);
-        } else if (result->end == CHILD_TIMED_OUT) {
-            tell(run, false, CHECK_SILENT);
-        } else {
-            tell(run, false, "program " HTTPS_PROGRAM ": %s", result->why);
-        }
-        break;
     case CHECK_TCP:
     case CHECK_PING:
         abort(); /* These kinds start no child. */
@@ -427,64 +460,34 @@ static void on_gone(void *ud)
     handles_release_ref(ud);
 }
 
-static void launch_child(struct check_run *run, struct launcher *launcher, const struct child_spec *spec)
+static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
 {
     static const struct child_ops OPS = {.ended = on_ended, .gone = on_gone};
-    int err = child_start(&run->child, launcher, spec, &OPS, run);
+    const struct child_spec spec = {.program = *program, .timeout_ms = job->spec->timeout_ms};
+    int err = child_start(&run->child, job->launcher, &spec, &OPS, run);
 
     if (err) {
-        tell(run, false, "%.150s: %s", spec->program.path, strerror(-err));
+        REPORT(run, CHECK_NOT_RUN, "%.150s: %s", program->path, strerror(-err));
     } else {
         handles_add_ref(run);
     }
 }
 
-static void start_child(struct check_run *run, const struct check_job *job, const struct launcher_program *program)
-{
-    launch_child(run, job->launcher, &(struct child_spec){.program = *program, .timeout_ms = job->spec->timeout_ms});
-}
-
-/* Passes the open connection to the program that makes the request (src/https/main.c). */
-static void start_https_request(struct check_run *run)
-{
-    char url[sizeof "VIPD_URL=" + CHECK_TARGET_SIZE + ENDPOINT_TEXT_MAX];
-    char ca[sizeof "VIPD_CA=" + PATH_MAX];
-    const char *env[] = {url, NULL, NULL};
-
-    TEXT_PRINT(url, "VIPD_URL=https://%.*s%s", run->target.host_len, run->target.host, run->target.text);
-    if (run->https.insecure) {
-        env[1] = "VIPD_INSECURE=1";
-    } else if (run->https.ca[0] != '\0') {
-        TEXT_PRINT(ca, "VIPD_CA=%s/%s", run->https.dir, run->https.ca);
-        env[1] = ca;
-    }
-    (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
-
-    /* The time of the connection counts, so the program gets what is left. */
-    uint32_t left_ms = (uint32_t)uv_timer_get_due_in(&run->timer);
-    const struct child_spec spec = {.program = {.path = HTTPS_PROGRAM, .is_helper = true, .env = env},
-                                    .input_fd = &run->handles.fd, .timeout_ms = left_ms};
-    launch_child(run, run->https.launcher, &spec);
-}
-
 static void start_exec_check(struct check_run *run, const struct check_job *job)
 {
     char path[PATH_MAX], check[NAME_SIZE + 16], node[NAME_SIZE + 16], backend[ENDPOINT_TEXT_MAX + 16];
-    const char *const env[] = {check, node, job->backend ? backend : NULL, NULL};
+    const char *const env[] = {check, node, job->backend.addr.family != 0 ? backend : NULL, NULL};
 
     TEXT_PRINT(path, "%s/%s", job->dir, run->target.text);
     TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
     TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
-    TEXT_PRINT(backend, "VIPD_BACKEND=%s", job->backend ? job->backend : "");
+    if (job->backend.addr.family != 0) {
+        TEXT_PRINT(backend, "VIPD_BACKEND=%s", ENDPOINT_TEXT(&job->backend));
+    }
     start_child(run, job, &(struct launcher_program){.path = path, .trusted = true, .env = env});
 }
 
 /* ------------------------------------------------------------------ all of them */
-
-static void on_timer(uv_timer_t *timer)
-{
-    tell(timer->data, false, CHECK_SILENT);
-}
 
 static void release(void *self)
 {
@@ -493,6 +496,9 @@ static void release(void *self)
     fd_close(&run->udp);
     if (run->place) {
         *run->place = NULL;
+        if (run->ops->on_gone) {
+            run->ops->on_gone(run->ud);
+        }
     }
 }
 
@@ -518,20 +524,18 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
     }
 }
 
-void check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, check_result *result, void *ud)
+int check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, const struct check_ops *ops, void *ud)
 {
-    if (*place) {
-        result(ud, false, "the previous run has not finished yet");
-        return;
-    }
+    assert(*place == NULL);
     struct check_run *run = HANDLES_NEW(struct check_run, loop, release);
     if (!run) {
-        result(ud, false, "out of memory");
-        return;
+        return -ENOMEM;
     }
     *place = run;
     run->place = place;
-    run->result = result;
+    run->ops = ops;
+    run->is_starting = true;
+    run->at_timeout = check_make_result(CHECK_TIMED_OUT, "no answer in time");
     run->ud = ud;
     run->kind = job->spec->kind;
     run->udp = -1;
@@ -539,11 +543,18 @@ void check_start(struct check_run **place, uv_loop_t *loop, const struct check_j
     TEXT_COPY(run->text, job->spec->target);
     const char *wrong = target_parse(run->kind, run->text, &run->target);
     if (wrong) {
-        tell(run, false, "expected %s", wrong);
+        REPORT(run, CHECK_FAILED, "expected %s", wrong);
     } else {
         start_check_by_kind(run, job);
     }
-    (void)uv_timer_start(&run->timer, on_timer, job->spec->timeout_ms, 0); /* behind a child's own; refused once it is closed */
+    run->is_starting = false;
+
+    bool has_started = run->at_timeout.outcome == CHECK_TIMED_OUT;
+    if (!has_started && uv_is_active((const uv_handle_t *)&run->poll)) {
+        (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
+    }
+    (void)uv_timer_start(&run->timer, on_timer, has_started ? job->spec->timeout_ms : 0, 0); /* behind a child's own */
+    return 0;
 }
 
 void check_abandon(struct check_run **place)

@@ -24,6 +24,7 @@ struct child
     uv_timer_t timer;
     struct child_ops ops; /* none, when it is abandoned */
     void *ud;
+    int fork_errno;
     size_t n_output;
     char output[CHILD_OUTPUT_KEPT + 1];
 };
@@ -68,7 +69,7 @@ static void tell(struct child *child, enum child_end end, int code)
     case CHILD_REFUSED:
         TEXT_COPY(why, child->output);
     }
-    child->ops.ended(child->ud, &(struct child_result){.end = end, .code = code, .passed = end == CHILD_EXITED && code == 0, .output = child->output, .why = why});
+    child->ops.ended(child->ud, &(struct child_result){.end = end, .code = code, .fork_errno = child->fork_errno, .passed = end == CHILD_EXITED && code == 0, .output = child->output, .why = why});
 }
 
 static void keep(struct child *child, const char *bytes, size_t n)
@@ -109,6 +110,7 @@ static void on_report(void *ud, const struct launcher_report *report)
     switch (report->end) {
     case LAUNCHER_REFUSED:
         keep(child, report->why, strlen(report->why));
+        child->fork_errno = report->code;
         tell(child, CHILD_REFUSED, 0);
         break;
     case LAUNCHER_EXITED:
@@ -226,7 +228,9 @@ int child_start(struct child **ret, struct launcher *launcher, const struct chil
     child->ud = ud;
     handles_add_ref(child);
     handles_add_timer(child, &child->timer);
-    uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
+    if (spec->timeout_ms != CHILD_NO_TIMEOUT) {
+        uv_timer_start(&child->timer, on_timer, spec->timeout_ms, 0);
+    }
     *ret = child;
     return 0;
 }

@@ -10,6 +10,7 @@
 #define CHILD_OUTPUT_MAX 65536 /* bytes; a program that writes more is killed */
 #define CHILD_OUTPUT_KEPT 200  /* of them, for people */
 #define CHILD_WHY_SIZE 256
+#define CHILD_NO_TIMEOUT UINT32_MAX
 #define CHILD_INPUT_MAX 262144 /* bytes; more than a page comes as a file in memory, and not by a pipe, which may hold no more */
 
 enum child_end
@@ -25,6 +26,7 @@ struct child_result
 {
     enum child_end end;
     int code;           /* exit status or signal */
+    int fork_errno;     /* why a refused program got no process; 0 if the fault is the program's */
     bool passed;        /* it exited with 0 */
     const char *output; /* the beginning of what it wrote, as one line without control characters; valid during the call */
     const char *why;    /* likewise how it ended, with that output */

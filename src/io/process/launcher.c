@@ -19,6 +19,7 @@
 /* The number of environment variables that every program gets: PATH and LANG. */
 #define DEFAULT_ENV_VARIABLES 2
 #define FREE_SLOT_ID 0
+#define QUEUED_MESSAGE_BYTES 1024 /* The kernel doubles this for its own bookkeeping. */
 
 /* The daemon's record of a program that the launcher runs. */
 struct launched_program
@@ -43,6 +44,16 @@ struct launcher
 
 static void on_launcher_socket_ready(uv_poll_t *poll, int status, int events);
 
+void launcher_enlarge_socket(int socket, int n_messages)
+{
+    int size = n_messages * QUEUED_MESSAGE_BYTES;
+
+    if (setsockopt(socket, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof size) < 0) {
+        /* Without the capability, as in a container, the kernel silently applies net.core.wmem_max. */
+        (void)setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &size, sizeof size);
+    }
+}
+
 /* Forks a launcher process. After a restart the new socket gets the descriptor number of the old one, so that
  * the poll handle stays valid. Returns the socket's descriptor or -errno. */
 static int fork_launcher_process(struct launcher *launcher)
@@ -55,6 +66,7 @@ static int fork_launcher_process(struct launcher *launcher)
     AUTO_CLOSE int daemon_end = ends[0];
     AUTO_CLOSE int launcher_end = ends[1];
 
+    launcher_enlarge_socket(daemon_end, 2 * LAUNCHER_CHILDREN_MAX); /* A program is started and killed. */
     launcher->pid = fork();
     if (launcher->pid < 0) {
         return -errno;
@@ -303,6 +315,11 @@ void launcher_kill_program(struct launcher *launcher, uint32_t id)
         program->kill_pending = true;
         send_pending_kill_requests(launcher);
     }
+}
+
+int launcher_count_free_slots(const struct launcher *launcher)
+{
+    return LAUNCHER_CHILDREN_MAX - launcher->n_programs;
 }
 
 uv_loop_t *launcher_get_loop(const struct launcher *launcher)

@@ -16,7 +16,7 @@
 #define LAUNCHER_STRINGS_BYTES_MAX 8192 /* total size of a program's path and environment */
 #define LAUNCHER_ENV_VARIABLES_MAX 64
 #define LAUNCHER_MESSAGE_SIZE 256
-#define LAUNCHER_CHILDREN_MAX 256 /* concurrent programs, including those that cannot be killed */
+#define LAUNCHER_CHILDREN_MAX 640 /* concurrent programs, including those that cannot be killed */
 
 enum launcher_end
 {
@@ -30,7 +30,7 @@ struct launcher_report
 {
     uint32_t id;
     enum launcher_end end;
-    int32_t code;                    /* the exit status or the signal number */
+    int32_t code;                    /* the exit status, the signal number, or the errno of fork() */
     char why[LAUNCHER_MESSAGE_SIZE]; /* the error message of a LAUNCHER_REFUSED report */
 };
 
@@ -75,6 +75,12 @@ NODISCARD int launcher_start_program(struct launcher *launcher, const struct lau
 
 /* Kills a program and its process group. The program's end is reported as usual. The id 0 is ignored. */
 void launcher_kill_program(struct launcher *launcher, uint32_t id);
+
+/* Returns how many more programs can run at this moment. */
+int launcher_count_free_slots(const struct launcher *launcher);
+
+/* Lets a socket to a helper process queue about `n_messages` short messages, as far as the host allows. */
+void launcher_enlarge_socket(int socket, int n_messages);
 
 /* Returns the event loop that was passed to launcher_open(). */
 uv_loop_t *launcher_get_loop(const struct launcher *launcher);

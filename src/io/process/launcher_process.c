@@ -178,11 +178,11 @@ static void kill_process_and_group(pid_t pid)
  * Reports to the daemon that no child could be forked. As after a failed exec, it sends LAUNCHER_REFUSED
  * followed by LAUNCHER_EXITED.
  */
-static void report_fork_failure(uint32_t id, const char *message)
+static void report_fork_failure(uint32_t id, int err)
 {
-    struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED};
+    struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED, .code = err};
 
-    TEXT_COPY(report.why, message);
+    TEXT_COPY(report.why, strerror(err));
     send_report_to_daemon(&report);
     report.end = LAUNCHER_EXITED;
     report.code = EXIT_NOT_STARTED;
@@ -195,7 +195,7 @@ static void fork_requested_program(struct launcher_request *request, size_t size
     struct running_program *slot = find_running_program(FREE_SLOT_ID);
 
     if (slot == NULL) {
-        report_fork_failure(request->id, "too many programs");
+        report_fork_failure(request->id, EAGAIN);
         return;
     }
     /*
@@ -204,7 +204,7 @@ static void fork_requested_program(struct launcher_request *request, size_t size
      */
     pid_t pid = _Fork();
     if (pid < 0) {
-        report_fork_failure(request->id, strerror(errno));
+        report_fork_failure(request->id, errno);
         return;
     }
     if (pid == 0) {

@@ -1,12 +1,15 @@
 """Tests HTTPS checks of nodes and of backends, and targets with {address}."""
 
+import os
 import pathlib
+import shutil
+import signal
 import subprocess
 
 import pytest
 
 from backend_host import Host
-from cluster import CALM, HARNESS, USAGE, Cluster, run, wait_until
+from cluster import BIN, CALM, HARNESS, USAGE, Cluster, run, wait_until
 from witness import spawn
 
 SERVER = HARNESS / "backends.py"
@@ -82,6 +85,57 @@ def test_server_that_never_answers_fails_in_time(cluster):
     node.vipctl("check", "del", "api")
     server.kill()
     server.wait()
+
+
+def list_descendants(pid):
+    try:
+        children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    except (FileNotFoundError, ProcessLookupError):
+        return []
+    return [descendant for child in children for descendant in (child, *list_descendants(child))]
+
+
+def find_https_processes(node):
+    lines = run("ps", "-o", "pid=,comm=", *list_descendants(node.pid)).stdout.splitlines()
+    return [int(line.split()[0]) for line in lines if "vipd-https" in line]
+
+
+def test_one_process_serves_all_runs_and_notices_a_new_ca_file(cluster):
+    node, folder = cluster["a"], cluster.folder / "checks.d"
+    shutil.copy(folder / "ours.pem", folder / "renewed.pem")
+    node.vipctl("check", "add", "api", "--http", "https://{address}:8443/", "--ca", "renewed.pem", "--scope", "node", *QUICK)
+    try:
+        wait_for_last_run(node, "api", "passed")
+        (process,) = find_https_processes(node)
+        shutil.copy(folder / "theirs.pem", folder / "renewed.pem")
+        wait_for_last_run(node, "api", "the certificate is not accepted")
+        assert find_https_processes(node) == [process]
+    finally:
+        node.vipctl("check", "del", "api")
+
+
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "hung"])
+def test_faulty_https_process_is_replaced(cluster, fault):
+    node = cluster["a"]
+    once = ["--every", "1h", "--time", "20s", "--fall", "1", "--rise", "1"]
+    node.vipctl("check", "add", "api", "--http", "https://{address}:8443/", "--insecure", "--scope", "node", *once)
+    try:
+        wait_for_last_run(node, "api", "passed")
+        (process,) = find_https_processes(node)
+        os.kill(process, fault)
+        node.vipctl("check", "set", "api", "--http", "https://{address}:8443/missing", *QUICK)
+        wait_for_last_run(node, "api", "status 404")
+        assert "not run" not in node.log_text(), "the fault has counted as a failure of the server"
+    finally:
+        node.vipctl("check", "del", "api")
+
+
+@pytest.mark.parametrize(("path", "status", "output"), [("/", 0, "status 200"), ("/missing", 1, "status 404")])
+def test_daemon_of_0_6_can_use_the_upgraded_program(cluster, path, status, output):
+    done = run("ip", "netns", "exec", cluster["a"].netns, "env", f"VIPD_URL=https://{BACKEND}:8443{path}",
+               f"VIPD_CA={cluster.folder}/checks.d/ours.pem", "bash", "-c", f"exec {BIN}/vipd-https <>/dev/tcp/{BACKEND}/8443",
+               check=False)  # fmt: skip
+    assert (done.returncode, done.stdout) == (status, output)
 
 
 def test_daemon_does_not_load_libcurl(cluster):

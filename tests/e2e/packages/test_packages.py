@@ -71,7 +71,7 @@ def test_programs_need_nothing_that_rhel_9_or_ubuntu_22_04_lacks(tarball):
     ("vipd", 'fsopen("cgroup2", 0)', [], "needs GLIBC_2.36 of libc.so.6, but the newest that is allowed is GLIBC_2.34: fsopen"),
     ("vipd", "*zlibVersion()", ["-lz"], "vipd loads libz.so.1, which is not allowed"),
     ("vipd", "*curl_version()", ["-lcurl"], "vipd loads libcurl.so.4, which is not allowed"),
-    ("vipd-https", "*curl_version()", ["-lcurl"], "needs CURL_OPENSSL_4 of libcurl.so.4"),
+    ("vipd-notify", "*curl_version()", ["-lcurl"], "needs CURL_OPENSSL_4 of libcurl.so.4"),
     ("vipd", "0", ["-Wl,-rpath,/somewhere"], "has a search path"),
 ])  # fmt: skip
 def test_newer_symbol_or_other_library_is_rejected(name, call, flags, message, tmp_path):

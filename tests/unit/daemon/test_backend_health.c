@@ -22,7 +22,7 @@ static const struct service_check CHECK = {.kind = SERVICE_CHECK_PORT, .fall = 3
  */
 static void add_udp_health_check_result(struct backend_health ports[N_PORTS], int port, bool is_refused)
 {
-    struct backend_result result = {.has_passed = !is_refused,
+    struct backend_result result = {.outcome = is_refused ? CHECK_FAILED : CHECK_PASSED,
                                     .detail = is_refused ? "connection refused" : "",
                                     .now_ms = 1,
                                     .passes_by_silence = true};
@@ -72,14 +72,26 @@ static void test_new_backend_is_up_after_one_passed_check(void **state)
     struct backend_health health = {0};
 
     assert_true(backend_health_add_result(&health, &CHECK,
-                                          &(struct backend_result){.has_passed = true, .detail = ""}));
+                                          &(struct backend_result){.outcome = CHECK_PASSED, .detail = ""}));
     assert_int_equal(health.damping.verdict, DAMPING_PASSES);
+}
+
+static void test_check_that_is_not_run_keeps_the_verdict(void **state)
+{
+    const struct backend_result not_run = {.outcome = CHECK_NOT_RUN, .detail = ""};
+    struct backend_health health = {.damping.verdict = DAMPING_PASSES};
+
+    for (int run = 0; run < 2 * CHECK.fall; run++) {
+        assert_false(backend_health_add_result(&health, &CHECK, &not_run));
+    }
+    assert_int_equal(health.counters.failures, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
+        cmocka_unit_test(test_check_that_is_not_run_keeps_the_verdict),
         cmocka_unit_test(test_new_backend_is_up_after_one_passed_check),
     };
 

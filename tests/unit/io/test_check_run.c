@@ -36,12 +36,12 @@ struct seen
     char detail[CHECK_DETAIL_SIZE];
 };
 
-static void on_result(void *ud, bool passed, const char *detail)
+static void on_result(void *ud, const struct check_result *result)
 {
     struct seen *seen = ud;
     seen->results++;
-    seen->passed = passed;
-    snprintf(seen->detail, sizeof seen->detail, "%s", detail);
+    seen->passed = result->outcome == CHECK_PASSED;
+    snprintf(seen->detail, sizeof seen->detail, "%s", result->detail);
 }
 
 static bool is_gone(const void *arg)
@@ -58,7 +58,8 @@ static void begin(struct seen *seen, enum check_kind kind, const char *target, u
 
     snprintf(spec.target, sizeof spec.target, "%s", target);
     memset(seen, 0, sizeof *seen);
-    check_start(&seen->run, &loop, &job, on_result, seen);
+    static const struct check_ops OPS = {.on_result = on_result};
+    assert_int_equal(check_start(&seen->run, &loop, &job, &OPS, seen), 0);
 }
 
 /* Runs it to its end: passed or not, in *seen the words. A start that is refused is a failure. */
