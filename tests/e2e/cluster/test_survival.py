@@ -8,7 +8,9 @@ import pytest
 
 from cluster import CALM, FAILED, PORT, UNSAFE, Cluster, wait_until
 from desk import SETTLE, Desk, BackgroundVipctl
-from rejected_programs import FENCE, VERIFIER_LINE, WAIT_S, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning
+from rejected_programs import (
+    FENCE, VERIFIER_LINE, WAIT_S, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
+)
 
 UNFIT = 5  # the exit status of a vipd whose host lacks something
 SERVICES = "vipd_balance"

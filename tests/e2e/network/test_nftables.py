@@ -12,7 +12,9 @@ import attached
 import tcx_programs
 import witness as witnesses
 from cluster import CALM, HARNESS, PATIENCE_S, TOP, VIPD, Cluster, wait_until
-from rejected_programs import FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning
+from rejected_programs import (
+    FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
+)
 
 WAIT_S = 30
 
