@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/holder/release.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/lease/roll_call.h"
 #include "ownership/pair/pair.h"
@@ -35,7 +36,7 @@ void core_init(struct core *core, uint64_t self, uint64_t run, const struct tabl
     core->started = core->last_now = now;
     core->agent.dirty = core->settle_dirty = true;
     core->seen_changed = core->hook.due = NEVER;
-    core->hook.prepares = NEVER;
+    core->release.due = core->release.overflow = NEVER;
     for (int i = 0; i < NODES_MAX; i++) {
         core->hearing[i].since = now;
     }
@@ -223,7 +224,8 @@ static void dispatch(struct core *core, const struct event *event, struct action
         hook_ended(core, event);
         return;
     case EV_RESET:
-        hook_reset_done(core, event);
+        release_end_stage(core, event->reset.vip, event->reset.moved, RELEASE_RESETS);
+        core->agent.dirty = true;
         return;
     case EV_UNITS:
         units_handle_event(core, event);

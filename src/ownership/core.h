@@ -11,7 +11,7 @@
  *
  * Files: core.c dispatch; slew.c the own clock; disk.c a disk that hangs; voter.c promises (V1-V4); lease.c (N1);
  * delay.c, tune.c the timing that the leader chooses; right.c who may hold (N2); agent.c hold, release (N3-N5); beat.c heartbeats; report.c;
- * contest.c other hosts (N6); hook.c hooks, connections;
+ * contest.c other hosts (N6); hook.c hooks; release.c VIPs that leave;
  * leader.c, admission.c, moves.c, overview.c, request.c, roster.c fence, clear, move, admit, voters (L1-L6); election.c; stages.c, outage.c how long it took;
  * standing.c who counts as a voter and as a holder; plan.c placement; table.c the table.
  *

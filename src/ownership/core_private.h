@@ -85,20 +85,8 @@ bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now)
 void units_handle_event(struct core *core, const struct event *event);
 /* Returns whether the VIP has units that are not known to have stopped on this node. */
 bool units_may_be_running(const struct core *core, unsigned vip);
-/* Returns `released`, lowered to before the first move of a VIP whose units may still be running here. */
-uint64_t units_limit_released(struct core *core, uint64_t released);
 /* contest.c: begins or ends the refusal by which the table learns that a VIP's units fail on this node. */
 void contest_set_unit_failure(struct core *core, unsigned vip, bool has_failed, time_ns now);
-
-/* handover.c */
-#define HANDOVER_FORMAT 6         /* An older leader would fence a node that waits. */
-#define HANDOVER_MAX (12000 * MS) /* two syncs of the slowest disk that is supported, and a margin */
-/* Returns whether this node keeps the VIP because its next owner has not applied the move yet. */
-bool handover_waits_for_next_owner(const struct core *core, unsigned vip, time_ns now);
-/* Decides which moves wait. Must be called before hook_look(). */
-void handover_update(struct core *core, time_ns now);
-/* Returns the set of nodes that may be waiting for this node to apply a move. */
-uint64_t handover_get_previous_owners(const struct core *core);
 
 /* restart.c */
 /* Returns whether the node's last heartbeat announces a restart. */
@@ -199,17 +187,12 @@ bool contest_prepare_add(struct core *core, unsigned vip, unsigned *n, time_ns n
 /* Puts what the table does not know yet into the report; whether there is any. */
 bool contest_report(struct core *core, struct report *report);
 
-/* hook.c. Whether a VIP that this node owns may be added, or one that it must let go be removed; if not, what it waits for is asked
+/* hook.c. Whether a VIP that this node owns may be added; if not, what it waits for is asked
  * for, and counted in `n`, and hook.due is when it is waited for no longer. */
-void hook_look(struct core *core, time_ns now); /* before the two are asked about VIPs */
 bool hook_prepare_take(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions);
-bool hook_prepare_drop(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions);
 void hook_ended(struct core *core, const struct event *event);
-void hook_reset_done(struct core *core, const struct event *event);
-/* Returns whether this node keeps a VIP that has moved away, because a hook or a unit is not finished. */
-bool hook_keeps_vip(const struct core *core, unsigned vip, time_ns now);
-/* Returns how long the previous owner of a VIP may keep it for its before-release hook and its units. */
-time_ns hook_get_longest_preparation(const struct table *table, const struct vip *vip);
+/* Requests the run of a hook, which may take the time `within`. */
+void hook_request(unsigned vip, enum hook_point point, enum hook_cause cause, uint64_t moved, time_ns within, struct actions *actions);
 /* The hooks of what was taken and released since. */
 void hook_step(struct core *core, time_ns now, struct actions *actions);
 

@@ -21,6 +21,8 @@ struct hearing
     struct heartbeat last;
     uint64_t released; /* the greatest ever: it stays true */
     uint64_t applied;  /* likewise */
+    struct release_set partial; /* what it has released beyond `released` (released.c) */
+    uint64_t exception_indexes[RELEASE_EXCEPTIONS_MAX]; /* for each exception, the index that earlier reports gave it */
     time_ns heard;     /* when the last newer heartbeat arrived; 0 = never */
     time_ns since;     /* silence counts from here at the earliest: this node was not listening before */
     bool missed;       /* not heard for `suspect` */
@@ -30,11 +32,11 @@ struct hearing
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
 };
 
-/* The first voter's word on what a node has released, beyond what is known: lease.c. */
+/* The first voter's word on what a node has released, beyond what is known: released.c. */
 struct relayed
 {
     uint64_t node; /* id */
-    uint64_t released;
+    struct release_set report;
     time_ns since;
     int8_t voter; /* slot */
 };
@@ -106,12 +108,29 @@ struct stage
     bool open;   /* there is more to come */
 };
 
-/* What a take or a planned release waits for (hook.c). */
+/* What a take waits for (hook.c). */
 struct waiting
 {
     uint64_t moved; /* by which move; 0 = none yet */
     time_ns until;
-    bool reset;     /* its hook is over, and the connections are being reset */
+};
+
+/* The stages of a VIP that leaves this node, in their order (release.c). */
+enum release_stage
+{
+    RELEASE_NEXT_OWNER, /* The next owner has yet to apply the move. */
+    RELEASE_READY,      /* The hook has yet to be requested. */
+    RELEASE_HOOK,       /* The flows of services are copied, and then the before-release hook runs. */
+    RELEASE_UNITS,      /* The units stop, and the VIP waits for the rest of its group. */
+    RELEASE_RESETS,     /* The connections are reset. */
+    RELEASE_REMOVAL,    /* The address is removed. */
+};
+
+struct release
+{
+    uint64_t moved; /* the move that this release is about, or 0 */
+    time_ns until;  /* From this time on, the release is in the stage that follows `stage`. */
+    enum release_stage stage;
 };
 
 /* L1: what moves ask of a node that it has not done yet, and since when it gets nowhere with it. */
@@ -142,6 +161,7 @@ struct core
     bool voted; /* it is a voter, by the table at the last look */
     struct hearing hearing[NODES_MAX];
     struct relayed relayed[NODES_MAX];
+    struct relayed relayed_partial[NODES_MAX];
     struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
     uint64_t waiters[NODES_MAX]; /* [prev]: owners of VIPs whose last move took them from it */
     uint64_t parted;             /* nodes that a VIP was taken from, for another one or for none */
@@ -197,12 +217,16 @@ struct core
         time_ns leave_at;      /* the leader: whether VIPs can leave a dead disk is not asked before */
     } disk;
 
-    struct /* handover.c */
+    struct /* release.c */
     {
-        uint64_t cleared; /* Moves up to this index do not wait. */
-        bool waits;       /* A later move does. */
-        time_ns until;    /* when the wait ends in any case */
-    } handover;
+        struct release of[VIPS_MAX];
+        uint64_t delayed[BIT_WORDS]; /* VIP slots that wait for their next owner, flows, hook, units or group */
+        uint64_t overflow;           /* the first move whose delayed VIPs a report cannot list, or NEVER */
+        time_ns due;                 /* the first end of a stage, or NEVER */
+        bool awaits_next_owner;
+        bool is_preparing; /* A VIP waits for its before-release hook or its units. */
+        bool forwards;     /* core_forwards() */
+    } release;
 
     time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
 
@@ -327,13 +351,10 @@ struct core
 
     struct /* hook.c */
     {
-        struct waiting taking[VIPS_MAX], leaving[VIPS_MAX];
+        struct waiting taking[VIPS_MAX];
         uint64_t taken[BIT_WORDS];   /* VIP slots whose after-take was asked for, and whose after-release was not */
         uint64_t taken_by[VIPS_MAX]; /* under which move it was last taken */
-        bool forwards;               /* core_forwards() */
         time_ns due;                 /* the first `until`; NEVER = nothing waits */
-        uint64_t holds;              /* the first move that a before-release is at work for; NEVER = none */
-        uint64_t prepares;           /* the first move that waits for a user's hook or for units; NEVER = none */
     } hook;
 
     struct /* dry_run.c */
@@ -352,7 +373,6 @@ struct core
     struct /* units.c */
     {
         uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
-        bool delay_release;          /* `released` waits for units to stop. */
         bool are_starting;           /* from the last event */
     } units;
 

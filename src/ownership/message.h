@@ -20,6 +20,18 @@ struct lacks
     uint16_t vips[LACKS_MAX];
 };
 
+#ifndef RELEASE_EXCEPTIONS_MAX
+#define RELEASE_EXCEPTIONS_MAX 64
+#endif
+
+/* A node has released every VIP that a move up to `index` took from it, except those in the listed slots. */
+struct release_set
+{
+    uint64_t index;
+    uint16_t n_exceptions;
+    uint16_t exceptions[RELEASE_EXCEPTIONS_MAX];
+};
+
 /* What a node says of a VIP: of another one's after it asked it as a client does, of its own what speaks against an answer. */
 enum reach
 {
@@ -95,7 +107,7 @@ struct heartbeat
     /* Since format 6: */
     uint32_t sync_ms;    /* the shortest of its last three syncs */
     uint16_t disk_error; /* the errno of its last test write, or 0 */
-    bool hands_over;     /* It keeps a VIP until the next owner has applied the move (handover.c), or for a hook or unit (hook.c). */
+    bool hands_over;     /* It keeps a VIP until the next owner has applied the move, or for a hook or unit (release.c). */
     bool starts_units;   /* One of its VIPs has units that are not active yet. */
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
     bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
@@ -104,6 +116,7 @@ struct heartbeat
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
     /* Since format 7: */
+    struct release_set partial; /* what it has released beyond `released`; the index is 0 if there is nothing */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
 };
@@ -138,6 +151,8 @@ struct answer
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */
     struct released_report released[ANSWER_REPORTS_MAX];
+    uint64_t partial_node; /* Since format 7: the node among these whose `partial` is relayed, or 0. */
+    struct release_set partial;
 };
 
 #endif

@@ -51,6 +51,10 @@ static FIELDS(ACK,
     UINT_UPTO(ack, lease_us, TIMING_MAX_MS * 1000u),
     UINT(ack, kept_us));
 
+static FIELDS(RELEASE_SET,
+    UINT(release_set, index),
+    LIST(release_set, exceptions, n_exceptions, RELEASE_EXCEPTIONS_MAX, VIP_SLOT_FIELDS));
+
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),
     UINT(heartbeat, run),
@@ -90,6 +94,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, claimed_number, .since = 6),
     UINT(heartbeat, takeover_number, .since = 6),
     BOOL(heartbeat, starts_units, .since = 6),
+    PART(heartbeat, partial, RELEASE_SET, .since = 7),
     UINT(heartbeat, unconfirmed, .since = 7),
     UINT(heartbeat, boot_id, .since = 7),
 #if VIPD_PRETEND_FORMAT
@@ -141,7 +146,9 @@ static FIELDS(ANSWER_HEAD,
     BOOL(answer, acked),
     UINT(answer, applied),
     UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u, .since = 2),
-    UINT(answer, long_lease_index, .since = 6));
+    UINT(answer, long_lease_index, .since = 6),
+    UINT(answer, partial_node, .since = 7),
+    PART(answer, partial, RELEASE_SET, .since = 7));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

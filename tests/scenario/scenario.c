@@ -43,10 +43,10 @@ static const char *WORDS =
     "at MS                           lets time pass, with the timers that fall due\n"
     "stall MS                        lets time pass in which the process stands still\n"
     "heartbeat NODE [run=N seq=N gen=N|table applied=N|table released=N|table held=N|table lacks=VIP lease=N returns=0|1 waits=0|1 missing=A+B term=N writing=MS\n"
-    "          checks=N|table passing=CHECK failing=CHECK\n"
+    "          checks=N|table passing=CHECK failing=CHECK except=VIP+VIP (all other VIPs are released)\n"
     "          index=N leader=NODE reach=VIP:WORD]  from another node; `table` = as a good node would say now\n"
     "asked VIP WORD                  this node asked it as a client does: unknown answered silent no-neighbour filtered no-route alone other-mac no-arp\n"
-    "answer NODE acked|refused [seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table]\n"
+    "answer NODE acked|refused [seq=N|last run=N|own lease=MS promise=NODE:FENCE|table:LEFT released=NODE:INDEX|table except=VIP+VIP]\n"
     "kernel ADDR present|gone [failed] [refused] [late]   refused: EINVAL; late: the addition is under way\n"
     "foreign ADDR [MAC]              another host claims it; without a MAC: another node of the cluster\n"
     "probed VIP silent|failed        nobody answered the last probe of it, or nothing was asked\n"
@@ -750,6 +750,29 @@ static void do_entry(char **words, int n)
 
 /* ---------------------------------------------------------------- events */
 
+/* Parses VIP[+VIP...]: all moves of the table are released, except those of these VIPs. */
+static struct release_set parse_exceptions(const char *names)
+{
+    struct release_set set = {.index = table->applied};
+    char copy[256], *save = NULL;
+
+    snprintf(copy, sizeof copy, "%s", names);
+    for (char *name = strtok_r(copy, "+", &save); name; name = strtok_r(NULL, "+", &save)) {
+        set.exceptions[set.n_exceptions++] = (uint16_t)vip_slot(name);
+    }
+    return set;
+}
+
+/* Writes " partial=INDEX:VIP[+VIP...]", or nothing for an empty set. */
+static void describe_partial(const struct release_set *set, char *buf, size_t size)
+{
+    int used = set->index != 0 ? snprintf(buf, size, " partial=%llu", (unsigned long long)set->index) : 0;
+
+    for (unsigned i = 0; i < set->n_exceptions && used < (int)size; i++) {
+        used += snprintf(buf + used, size - (size_t)used, "%c%s", i == 0 ? ':' : '+', table->vips[set->exceptions[i]].name);
+    }
+}
+
 static void do_heartbeat(char **words, int n)
 {
     int slot = node_slot(words[0]);
@@ -790,6 +813,10 @@ static void do_heartbeat(char **words, int n)
         snprintf(vip, sizeof vip, "%.*s", (int)strcspn(reach, ":"), reach);
         beat.reaches[beat.n_reaches++] = parse_reach(vip, reach + strcspn(reach, ":") + 1);
     }
+    const char *except = option(words, n, "except");
+    if (except) {
+        beat.partial = parse_exceptions(except);
+    }
     const char *lacks = option(words, n, "lacks");
     if (lacks) {
         beat.lacks = (struct lacks){.n = 1, .vips = {(uint16_t)vip_slot(lacks)}};
@@ -815,6 +842,11 @@ static void answer_reports(char **words, int n, struct answer *answer)
         }
         answer->released[answer->n_released++] =
             (struct released_report){node_id(name), strcmp(what, "table") ? number(what) : table->applied};
+        const char *except = option(words, n, "except");
+        if (except) {
+            answer->partial_node = node_id(name);
+            answer->partial = parse_exceptions(except);
+        }
     }
 }
 
@@ -1060,6 +1092,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
         for (unsigned i = 0; i < a->heartbeat.lacks.n && used < (int)size; i++) {
             used += snprintf(buf + used, size - (size_t)used, " lacks=%s", table->vips[a->heartbeat.lacks.vips[i]].name);
         }
+        describe_partial(&a->heartbeat.partial, buf + strlen(buf), size - strlen(buf));
         break;
     }
     case ACT_ANSWER: {
@@ -1074,6 +1107,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
                              table->nodes[table_node_by_id(table, p->answer.released[i].node)].name,
                              (unsigned long long)p->answer.released[i].released);
         }
+        describe_partial(&p->answer.partial, buf + strlen(buf), size - strlen(buf));
         break;
     }
     case ACT_PROPOSE: {

@@ -13,7 +13,7 @@ function(simulator name)
   add_executable(${name} ${sim_sources} ${sim_product})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${CMAKE_CURRENT_SOURCE_DIR})
   target_compile_definitions(${name} PRIVATE _GNU_SOURCE NODES_MAX=8 LINKS_MAX=16 LINK_NAMES_MAX=16 VIPS_MAX=64 SERVICES_MAX=4 PORTION_MIN=3 TABLE_HASH=256 HISTORY_MAX=32 HISTORY_NAMES_BYTES=256 KEPT_MAX=2 KEPT_BYTES_MAX=256
-    SESSIONS_MAX=256 SESSIONS_HASH=512 SESSIONS_ANSWERS_BYTES=4096)
+    SESSIONS_MAX=256 SESSIONS_HASH=512 SESSIONS_ANSWERS_BYTES=4096 RELEASE_EXCEPTIONS_MAX=4)
   target_compile_options(${name} PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/rules.h -Wall -Wextra -Wshadow
     -Wconversion -Wswitch-enum -Wvla -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result ${ARGN})
   target_link_libraries(${name} PRIVATE PkgConfig::RAFT ${MSGPACK})

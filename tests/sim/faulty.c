@@ -104,6 +104,7 @@ static void falsify_heartbeat(struct heartbeat *beat)
     MAYBE_FALSIFY(beat->seq);
     MAYBE_FALSIFY(beat->applied);
     MAYBE_FALSIFY(beat->released);
+    MAYBE_FALSIFY(beat->partial.index);
     MAYBE_FALSIFY(beat->held);
     MAYBE_FALSIFY(beat->n_held);
     MAYBE_FALSIFY(beat->lease_ms);
@@ -143,6 +144,9 @@ static void falsify_ack(const struct table *table, struct answer *answer)
     }
     MAYBE_FALSIFY(answer->applied);
     MAYBE_FALSIFY(answer->seq);
+    if (answer->partial.n_exceptions > 0 && should_falsify_message()) {
+        answer->partial.n_exceptions--;
+    }
     for (int i = 0; i < NODES_MAX; i++) {
         const struct node *node = &table->nodes[i];
         if (node->used && should_falsify_message() && answer->n_promises < ANSWER_REPORTS_MAX) {

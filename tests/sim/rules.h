@@ -29,6 +29,7 @@
     X(N2_ADMIT, "a node holds though its table says that it is fenced")                                                \
     X(N2_OWNER, "a node holds what its table gives to another one")                                                    \
     X(N2_PREV, "a new owner does not wait for the one before")                                                         \
+    X(N2_EXCEPT, "a VIP counts as released though the report lists it as an exception")                                \
     X(N3_KERNEL, "released is told from memory, before the kernel was asked")                                          \
     X(N3_ORDER, "additions do not wait for removals")                                                                  \
     X(N3_SERIAL, "an addition is still in flight while entries are applied")                                           \

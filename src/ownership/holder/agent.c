@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/holder/release.h"
 #include "ownership/leader/departure.h"
 #include "ownership/lease/long_lease.h"
 
@@ -200,9 +201,6 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
             continue;
         }
-        if (handover_waits_for_next_owner(core, vip, now)) {
-            continue;
-        }
         if (bit_get(core->agent.failed, vip) && now < core->agent.retry_at) {
             core_deadline(actions, core->agent.retry_at);
             continue;
@@ -211,7 +209,7 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
             actions->more = true;
             return false;
         }
-        if (!hook_prepare_drop(core, vip, &asked, now, actions)) {
+        if (!release_advance(core, vip, &asked, now, actions)) {
             continue;
         }
         n++;
@@ -325,46 +323,6 @@ static void update_held(struct core *core, time_ns now)
     }
 }
 
-/* The last index at which the table gave this node the VIP that it has yet to let go of; 0: it has it by no right of its own. */
-static uint64_t given_until(const struct core *core, unsigned vip)
-{
-    const struct vip *v = &core->table->vips[vip];
-    bool leaves = right_admitted(core) && v->used && v->prev == core->slot && v->owner != core->slot &&
-                  addr_equal(&v->address.addr, &core->agent.where[vip]);
-    return leaves ? v->moved - 1 : 0;
-}
-
-/* N3: nothing that the table at `released` denies is left in the kernel. VIPs that leave one after the other, each with its hook, do
- * not wait for the last of them. What an earlier run left is known only once the table is. */
-static void update_released(struct core *core)
-{
-    uint64_t released = core->table->applied;
-    if (!core->caught_up || released <= core->agent.released) {
-        return;
-    }
-    if (core->agent.awaits_fence && RULE(N7_REPORT)) {
-        return; /* The previous process's load balancer may still forward for a VIP whose address is gone. */
-    }
-    released = units_limit_released(core, released);
-    if (released <= core->agent.released) {
-        return;
-    }
-    FOR_VIP_BITS(vip, core, core->agent.present[w]) {
-        if (RULE(N3_KERNEL) && right_denied(core, vip)) {
-            uint64_t until = given_until(core, vip);
-            released = MIN(until, released);
-        }
-        if (released <= core->agent.released) {
-            return; /* it can say no more than it does */
-        }
-    }
-    core->agent.released = released;
-    core->settle_dirty = true;
-    if (core->slot != SLOT_NONE) {
-        core->hearing[core->slot].released = core->agent.released;
-    }
-}
-
 static void own_hearing(struct core *core, time_ns now)
 {
     if (core->slot == SLOT_NONE) {
@@ -401,7 +359,7 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
     if (!core->agent.shutdown || core->agent.exited) {
         return;
     }
-    bool waits_for_disk = core->handover.waits || disk_any_voter_writes(core, now);
+    bool waits_for_disk = core->release.awaits_next_owner || disk_any_voter_writes(core, now);
     bool is_preparing = core_prepares_release(core);
     if (is_preparing) {
         core->agent.shutdown_since = now; /* Hooks and units have limits of their own. */
@@ -439,11 +397,8 @@ static void step_shutdown(struct core *core, time_ns now, struct actions *action
 
 static void hold_and_drop(struct core *core, time_ns now, struct actions *actions)
 {
-    handover_update(core, now);
-    hook_look(core, now);
-    if (core->handover.waits) {
-        core->hook.due = now + core_interval(core); /* The next owner may fall silent, which is no event. */
-    }
+    core->hook.due = NEVER;
+    release_update_delays(core, now);
     bool all_dropped = drop_forbidden(core, now, actions);
     if ((core->agent.awaits_fence && RULE(N7_ADD)) || core->roll_call.is_waiting) {
         return;
@@ -464,7 +419,7 @@ static void take_results(struct core *core, time_ns now, struct actions *actions
     core->agent.breath = true;
     if (now >= core->agent.results_at) {
         core->agent.results_at = look_again(core->table, now);
-        update_released(core);
+        release_update_report(core);
         update_held(core, now);
     }
     core->agent.dirty = actions->more = true;
@@ -486,7 +441,7 @@ static void look_at_all(struct core *core, bool turned, time_ns now, struct acti
         bool settle = core->settle_dirty;
         core->agent.breath = core->agent.dirty = core->settle_dirty = false;
         hold_and_drop(core, now, actions);
-        update_released(core);
+        release_update_report(core);
         update_held(core, now);
         core->settle_dirty = core->settle_dirty || settle; /* leader_step looks at it, then clears it */
     }
@@ -503,7 +458,7 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
         core->agent.retry_at = 0;
         core->agent.dirty = true;
     }
-    if (core->hook.due <= now) {
+    if (core->hook.due <= now || core->release.due <= now) {
         core->agent.dirty = true;
     }
     contest_step(core, now, actions);
@@ -518,6 +473,7 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
     }
     lease_return_promises(core, now);
     hook_step(core, now, actions);
-    core_deadline(actions, core->hook.due > now ? core->hook.due : now + MS); /* due, and put off: see look_at */
+    time_ns due = MIN(core->hook.due, core->release.due);
+    core_deadline(actions, due > now ? due : now + MS); /* due, and put off: see look_at */
     step_shutdown(core, now, actions);
 }

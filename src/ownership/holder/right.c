@@ -1,6 +1,7 @@
 /* The right to hold a VIP (N2), by the table, the lease and what other hosts claim. */
 
 #include "ownership/core_private.h"
+#include "ownership/holder/release.h"
 
 bool right_admitted(const struct core *core)
 {
@@ -54,6 +55,5 @@ bool core_may_hold(const struct core *core, int vip, time_ns now)
     if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {
         return false;
     }
-    return right_allowed(core, (unsigned)vip, now) || handover_waits_for_next_owner(core, (unsigned)vip, now) ||
-           hook_keeps_vip(core, (unsigned)vip, now);
+    return right_allowed(core, (unsigned)vip, now) || release_keeps_vip(core, (unsigned)vip, now);
 }

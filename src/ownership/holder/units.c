@@ -6,7 +6,6 @@
 
 #include "table/units.h"
 #include "ownership/core_private.h"
-#include "table/vip_texts.h"
 
 void units_handle_event(struct core *core, const struct event *event)
 {
@@ -18,23 +17,6 @@ void units_handle_event(struct core *core, const struct event *event)
 bool units_may_be_running(const struct core *core, unsigned vip)
 {
     return !bit_get(core->units.stopped, vip) && units_follow_vip(core->table, &core->table->vips[vip]);
-}
-
-uint64_t units_limit_released(struct core *core, uint64_t released)
-{
-    core->units.delay_release = false;
-    if (core->slot == SLOT_NONE || core->moved <= core->agent.released ||
-        !table_has_vip_strings(core->table)) {
-        return released;
-    }
-    FOR_USED_VIPS(slot, vip, core->table) {
-        bool has_left = vip->prev == core->slot && vip->owner != core->slot;
-        if (has_left && vip->moved > core->agent.released && units_may_be_running(core, (unsigned)slot)) {
-            released = MIN(vip->moved - 1, released);
-            core->units.delay_release = true;
-        }
-    }
-    return released;
 }
 
 bool core_units_fail(const struct core *core, int slot)

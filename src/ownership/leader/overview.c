@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/holder/release.h"
+#include "ownership/lease/released.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the
  * earliest, and then after 400, however short `suspect` is; a disk takes its time. Who is to release a VIP holds it meanwhile: there
@@ -68,7 +70,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
         bit_put(core->lead.unsettled, (unsigned)i, RULE(L3));
         core->lead.any_unsettled++;
         if (core->hearing[v->prev].last.hands_over) {
-            time_ns longest = hook_get_longest_preparation(core->table, v);
+            time_ns longest = release_get_longest_preparation(core->table, v);
             preparation[v->prev] = MAX(preparation[v->prev], longest);
         }
         if (v->moved < least[v->prev]) {
@@ -92,6 +94,13 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
     }
 }
 
+/* Returns whether the previous owner releases other VIPs ahead of this one, and has room in its report for more that are slow. */
+static bool may_be_overtaken(const struct core *core, int vip)
+{
+    const struct release_set *partial = released_get_partial(core, core->table->vips[vip].prev);
+    return partial->n_exceptions <= RELEASE_EXCEPTIONS_MAX / 2 && released_has_exception(partial, (unsigned)vip);
+}
+
 bool overview_moving(const struct core *core, bool patient)
 {
     uint32_t taking = 0;
@@ -100,7 +109,7 @@ bool overview_moving(const struct core *core, bool patient)
             continue;
         }
         if (bit_get(core->lead.unsettled, (unsigned)i)) {
-            if (core->table->nodes[v->prev].status == NODE_ADMITTED) {
+            if (core->table->nodes[v->prev].status == NODE_ADMITTED && !may_be_overtaken(core, i)) {
                 return true;
             }
         } else if (v->owner != SLOT_NONE && core->table->nodes[v->owner].status == NODE_ADMITTED) {

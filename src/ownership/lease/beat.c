@@ -1,6 +1,8 @@
 /* Heartbeats: when the next one goes out, to whom, and what it says. */
 
 #include "ownership/core_private.h"
+#include "ownership/holder/release.h"
+#include "ownership/lease/released.h"
 #include "ownership/leader/departure.h"
 #include "ownership/pair/pair.h"
 
@@ -115,6 +117,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .gen = core->table->nodes[core->slot].gen,
         .applied = agent_get_reported_index(core),
         .released = core->agent.released,
+        .partial = *released_get_partial(core, core->slot),
         .held = core->agent.held,
         .lacks = core->agent.lacks,
         .n_held = core->agent.n_present,
@@ -135,7 +138,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .format = FORMAT_LAST,
         .sync_ms = core->disk.sync_ms,
         .disk_error = core->disk.error,
-        .hands_over = core->handover.waits || core_prepares_release(core),
+        .hands_over = core->release.awaits_next_owner || core_prepares_release(core),
         .starts_units = core->units.are_starting,
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
@@ -143,6 +146,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     };
     time_ns gap = news_gap(core, &beat);
     bool freed = beat.released != core->agent.told.released && core->agent.told.released < core->wanted[core->slot];
+    const struct release_set *sent = &core->agent.told.partial;
+    freed |= beat.partial.index != sent->index || beat.partial.n_exceptions != sent->n_exceptions;
     time_ns at = next_beat(core, now);
     if (gap && core->agent.beat_last + gap < at) {
         at = core->agent.beat_last + gap;
@@ -169,7 +174,10 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     core->agent.beat_last = now;
     core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
     core->hearing[core->slot].last = beat;
-    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0) | handover_get_previous_owners(core);
+    uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
+    if (core->table->format >= HANDOVER_FORMAT) {
+        to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
+    }
     to |= departure_get_acking_standbys(core);
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {

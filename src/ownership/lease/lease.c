@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/lease/released.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/pair/pair.h"
 
@@ -17,51 +18,6 @@ static time_ns granted_by(const struct core *core, uint32_t lease_us)
         return MIN(lease, longest);
     }
     return core->table->timing_change.index ? 0 : core_lease(core);
-}
-
-/* N2: how far a node has released by the word of a voter, or 0. What it says itself counts, also in its answers; of others the word of two, so
- * that one that is faulty makes nobody take what another still has. A single one counts when the node should be heard here and is not, and after a
- * lease: by then a node that is well has released. */
-static uint64_t believed(struct core *core, int node, int voter, uint64_t released, time_ns now)
-{
-    const struct hearing *h = &core->hearing[node];
-    struct relayed *first = &core->relayed[node];
-    if (node == voter || (core->voted && core_silent(core, node, now))) {
-        return released;
-    }
-    if (first->released <= h->released || first->node != h->id) {
-        *first = (struct relayed){.node = h->id, .released = released, .since = now, .voter = (int8_t)voter};
-        return 0;
-    }
-    if (first->voter == voter) {
-        return now - first->since > core_lease(core) ? first->released : 0;
-    }
-    uint64_t both = MIN(released, first->released);
-    if (released > first->released) {
-        *first = (struct relayed){.node = h->id, .released = released, .since = now, .voter = (int8_t)voter};
-    }
-    return both;
-}
-
-/* Nothing is taken for moves that are yet to come: a wrong word does not outlast what it was about. */
-static void take_released(struct core *core, int voter, const struct answer *answer, time_ns now)
-{
-    if (!in_set(core->table->voters, voter)) {
-        return;
-    }
-    for (unsigned i = 0; i < answer->n_released; i++) {
-        const struct released_report *r = &answer->released[i];
-        int node = table_node_by_id(core->table, r->node);
-        uint64_t released = MIN(r->released, core->table->applied);
-        if (node == SLOT_NONE || node == core->slot || released <= core->hearing[node].released) {
-            continue;
-        }
-        released = believed(core, node, voter, released, now);
-        if (released > core->hearing[node].released) {
-            core->hearing[node].released = released;
-            core->settle_dirty = true;
-        }
-    }
 }
 
 /* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. Returns whether it counts. */
@@ -127,7 +83,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
             }
         }
     }
-    take_released(core, voter, answer, now);
+    released_record_relayed(core, voter, answer, now);
 }
 
 time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NODES_MAX])

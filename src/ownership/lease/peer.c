@@ -4,6 +4,7 @@
  */
 
 #include "ownership/core_private.h"
+#include "ownership/lease/released.h"
 
 /*
  * Returns whether no heartbeat of `node` has arrived within its `suspect` timeout. Always returns false for
@@ -105,7 +106,7 @@ bool core_previous_owner_has_released(const struct core *core, int vip, time_ns 
     }
     const struct node *prev = &core->table->nodes[v->prev];
     const struct hearing *h = &core->hearing[v->prev];
-    if (h->id == prev->id && h->released >= v->moved) {
+    if (h->id == prev->id && released_get_index(core, v->prev, (unsigned)vip) >= v->moved) {
         return true;
     }
     if (prev->status == NODE_CLEARED) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/lease/released.h"
 #include "ownership/leader/departure.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/lease/roll_call.h"
@@ -63,18 +64,6 @@ static uint64_t leader_of(const struct core *core)
     return leader == SLOT_NONE ? 0 : 1ull << leader;
 }
 
-/* Relays what this voter knows of those that `to` waits for (N2). The leader waits for all of them (L1, L3). */
-static void report_released(const struct core *core, int to, struct answer *answer)
-{
-    bool leads = in_set(leader_of(core), to);
-    for (int i = 0; i < core->nodes_end && answer->n_released < ANSWER_REPORTS_MAX; i++) {
-        if ((in_set(core->waiters[i], to) || (leads && in_set(core->parted, i))) && core->hearing[i].released) {
-            answer->released[answer->n_released++] =
-                (struct released_report){.node = core->hearing[i].id, .released = core->hearing[i].released};
-        }
-    }
-}
-
 static void fill_answer(const struct core *core, int to, time_ns now, struct answer *answer)
 {
     memset(answer, 0, sizeof *answer);
@@ -82,7 +71,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
     answer->to = core->table->nodes[to].id;
     answer->applied = core->table->applied;
     report_promises(core, now, answer);
-    report_released(core, to, answer);
+    released_fill_answer(core, to, answer);
 }
 
 /* What the newer heartbeat says is kept; whatever can settle a move or end a wait is noticed. */
@@ -103,13 +92,11 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
     restart_note_heartbeat(core, node, heartbeat, now);
     h->last = *heartbeat;
     h->heard = now;
-    if (heartbeat->released > h->released) {
-        h->released = heartbeat->released;
-        core->settle_dirty = true;
-    }
+    released_record(core, node, &(struct release_set){.index = heartbeat->released});
+    released_record(core, node, &heartbeat->partial);
     if (heartbeat->applied > h->applied) {
         h->applied = heartbeat->applied;
-        core->agent.dirty |= core->handover.waits;
+        core->agent.dirty |= core->release.awaits_next_owner;
     }
 }
 
@@ -154,7 +141,7 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
         return false; /* A late ack would leave the other node less time to ask the arbiter. */
     }
     return core->voted && answer->acked && answer->long_lease_index == 0 && answer->n_promises == 0 && answer->n_released == 0 && heartbeat->format >= 3 && in_set(core->table->voters, node) &&
-           !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
+           answer->partial_node == 0 && !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
 void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)

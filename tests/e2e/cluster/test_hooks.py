@@ -136,7 +136,7 @@ def test_a_slow_before_take_hides_nothing(clean):
 
 
 def test_others_do_not_pay_for_a_slow_before_release(clean, say):
-    """VIPs that leave a node together answer until the last hook has ended, and not until their own has."""
+    """Neither VIP is down while the hook of one of them runs."""
     vips = {"slow": clean.vip4(7), "plain": clean.vip4(8)}
     for name, hook in (("slow", "before-release=second,timeout=5s"), ("plain", "none")):
         clean.any().vipctl("vip", "add", vips[name], "--name", name, "--prefer", "a=100", "--hook", hook, "--wait")

@@ -1,6 +1,6 @@
 /*
  * Tests how long node a keeps a VIP that a planned move has given to another node: for the next owner
- * (ownership/holder/handover.c), for a before-release hook (hook.c) and for units (units.c).
+ * to apply the move, for a before-release hook and for units (ownership/holder/release.c).
  */
 
 #include <setjmp.h>
@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "ownership/holder/release.h"
 #include "table/vip_texts.h"
 
 #define NODE_A 0
@@ -216,6 +217,84 @@ static void test_units_stop_after_the_hook_which_gets_its_whole_timeout(void **s
     assert_false(core_may_run_units(bed->core, 0, bed->now));
 }
 
+static void assert_second_vip_is_released_alone(struct bed *bed)
+{
+    assert_true(run_cluster_for_ms(bed, 50) > 0);
+    assert_false(core_vip_settled(bed->core, 1, bed->now));
+    bed_kernel(bed, 1, false);
+    bed_rest(bed);
+    assert_int_equal(run_cluster_for_ms(bed, 1000), 0);
+    assert_true(core_vip_settled(bed->core, 1, bed->now));
+    assert_false(core_vip_settled(bed->core, 0, bed->now));
+    assert_true(core_may_hold(bed->core, 0, bed->now));
+}
+
+static void test_other_vip_is_released_while_units_stop(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
+    add_systemd_unit_to_first_vip(bed);
+    move_first_vip_to_node_b(bed);
+    bed_move(bed, 1, NODE_B);
+    assert_second_vip_is_released_alone(bed);
+}
+
+static void test_failover_does_not_end_another_wait_for_next_owner(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
+    move_first_vip_to_node_c(bed);
+    bed_move(bed, 1, NODE_B);
+    bed->table->vips[1].reason = REASON_HEALTH;
+    assert_second_vip_is_released_alone(bed);
+}
+
+static void test_group_waits_for_the_units_of_one_vip(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
+    bed->table->vips[0].group = 0;
+    bed->table->vips[1].group = 0;
+    add_systemd_unit_to_first_vip(bed);
+    move_first_vip_to_node_b(bed);
+    bed_move(bed, 1, NODE_B);
+    assert_int_equal(run_cluster_for_ms(bed, 5000), 0);
+    assert_true(core_may_hold(bed->core, 1, bed->now));
+    assert_false(core_vip_settled(bed->core, 1, bed->now));
+
+    report_units_stopped(bed);
+    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
+}
+
+static void test_later_vip_keeps_answering_while_the_exceptions_are_full(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = RELEASE_EXCEPTIONS_FORMAT;
+    const int end = VIPS_N + RELEASE_EXCEPTIONS_MAX;
+    for (int vip = VIPS_N; vip < end; vip++) {
+        bed_move(bed, bed_vip(bed, vip), NODE_A);
+        bed_applied(bed);
+        bed_kernel(bed, vip, true);
+        bed_rest(bed);
+    }
+    add_systemd_unit_to_first_vip(bed);
+    move_first_vip_to_node_b(bed);
+    for (int vip = VIPS_N; vip < end; vip++) {
+        bed_move(bed, vip, NODE_C);
+    }
+    bed_move(bed, 1, NODE_B);
+    assert_int_equal(run_cluster_for_ms(bed, 1000), 0);
+    assert_true(core_may_hold(bed->core, 1, bed->now));
+    assert_false(core_vip_settled(bed->core, end - 1, bed->now));
+
+    report_units_stopped(bed);
+    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +317,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_units_may_not_run_after_the_lease, set_up_node_with_two_vips,
                                         tear_down_core),
         cmocka_unit_test_setup_teardown(test_units_stop_after_the_hook_which_gets_its_whole_timeout,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_other_vip_is_released_while_units_stop,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_failover_does_not_end_another_wait_for_next_owner,
+                                        set_up_node_with_two_vips, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_group_waits_for_the_units_of_one_vip, set_up_node_with_two_vips,
+                                        tear_down_core),
+        cmocka_unit_test_setup_teardown(test_later_vip_keeps_answering_while_the_exceptions_are_full,
                                         set_up_node_with_two_vips, tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -115,6 +115,23 @@ static void fields_of_format_6_are_not_sent_to_older_nodes(void **state)
     assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
 }
 
+static void older_nodes_get_no_release_with_exceptions(void **state)
+{
+    uint8_t bytes[DATAGRAM_MAX];
+    struct datagram_message got;
+    struct heartbeat beat;
+
+    memcpy(&beat, &BEAT, sizeof beat);
+    beat.partial.index = UINT64_MAX;
+    while (beat.partial.n_exceptions < RELEASE_EXCEPTIONS_MAX) {
+        beat.partial.exceptions[beat.partial.n_exceptions++] = VIPS_MAX - 1;
+    }
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 7, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
+    assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, 6, CLUSTER, bytes), CLUSTER, &got), 0);
+    assert_memory_equal(&got.heartbeat, &BEAT, sizeof BEAT);
+}
+
 static void answer_round_trip(void **state)
 {
     struct answer answer;
@@ -281,6 +298,7 @@ int main(void)
         cmocka_unit_test(heartbeat_round_trip),
         cmocka_unit_test(heartbeat_of_the_first_format),
         cmocka_unit_test(fields_of_format_6_are_not_sent_to_older_nodes),
+        cmocka_unit_test(older_nodes_get_no_release_with_exceptions),
         cmocka_unit_test(answer_round_trip),
         cmocka_unit_test(answer_too_large_is_cut_in_turns),
         cmocka_unit_test(strangers_are_told_apart),
