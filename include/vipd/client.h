@@ -133,6 +133,7 @@ enum vipd_attribute_kind
     VIPD_ATTRIBUTE_FAILBACK, /* the number `failback_ms` instead, or the text "default" */
     VIPD_ATTRIBUTE_NUMBER,
     VIPD_ATTRIBUTE_TIME,     /* a number of milliseconds */
+    VIPD_ATTRIBUTE_STRINGS,  /* an array of texts as a user types them; only for services and notifications */
 };
 
 /* What can be said of a VIP, its address aside. All texts are static. */
@@ -151,6 +152,9 @@ struct vipd_attribute
 bool vipd_attribute(unsigned i, struct vipd_attribute *ret);
 /* Likewise, of a health check. */
 bool vipd_check_attribute(unsigned i, struct vipd_attribute *ret);
+/* Likewise, of a service and of a notification. `value` is "" for an option without an argument. */
+bool vipd_service_attribute(unsigned i, struct vipd_attribute *ret);
+bool vipd_notify_attribute(unsigned i, struct vipd_attribute *ret);
 
 /* -------------------------------------------------------------------------------------------------------- replies */
 

@@ -210,8 +210,6 @@ struct vipd_args *args_texts(const char *key, ...) __attribute__((sentinel));
 struct vipd_value *option_list(struct cli *cli, struct vipd_args *args, const char *option);
 /* Options that were given, with the keys that a document has for them: each is a list, to which it adds as often as it is given. */
 void args_put_lists(struct cli *cli, struct vipd_args *args, struct vipd_value *map, const char *const options[][2], size_t n);
-/* Puts the value of an option like --insecure into the map as a boolean, if the option was given. */
-void args_put_yes_or_no(struct cli *cli, struct vipd_args *args, struct vipd_value *map, const char *option);
 /* options.c: the attributes of VIPs that were given as options, into a map. */
 void vip_options_put(struct cli *cli, struct vipd_args *args, struct vipd_value *map);
 /* A refusal that begins with a key of the request, with the option that was given for it in its place. */

@@ -1,63 +1,18 @@
-/* Describes the attributes of VIPs and health checks (table/attribute/attribute.h) to users of the client library. */
+/* Describes the attributes of objects (table/attribute/attribute.h) to users of the client library. */
 
-#include <stdlib.h>
-
-#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
+#include "table/service_text.h"
 
 #include "vipd/client.h"
 
-static enum vipd_attribute_kind get_public_attribute_kind(enum attribute_type type)
-{
-    switch (type) {
-    case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NEGATED_BOOL:
-    case ATTRIBUTE_PINNED:
-        return VIPD_ATTRIBUTE_BOOL;
-    case ATTRIBUTE_WORD:
-    case ATTRIBUTE_NAME:
-    case ATTRIBUTE_TARGET:
-        return VIPD_ATTRIBUTE_WORD;
-    case ATTRIBUTE_DEV:
-    case ATTRIBUTE_VMAC:
-    case ATTRIBUTE_PROGRAM:
-    case ATTRIBUTE_GROUP:
-        return VIPD_ATTRIBUTE_TEXT;
-    case ATTRIBUTE_LINKS:
-    case ATTRIBUTE_ROUTES:
-    case ATTRIBUTE_RULES:
-    case ATTRIBUTE_UNITS:
-    case ATTRIBUTE_COMMUNITIES:
-    case ATTRIBUTE_NODES:
-    case ATTRIBUTE_CHECKS:
-    case ATTRIBUTE_APART:
-        return VIPD_ATTRIBUTE_NAMES;
-    case ATTRIBUTE_PREFERS:
-        return VIPD_ATTRIBUTE_WEIGHTS;
-    case ATTRIBUTE_HOOKS:
-        return VIPD_ATTRIBUTE_HOOKS;
-    case ATTRIBUTE_FAILBACK:
-        return VIPD_ATTRIBUTE_FAILBACK;
-    case ATTRIBUTE_NUMBER:
-        return VIPD_ATTRIBUTE_NUMBER;
-    case ATTRIBUTE_TIME:
-        return VIPD_ATTRIBUTE_TIME;
-    case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_CLUSTER_FAILBACK:
-    case ATTRIBUTE_TIMING:
-    case ATTRIBUTE_SECTION:
-    case ATTRIBUTE_SERVICE_VIPS:
-    case ATTRIBUTE_SERVICE_WORD:
-    case ATTRIBUTE_SERVICE_TIME:
-    case ATTRIBUTE_SERVICE_NUMBER:
-    case ATTRIBUTE_SERVICE_PROBE:
-    case ATTRIBUTE_SERVICE_LIST:
-    case ATTRIBUTE_SERVICE_BACKENDS:
-    case ATTRIBUTE_RECEIVER:
-    case ATTRIBUTE_RECEIVER_LIST:
-        break; /* No attribute that the client library describes has one of these types. */
-    }
-    abort();
-}
+static const enum vipd_attribute_kind PUBLIC_KINDS[] = {
+    [FORM_WORD] = VIPD_ATTRIBUTE_WORD,         [FORM_BOOL] = VIPD_ATTRIBUTE_BOOL,
+    [FORM_TEXT] = VIPD_ATTRIBUTE_TEXT,         [FORM_NAMES] = VIPD_ATTRIBUTE_NAMES,
+    [FORM_WEIGHTS] = VIPD_ATTRIBUTE_WEIGHTS,   [FORM_HOOKS] = VIPD_ATTRIBUTE_HOOKS,
+    [FORM_FAILBACK] = VIPD_ATTRIBUTE_FAILBACK, [FORM_NUMBER] = VIPD_ATTRIBUTE_NUMBER,
+    [FORM_TIME] = VIPD_ATTRIBUTE_TIME,         [FORM_STRINGS] = VIPD_ATTRIBUTE_STRINGS,
+};
+_Static_assert(LENGTH(PUBLIC_KINDS) == ATTRIBUTE_FORMS_N, "each form has a public kind");
 
 /*
  * Converts the row at `index` of an internal attribute table to the description that the client library's
@@ -72,14 +27,19 @@ static bool describe_attribute_row(const struct attribute rows[], int n_rows, un
     const struct attribute *attribute = &rows[index];
 
     *ret = (struct vipd_attribute){
-        .kind = get_public_attribute_kind(attribute->type),
+        .kind = PUBLIC_KINDS[attribute->type->form],
         .name = attribute->name,
         .option = attribute->option != NULL ? attribute->option : attribute->name,
         .letter = attribute->letter,
         .value = attribute->value,
         .help = attribute->help,
     };
-    (void)attribute_format_json_key(attribute, ret->key);
+    if (attribute->is_lenient) {
+        ret->kind = VIPD_ATTRIBUTE_STRINGS;
+        TEXT_COPY(ret->key, attribute->name);
+    } else {
+        (void)attribute_format_json_key(attribute, ret->key);
+    }
     return true;
 }
 
@@ -92,4 +52,19 @@ bool vipd_attribute(unsigned i, struct vipd_attribute *ret)
 bool vipd_check_attribute(unsigned i, struct vipd_attribute *ret)
 {
     return describe_attribute_row(CHECK_ATTRIBUTES, CHECK_ATTRIBUTES_N, i, ret);
+}
+
+bool vipd_service_attribute(unsigned i, struct vipd_attribute *ret)
+{
+    /* A request has the attributes of the health check directly in the service's map, without their section.
+     */
+    if (i < SERVICE_CHECK) {
+        return describe_attribute_row(SERVICE_ATTRIBUTES, SERVICE_CHECK, i, ret);
+    }
+    return describe_attribute_row(SERVICE_ATTRIBUTES + 1, SERVICE_ATTRIBUTES_N - 1, i, ret);
+}
+
+bool vipd_notify_attribute(unsigned i, struct vipd_attribute *ret)
+{
+    return describe_attribute_row(RECEIVER_ATTRIBUTES, RECEIVER_KEYS_N, i, ret);
 }

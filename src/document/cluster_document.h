@@ -4,12 +4,13 @@
 /* The cluster's document (docs/cluster-document.md): read from YAML into what the table shall say, compared with what it
  * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
- * Files: cluster_attribute.c what a value may be; cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
+ * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can
  * honour; cluster_write.c the document as text; cluster_value.c single values; cluster_services.c what is special about
  * services. */
 
 #include "base/buffer.h"
 #include "document/config_schema.h"
+#include "table/attribute/type.h"
 #include "wire/control.h"
 
 struct wanted_vip
@@ -71,28 +72,9 @@ struct cluster_document
     struct receiver_item changed_receivers[2 * RECEIVERS_MAX];
 };
 
-#define CLUSTER_HINT_SIZE 192
-
-struct cluster_reader
-{
-    struct config_reader config; /* first: the parsers get this one */
-    const struct table *table;
-    struct cluster_document *into;
-    bool force;
-    bool when_free; /* an address that a host still has as its own may soon be free */
-    bool previews_when_free; /* nothing is changed, and such an address counts as free already */
-    enum error_cause cause; /* of the refusal; it determines the exit code */
-    char hint[CLUSTER_HINT_SIZE]; /* what to do about it, with the names that it is about; or "" */
-    bool retry;             /* it may soon be right */
-};
-
 /* These: 0, or a negative errno with the message in config.error, its cause and hint. */
 NODISCARD int cluster_read(struct cluster_reader *reader);
 NODISCARD int cluster_judge(struct cluster_reader *reader);
-
-/* A name as VIPs, groups and checks have it (table/check.c); `what` has it. */
-NODISCARD int cluster_read_name(struct config_reader *reader, const struct document_node *at, const char *what,
-    char ret[NAME_SIZE]);
 
 /* One object of a map, which may be what a request gives: then reader->into is NULL. What the map leaves out stays as it is. `into`: a struct vip_item (one to
  * be changed has its address; `set` becomes which attributes were given), check_spec, service, receiver, cluster_settings. */
@@ -172,9 +154,6 @@ const char *cluster_check_name(const struct table *table, const struct cluster_d
 void cluster_value(const struct table *table, const struct cluster_document *document, const struct attribute *row, const void *of,
     char ret[CLUSTER_VALUE_SIZE]);
 
-/* Whether it is what leaving the attribute out means; `of` is the struct that the row's offset counts from. */
-bool cluster_is_default(const struct attribute *row, const void *of);
-
 /* The whole of the table as a document. */
 void cluster_write(const struct table *table, struct cluster_text *text);
 
@@ -185,9 +164,5 @@ void cluster_put_value(struct cluster_text *text, const struct attribute *row, c
 void cluster_put_attributes(struct cluster_text *text, const struct attribute rows[], int n, const void *of);
 /* Whatever has a slot is written in the order of names, so that equal clusters have equal texts. */
 void cluster_sort_names(const char *names[], size_t n);
-
-/* "never", "auto", "after 10m"; returns ret. */
-#define CLUSTER_SETTING_SIZE 32
-const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE]);
 
 #endif

@@ -1,18 +1,13 @@
-/* Validates the names in cluster documents and requests, and resolves them to the slots of nodes and VIPs.
+/* Validates the names in cluster documents and requests, and resolves them to the slots of VIPs.
  * The functions are declared in cluster_read_private.h and cluster_document.h. */
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "document/cluster_read_private.h"
 
-#include "table/upgrade.h"
-
-#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._:-"
-#define OBJECT_KIND_SIZE 32    /* enough for a kind of object with its article, such as "a notification" */
-#define FORMAT_REASON_SIZE 192 /* size of the buffer that format_lacks() fills */
+#define OBJECT_KIND_SIZE 32 /* enough for a kind of object with its article, such as "a notification" */
 /* An error message searches at most this many VIP names for a similar one. */
 #define SUGGESTED_NAMES_MAX 512
 
@@ -27,44 +22,6 @@ const struct document_node *cluster_place(const struct document_node *map, const
         }
     }
     return map;
-}
-
-static bool table_has_object_named(const struct table *table, const char *name)
-{
-    return table_vip_by_name(table, name) != SLOT_NONE || table_group_by_name(table, name) != SLOT_NONE ||
-           table_check_by_name(table, name) != SLOT_NONE || table_service_by_name(table, name) != SLOT_NONE ||
-           table_receiver_by_name(table, name) != SLOT_NONE;
-}
-
-static bool is_valid_object_name(const char *name)
-{
-    size_t len = strlen(name);
-
-    if (len == 0) {
-        return false;
-    }
-    if (len > NAME_MAX_LEN) {
-        return false;
-    }
-    return name[0] != '-' && strspn(name, NAME_CHARS) == len;
-}
-
-int cluster_read_name(struct config_reader *reader, const struct document_node *at, const char *what,
-                      char ret[NAME_SIZE])
-{
-    if (!is_valid_object_name(at->text)) {
-        return config_refuse(reader, at,
-                             "'%.70s' is not a valid name for %s: expected 1 to %d letters, digits, '.', "
-                             "'_', ':' and '-', not beginning with '-'",
-                             at->text, what, NAME_MAX_LEN);
-    }
-    /* Older versions allowed the name "none", so an existing object may keep it. */
-    if (strcasecmp(at->text, "none") == 0 && !table_has_object_named(cluster_of(reader)->table, at->text)) {
-        return config_refuse(reader, at, "'%s' cannot be the name of %s: it is a reserved word", at->text,
-                             what);
-    }
-    text_copy_padded(ret, NAME_SIZE, at->text, strlen(at->text));
-    return 0;
 }
 
 /* Returns whether a scalar looks like "key:value", which YAML does not read as a map without a blank. */
@@ -97,79 +54,6 @@ int cluster_read_item(struct config_reader *reader, const struct document_node *
     return config_refuse(reader, item, "expected a map, like %s for %s '%s', found %s%s", example, what,
                          item->key->text, document_kind_text(item->kind),
                          lacks_blank_after_colon(item) ? "; put a space after the key's colon" : "");
-}
-
-int cluster_read_scalar(struct config_reader *reader, const struct document_node *value, const char *expected)
-{
-    if (value->kind != DOCUMENT_SCALAR) {
-        return config_refuse(reader, value, "expected %s, found %s", expected, config_found(value));
-    }
-    return 0;
-}
-
-int cluster_refuse_format(struct cluster_reader *reader, const struct document_node *at, uint32_t since)
-{
-    char reason[FORMAT_REASON_SIZE];
-
-    if (!format_lacks(reader->table, since, reason)) {
-        return 0;
-    }
-    reader->cause = ERROR_NEEDS_NEWER_FORMAT;
-    return config_refuse(
-        &reader->config, at, "%s",
-        reason[0] != '\0'
-            ? reason
-            : "the cluster is about to switch to the data format that supports this; try again in a moment");
-}
-
-int cluster_hint(struct cluster_reader *reader, enum error_cause cause, int rv, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(reader->hint, sizeof reader->hint, format, args);
-    va_end(args);
-    reader->cause = cause;
-    return rv;
-}
-
-int cluster_refuse_unknown(struct config_reader *reader, const struct document_node *at, const char *what,
-                           const char *noun, const char *const names[], int n)
-{
-    int err;
-
-    if (n > 0) {
-        err = config_refuse_word(reader, at, what, names, n);
-    } else {
-        err = config_refuse(reader, at, "'%.63s' is not %s: none exists yet", at->text, what);
-    }
-    if (config_is_request(reader)) {
-        return cluster_hint(cluster_of(reader), ERROR_NOT_FOUND, err,
-                            "vipctl %s list shows the existing names", noun);
-    }
-    return err;
-}
-
-int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret)
-{
-    const struct table *table = cluster_of(reader)->table;
-    int node = table_node_find(table, at->text);
-
-    if (node == SLOT_NONE) {
-        const char *names[NODES_MAX];
-        int n_names = 0;
-
-        FOR_NODES(slot, table) {
-            names[n_names++] = table->nodes[slot].name;
-        }
-        return cluster_refuse_unknown(reader, at, "a node", "node", names, n_names);
-    }
-    if (table->nodes[node].witness) {
-        cluster_of(reader)->cause = ERROR_WRONG_ROLE;
-        return config_refuse(reader, at, "node '%s' is a witness: it votes and never holds a VIP", at->text);
-    }
-    *ret = node;
-    return 0;
 }
 
 static int compare_name_with_vip(const void *name, const void *vip)
@@ -321,5 +205,37 @@ int cluster_settle_apart(struct cluster_reader *reader, const struct document_no
         }
     }
     qsort(settings->apart, settings->n_apart, sizeof settings->apart[0], cluster_compare_slots);
+    return 0;
+}
+
+static bool key_names_any_attribute(const char *key, const struct attribute rows[], int n)
+{
+    FOR_FIRST(row, rows, n) {
+        if (config_key_is(row->name, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int cluster_refuse_both(struct config_reader *reader, const struct document_node *map,
+                        const struct attribute rows[], int n, const char *why)
+{
+    const struct document_node *first = NULL;
+
+    if (map->kind != DOCUMENT_MAP) {
+        return 0;
+    }
+    FOR_VALUES(value, map) {
+        if (!key_names_any_attribute(value->key->text, rows, n) || config_is_none(value)) {
+            continue;
+        }
+        if (first != NULL) {
+            return config_refuse(reader, value->key,
+                                 "'%s' and '%s' are both given: expected only one, because %s",
+                                 first->key->text, value->key->text, why);
+        }
+        first = value;
+    }
     return 0;
 }

@@ -1,5 +1,5 @@
 /* The cluster's document, section by section, and the same objects one by one, as requests change them. What an attribute may be is in
- * cluster_attribute.c; here is what holds between the attributes of an object, and its name. */
+ * table/attribute/; here is what holds between the attributes of an object, and its name. */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -219,6 +219,9 @@ static int parse_checks(struct config_reader *reader, const struct document_node
         }
         into->checks[slot] = (struct wanted_check){.spec = spec, .at = item};
     }
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
+        cluster_of(reader)->check_names[slot] = into->checks[slot].spec.name;
+    }
     return 0;
 }
 
@@ -280,7 +283,7 @@ static int vip_keys(const struct config_reader *reader, bool has_address, struct
     ret[0].required = !has_address;
     for (int i = 0; i < n; i++) {
         const struct attribute *row = ret[i].attribute;
-        if (config_is_request(reader) || (row->type != ATTRIBUTE_NAME && row->type != ATTRIBUTE_PINNED)) {
+        if (config_is_request(reader) || (row->type != &ATTRIBUTE_NAME && row->type != &ATTRIBUTE_PINNED)) {
             ret[n_keys++] = ret[i];
         }
     }
@@ -491,6 +494,7 @@ int cluster_read(struct cluster_reader *reader)
     const struct document_node *root = document_root(config->document);
     struct cluster_document *into = reader->into;
 
+    memset(reader->check_names, 0, sizeof reader->check_names);
     into->has_settings = into->has_voters = into->has_nodes = into->has_checks = false;
     into->has_groups = into->has_vips = into->has_services = into->has_receivers = false;
     into->n_services = into->n_receivers = into->n_groups = 0;

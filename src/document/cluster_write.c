@@ -14,7 +14,7 @@ static void put_settings(const struct table *table, struct cluster_text *text)
 {
     buffer_append(&text->to, "settings:");
     for (const struct attribute *row = SETTING_ATTRIBUTES; row < SETTING_ATTRIBUTES + SETTING_ATTRIBUTES_N; row = attribute_next_sibling(row)) {
-        if (table->format >= row->since && !cluster_is_default(row, &table->settings)) {
+        if (table->format >= row->since && !attribute_is_omitted(row, &table->settings)) {
             buffer_print(&text->to, "\n  %s: ", row->name);
             cluster_put_value(text, row, &table->settings);
         }

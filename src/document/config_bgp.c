@@ -12,7 +12,7 @@
 
 static int parse_as_number(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    static const struct attribute AS_RANGE = {.min = 1, .max = UINT32_MAX};
+    static const struct attribute AS_RANGE = {.type = &ATTRIBUTE_NUMBER, .min = 1, .max = UINT32_MAX};
 
     return cluster_read_number(reader, value, &AS_RANGE, field);
 }
@@ -78,8 +78,10 @@ static int parse_source_address(struct config_reader *reader, const struct docum
 /* Parses `multihop`, a boolean or a number of hops, into `field`, a uint32_t that gets the TTL. */
 static int parse_multihop(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    static const struct attribute TTL_RANGE = {
-        .min = 1, .max = UINT8_MAX, .expected = "true, or a number of hops from 1 to 255"};
+    static const struct attribute TTL_RANGE = {.type = &ATTRIBUTE_NUMBER,
+                                               .min = 1,
+                                               .max = UINT8_MAX,
+                                               .expected = "true, or a number of hops from 1 to 255"};
     uint32_t *ttl = field;
 
     if (strcasecmp(value->text, "true") == 0) {
@@ -175,8 +177,10 @@ static int parse_neighbors(struct config_reader *reader, const struct document_n
 static int parse_routing_table_number(struct config_reader *reader, const struct document_node *value,
                                       void *field)
 {
-    static const struct attribute TABLE_RANGE = {
-        .min = 1, .max = UINT32_MAX, .expected = "a routing table number other than 253 to 255"};
+    static const struct attribute TABLE_RANGE = {.type = &ATTRIBUTE_NUMBER,
+                                                 .min = 1,
+                                                 .max = UINT32_MAX,
+                                                 .expected = "a routing table number other than 253 to 255"};
     uint32_t number = 0;
 
     int err = cluster_read_number(reader, value, &TABLE_RANGE, &number);

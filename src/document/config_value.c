@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/duration.h"
-
 void config_copy_text(const struct document_node *value, char *field)
 {
     memcpy(field, value->text, strlen(value->text) + 1);
@@ -120,36 +118,6 @@ int config_parse_control(struct config_reader *reader, const struct document_nod
         return err;
     }
     config_copy_text(value, field);
-    return 0;
-}
-
-int config_parse_bool(struct config_reader *reader, const struct document_node *value, void *field)
-{
-    bool yes = strcasecmp(value->text, "true") == 0, no = strcasecmp(value->text, "false") == 0; /* True and TRUE are YAML, too */
-
-    if ((!yes && !no) || value->quoted) {
-        return config_refuse(reader, value, "expected true or false, found '%.40s'%s", value->text, yes || no ? " in quotes" : "");
-    }
-    memcpy(field, &yes, sizeof(yes));
-    return 0;
-}
-
-int config_read_time(struct config_reader *reader, const struct document_node *value, uint32_t *ret_ms)
-{
-    const char *key = value->key != NULL ? value->key->text : "", *number = value->text + strspn(value->text, "0");
-    size_t digits = strspn(value->text, "0123456789");
-    uint64_t ms = 0;
-
-    if (digits > 0 && value->text[digits] == '\0') {
-        if (*number == '\0') {
-            number--; /* The value has only zeros, so one of them is shown. */
-        }
-        return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
-            strlen(number) > 2 || streq(key, "interval") || streq(key, "margin") ? "ms" : "s");
-    } else if (!duration_parse_ms(value->text, &ms)) {
-        return config_refuse(reader, value, "'%.40s' is not a duration: expected a number and a unit (ms, s, m, h, d), like 200ms or 60s", value->text);
-    }
-    *ret_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
     return 0;
 }
 

@@ -20,8 +20,6 @@
 #include "base/utf8.h"
 #include "wire/value.h"
 
-#define NAME_SHOWN_MAX 255 /* bytes of the file's name in a message: its end, the rest is for the message */
-
 /* The limits of document.h apply to events, but libyaml can take quadratic time before it produces one: with many directives, or with many words
  * after a long run of blanks. So once it has read QUIET_BYTES without an event, it gets its input in small pieces, and each byte earns it some
  * processor time. In a valid document only comments and blanks are that long, and they take less than a tenth of what they earn. */
@@ -32,13 +30,17 @@
 
 #define DEFAULT_TAG_DIRECTIVES_N 2 /* libyaml defines "!" and "!!" by itself. */
 
-struct document
+struct document_storage
 {
-    char name[NAME_SHOWN_MAX + 1];
+    struct document document;
     int n_nodes;
-    struct document_node *root;
     struct value_arena arena; /* its nodes, texts and anchors */
 };
+
+static struct document_storage *get_storage(struct document *document)
+{
+    return (struct document_storage *)document;
+}
 
 /* Libraries write anchors and aliases for a value that stands in several places (&id001, *id001). An alias is as if the value were written out: its
  * lists and maps are shared, and count for the limits as often as they stand there. */
@@ -79,37 +81,11 @@ static void set_name(struct document *document, const char *name)
 {
     size_t len = strlen(name);
 
-    if (len <= NAME_SHOWN_MAX) {
+    if (len <= DOCUMENT_NAME_MAX_LEN) {
         memcpy(document->name, name, len + 1);
     } else {
-        TEXT_PRINT(document->name, "...%s", name + len - (NAME_SHOWN_MAX - 3));
+        TEXT_PRINT(document->name, "...%s", name + len - (DOCUMENT_NAME_MAX_LEN - 3));
     }
-}
-
-const char *document_kind_text(enum document_kind kind)
-{
-    switch (kind) {
-    case DOCUMENT_SCALAR:
-        return "a value";
-    case DOCUMENT_LIST:
-        return "a list";
-    case DOCUMENT_MAP:
-        break;
-    }
-    return "a map";
-}
-
-int document_fault(const struct document *document, const struct document_node *at, char error[DOCUMENT_ERROR_SIZE], const char *format, ...)
-{
-    int n = snprintf(error, DOCUMENT_ERROR_SIZE, "%s:%d:%d: ", document->name, at->line, at->column);
-    char text[DOCUMENT_ERROR_SIZE];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    utf8_escape_misleading(text, error + n, DOCUMENT_ERROR_SIZE - (size_t)n); /* the name leaves half of it, at least */
-    return -EINVAL;
 }
 
 static struct document_node node_at(const yaml_mark_t *mark)
@@ -126,16 +102,16 @@ static int no_memory(struct reader *reader)
 
 static const char *keep_text(struct reader *reader, const char *text, size_t len)
 {
-    return value_as_string(value_text(&reader->document->arena, text, len), NULL);
+    return value_as_string(value_text(&get_storage(reader->document)->arena, text, len), NULL);
 }
 
 static int new_node(struct reader *reader, enum document_kind kind, const yaml_mark_t *mark, struct document_node **ret)
 {
-    if (reader->document->n_nodes == DOCUMENT_NODES_MAX) {
+    if (get_storage(reader->document)->n_nodes == DOCUMENT_NODES_MAX) {
         return fault_at(reader, -EFBIG, mark, "more than %d keys and values", DOCUMENT_NODES_MAX);
     }
-    reader->document->n_nodes++;
-    struct document_node *node = value_arena_take(&reader->document->arena, sizeof *node);
+    get_storage(reader->document)->n_nodes++;
+    struct document_node *node = value_arena_take(&get_storage(reader->document)->arena, sizeof *node);
     if (node == NULL) {
         return no_memory(reader);
     }
@@ -234,11 +210,11 @@ static int add_anchor(struct reader *reader, struct document_node *node, const y
         return fault_at(reader, -EFBIG, mark, "more than %d anchors (&%.32s): write some of the values out in full", DOCUMENT_ANCHORS_MAX, name);
     }
     reader->n_anchors++;
-    struct anchor *anchor = value_arena_take(&reader->document->arena, sizeof *anchor);
+    struct anchor *anchor = value_arena_take(&get_storage(reader->document)->arena, sizeof *anchor);
     if (anchor == NULL) {
         return no_memory(reader);
     }
-    *anchor = (struct anchor){keep_text(reader, name, strlen(name)), is_scalar ? node : NULL, is_scalar ? 1 : reader->document->n_nodes - 1,
+    *anchor = (struct anchor){keep_text(reader, name, strlen(name)), is_scalar ? node : NULL, is_scalar ? 1 : get_storage(reader->document)->n_nodes - 1,
                               reader->depth, reader->depth};
     if (anchor->name == NULL) {
         return no_memory(reader);
@@ -297,7 +273,7 @@ static void close_container(struct reader *reader)
 
     if (open->anchor != NULL) {
         open->anchor->node = open->node;
-        open->anchor->n_nodes = reader->document->n_nodes - open->anchor->n_nodes;
+        open->anchor->n_nodes = get_storage(reader->document)->n_nodes - open->anchor->n_nodes;
     }
 }
 
@@ -318,7 +294,7 @@ static int add_alias(struct reader *reader, const yaml_event_t *event)
     if (reader->depth + anchor->deepest - anchor->depth > DOCUMENT_DEPTH_MAX) {
         return fault_at(reader, -EFBIG, mark, "maps and lists are nested more than %d levels deep", DOCUMENT_DEPTH_MAX);
     }
-    if (anchor->n_nodes > DOCUMENT_NODES_MAX - reader->document->n_nodes) {
+    if (anchor->n_nodes > DOCUMENT_NODES_MAX - get_storage(reader->document)->n_nodes) {
         return fault_at(reader, -EFBIG, mark, "more than %d keys and values", DOCUMENT_NODES_MAX);
     }
     int n_nodes = anchor->n_nodes;
@@ -327,7 +303,7 @@ static int add_alias(struct reader *reader, const yaml_event_t *event)
     if (rv != 0) {
         return rv;
     }
-    reader->document->n_nodes += n_nodes - 1;
+    get_storage(reader->document)->n_nodes += n_nodes - 1;
     node->quoted = anchor->node->quoted;
     node->first = anchor->node->first;
     node->n = anchor->node->n;
@@ -628,7 +604,7 @@ int document_parse(const char *name, const void *bytes, size_t size, struct docu
 int document_parse_slowly(const char *name, const void *bytes, size_t size, bool (*may_go_on)(void *ud), void *ud, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE])
 {
-    struct document *document = calloc(1, sizeof(*document));
+    struct document *document = calloc(1, sizeof(struct document_storage));
     struct reader reader = {.document = document, .error = error, .may_go_on = may_go_on, .ud = ud};
 
     if (document == NULL) {
@@ -636,7 +612,7 @@ int document_parse_slowly(const char *name, const void *bytes, size_t size, bool
         return -ENOMEM;
     }
     set_name(document, name);
-    value_arena_init(&document->arena, SIZE_MAX); /* the limits above bound it */
+    value_arena_init(&get_storage(document)->arena, SIZE_MAX); /* the limits above bound it */
     int rv = decode_and_parse(&reader, bytes, size);
     tdestroy(reader.keys, keep);
     tdestroy(reader.anchors, keep);
@@ -670,12 +646,7 @@ int document_load(const char *path, struct document **ret, char error[DOCUMENT_E
 void document_free(struct document *document)
 {
     if (document != NULL) {
-        value_arena_close(&document->arena);
+        value_arena_close(&get_storage(document)->arena);
         free(document);
     }
-}
-
-const struct document_node *document_root(const struct document *document)
-{
-    return document->root;
 }

@@ -4,18 +4,22 @@ include(GNUInstallDirs)
 
 # The client library, for other programs. Its file keeps its name, libvipd.so.0.2.0, as long as they can use it. It is of the same sources as vipctl's, with nothing to be seen of it but vipd_*.
 file(GLOB libvipd_sources CONFIGURE_DEPENDS src/client/*.c)
-list(APPEND libvipd_sources src/wire/control.c src/wire/value.c src/wire/value_bytes.c src/table/attribute/attribute.c src/base/error_cause.c src/base/near.c src/base/duration.c
-  src/base/buffer.c)
+list(APPEND libvipd_sources src/wire/control.c src/wire/value.c src/wire/value_bytes.c)
+# The linker takes the tables of attributes, and what they refer to, from these archives.
+set_target_properties(table base PROPERTIES POSITION_INDEPENDENT_CODE ON C_VISIBILITY_PRESET hidden)
+set(libvipd_archives $<TARGET_FILE:table> $<TARGET_FILE:base>)
 add_library(libvipd_objects OBJECT ${libvipd_sources})
 target_link_libraries(libvipd_objects PRIVATE vipd_options ${MSGPACK})
 set_target_properties(libvipd_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 add_library(libvipd SHARED $<TARGET_OBJECTS:libvipd_objects>)
+add_dependencies(libvipd table base)
+target_link_libraries(libvipd PRIVATE ${libvipd_archives})
 target_link_options(libvipd PRIVATE -Wl,--version-script=${PROJECT_SOURCE_DIR}/src/client/libvipd.map -Wl,-z,relro,-z,now
   $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-Wl,-z,defs>) # the sanitizers' functions are the program's
 set_target_properties(libvipd PROPERTIES OUTPUT_NAME vipd VERSION 0.2.0 SOVERSION 0
   LINK_DEPENDS ${PROJECT_SOURCE_DIR}/src/client/libvipd.map)
-add_custom_command(OUTPUT libvipd.a DEPENDS libvipd_objects $<TARGET_OBJECTS:libvipd_objects> VERBATIM COMMAND_EXPAND_LISTS
-  COMMAND ${CMAKE_LINKER} -r -o libvipd.o $<TARGET_OBJECTS:libvipd_objects>
+add_custom_command(OUTPUT libvipd.a DEPENDS table base libvipd_objects $<TARGET_OBJECTS:libvipd_objects> VERBATIM COMMAND_EXPAND_LISTS
+  COMMAND ${CMAKE_LINKER} -r -o libvipd.o $<TARGET_OBJECTS:libvipd_objects> ${libvipd_archives}
   COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=vipd_* libvipd.o
   COMMAND ${CMAKE_COMMAND} -E rm -f libvipd.a
   COMMAND ${CMAKE_AR} rcsD libvipd.a libvipd.o)

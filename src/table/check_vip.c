@@ -3,13 +3,9 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
-#include "table/community.h"
-#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/route.h"
-#include "table/target.h"
-#include "table/track.h"
-#include "table/units.h"
 #include "table/vmac.h"
 #include "table/zone.h"
 
@@ -125,33 +121,6 @@ bool check_vip_apart(const struct apply *apply, const struct vip_spec *spec, int
     return true;
 }
 
-static bool check_pinned(const struct apply *apply, int8_t pinned)
-{
-    return pinned == SLOT_NONE ||
-           (check_node(apply, pinned) && check_nodes(apply, 1ull << pinned));
-}
-
-static bool check_communities(const struct apply *apply, const char *list)
-{
-    if (!community_list_is_valid(list)) {
-        return refuse(apply, OUTCOME_INVALID, "%s is not a valid list of BGP communities", list);
-    }
-    return true;
-}
-
-static bool check_track(const struct apply *apply, const char *track)
-{
-    char names[TRACKED_MAX][DEV_SIZE];
-
-    if (!track_is_valid_interface_list(track)) {
-        return refuse(apply, OUTCOME_INVALID, "%s is not a valid list of interfaces", track);
-    }
-    if (track[0] != '\0' && track_collect_interface_names(apply->table, names) >= TRACKED_MAX) {
-        return refuse(apply, OUTCOME_LIMIT, "the VIPs of a cluster can track at most 16 different interfaces");
-    }
-    return true;
-}
-
 bool check_routes(const struct apply *apply, const char *routes)
 {
     if (!vip_route_list_is_valid(routes, 0)) {
@@ -168,88 +137,13 @@ bool check_rules(const struct apply *apply, const char *rules)
     return true;
 }
 
-static bool check_units(const struct apply *apply, const char *units)
-{
-    if (!units_list_is_valid(units)) {
-        return refuse(apply, OUTCOME_INVALID, "%s is not a valid list of systemd units", units);
-    }
-    return true;
-}
-
-static bool check_attach(const struct apply *apply, const char *program)
-{
-    if (program[0] != '\0' && !target_is_program(program)) {
-        return refuse(apply, OUTCOME_INVALID, "%s is not the name of a program in hooks-dir", program);
-    }
-    return true;
-}
-
-/* Whether the value of one attribute may be; those that are about other VIPs are judged by themselves. */
-static bool attribute_may(const struct apply *apply, const struct vip_spec *spec, enum attribute_type type)
-{
-    const struct vip_settings *settings = &spec->settings;
-
-    switch (type) {
-    case ATTRIBUTE_DEV:
-        return check_dev(apply, settings->dev);
-    case ATTRIBUTE_LINKS:
-        return check_track(apply, spec->texts.track);
-    case ATTRIBUTE_ROUTES:
-        return check_routes(apply, spec->texts.route);
-    case ATTRIBUTE_RULES:
-        return check_rules(apply, spec->texts.rule);
-    case ATTRIBUTE_UNITS:
-        return check_units(apply, spec->texts.unit);
-    case ATTRIBUTE_COMMUNITIES:
-        return check_communities(apply, spec->texts.community);
-    case ATTRIBUTE_PROGRAM:
-        return check_attach(apply, settings->attach);
-    case ATTRIBUTE_NODES:
-        return check_nodes(apply, settings->nodes);
-    case ATTRIBUTE_PREFERS:
-        return check_prefers(apply, settings->prefers, settings->n_prefers);
-    case ATTRIBUTE_CHECKS:
-        return check_checks(apply, settings->checks);
-    case ATTRIBUTE_HOOKS:
-        return check_hooks(apply, spec->hooks);
-    case ATTRIBUTE_FAILBACK:
-        return check_failback(apply, settings->failback);
-    case ATTRIBUTE_PINNED:
-        return check_pinned(apply, settings->pinned);
-    case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NEGATED_BOOL:
-    case ATTRIBUTE_WORD:
-        break; /* Every value is valid. */
-    case ATTRIBUTE_VMAC:
-    case ATTRIBUTE_APART:
-    case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_NAME:
-    case ATTRIBUTE_GROUP:
-        break; /* These depend on other VIPs or groups, and are validated separately. */
-    case ATTRIBUTE_NUMBER:
-    case ATTRIBUTE_TIME:
-    case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_CLUSTER_FAILBACK:
-    case ATTRIBUTE_TIMING:
-    case ATTRIBUTE_SECTION:
-    case ATTRIBUTE_SERVICE_VIPS:
-    case ATTRIBUTE_SERVICE_WORD:
-    case ATTRIBUTE_SERVICE_TIME:
-    case ATTRIBUTE_SERVICE_NUMBER:
-    case ATTRIBUTE_SERVICE_PROBE:
-    case ATTRIBUTE_SERVICE_LIST:
-    case ATTRIBUTE_SERVICE_BACKENDS:
-    case ATTRIBUTE_RECEIVER:
-    case ATTRIBUTE_RECEIVER_LIST:
-        break; /* No attribute of a VIP has one of these types. */
-    }
-    return true;
-}
-
 bool check_vip_attributes(const struct apply *apply, const struct vip_spec *spec, uint32_t set)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        if ((set & attribute->bit) != 0 && !attribute_may(apply, spec, attribute->type)) {
+        if ((set & attribute->bit) == 0 || attribute->type->validate == NULL) {
+            continue;
+        }
+        if (!attribute->type->validate(apply, attribute, (const char *)spec + attribute_get_struct_offset(attribute))) {
             return false;
         }
     }

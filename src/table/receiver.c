@@ -7,25 +7,13 @@
 
 #include "base/secret.h"
 #include "base/url.h"
-#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/target.h"
 
 #define MAIL_ADDRESS_SIZE 256
+#define SEVERITY_NAMES "info", "warning", "critical"
 
-/* clang-format off */
-const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N] = {
-    [RECEIVER_KEY_MAIL] = {"mail", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "mail addresses, like ops@example.com"},
-    [RECEIVER_KEY_WEBHOOK] = {"webhook", .type = ATTRIBUTE_RECEIVER, .expected = "a URL, like https://chat.example.com/hooks/abc"},
-    [RECEIVER_KEY_EXEC] = {"exec", .type = ATTRIBUTE_RECEIVER,
-                           .expected = "the name of a program in the nodes' hooks-dir, without a path or arguments"},
-    [RECEIVER_KEY_SEVERITY] = {"severity", .type = ATTRIBUTE_RECEIVER, .expected = "info, warning or critical"},
-    [RECEIVER_KEY_VIPS] = {"vips", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "names of VIPs, like web or db-*"},
-    [RECEIVER_KEY_GROUPS] = {"groups", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "names of groups, like web or db-*"},
-    [RECEIVER_KEY_NODES] = {"nodes", .type = ATTRIBUTE_RECEIVER_LIST, .expected = "names of nodes, like a or rack1-*"},
-};
-/* clang-format on */
-
-static const char *const SEVERITIES[] = {"info", "warning", "critical"};
+static const char *const SEVERITIES[] = {SEVERITY_NAMES};
 _Static_assert(LENGTH(SEVERITIES) == SEVERITIES_N, "each severity has a name");
 
 const char *severity_text(enum severity severity)
@@ -108,7 +96,7 @@ static const char *skip_http_scheme(const char *url)
 
 /*
  * Returns NULL if `url` is valid for a webhook. Otherwise returns an error message of the kind that
- * receiver.h describes for receiver_parse_attribute().
+ * `add_item` of struct attribute_type returns.
  */
 static const char *validate_webhook_url(const char *url)
 {
@@ -206,31 +194,6 @@ const char *receiver_validate(const struct receiver *receiver)
     return NULL;
 }
 
-void receiver_reset_attribute(struct receiver *receiver, int key)
-{
-    switch ((enum receiver_key)key) {
-    case RECEIVER_KEY_MAIL:
-    case RECEIVER_KEY_WEBHOOK:
-    case RECEIVER_KEY_EXEC:
-        memset(receiver->target, 0, sizeof receiver->target);
-        break;
-    case RECEIVER_KEY_SEVERITY:
-        receiver->severity = SEVERITY_WARNING;
-        break;
-    case RECEIVER_KEY_VIPS:
-        memset(receiver->vips, 0, sizeof receiver->vips);
-        break;
-    case RECEIVER_KEY_GROUPS:
-        memset(receiver->groups, 0, sizeof receiver->groups);
-        break;
-    case RECEIVER_KEY_NODES:
-        memset(receiver->nodes, 0, sizeof receiver->nodes);
-        break;
-    case RECEIVER_KEYS_N:
-        break;
-    }
-}
-
 /* Appends `text` to a comma-separated list in a buffer of `size` bytes. Returns false if it does not fit. */
 static bool append_to_list(char *list, size_t size, const char *text)
 {
@@ -256,10 +219,13 @@ static void select_delivery_method(struct receiver *receiver, enum receiver_meth
     }
 }
 
-static const char *add_mail_addresses(struct receiver *receiver, const char *text)
+static const char *add_mail_addresses(const struct attribute *row, void *object, const char *text,
+                                      const char **ret_invalid)
 {
+    struct receiver *receiver = object;
+
     if (!is_valid_mail_address_list(text)) {
-        return RECEIVER_ATTRIBUTES[RECEIVER_KEY_MAIL].expected;
+        return row->expected;
     }
     select_delivery_method(receiver, RECEIVER_MAIL);
     if (!append_to_list(receiver->target, sizeof receiver->target, text)) {
@@ -268,8 +234,10 @@ static const char *add_mail_addresses(struct receiver *receiver, const char *tex
     return NULL;
 }
 
-static const char *set_webhook_url(struct receiver *receiver, const char *url)
+static const char *set_webhook_url(const struct attribute *row, void *object, const char *url,
+                                   const char **ret_invalid)
 {
+    struct receiver *receiver = object;
     const char *err = validate_webhook_url(url);
 
     if (err != NULL) {
@@ -282,90 +250,126 @@ static const char *set_webhook_url(struct receiver *receiver, const char *url)
     return NULL;
 }
 
-static const char *set_program_name(struct receiver *receiver, const char *name)
+static const char *set_program_name(const struct attribute *row, void *object, const char *name,
+                                    const char **ret_invalid)
 {
+    struct receiver *receiver = object;
     _Static_assert(HOOK_PROGRAM_SIZE <= RECEIVER_TARGET_SIZE, "a valid program name fits");
 
     if (!is_valid_exec_program_name(name)) {
-        return RECEIVER_ATTRIBUTES[RECEIVER_KEY_EXEC].expected;
+        return row->expected;
     }
     select_delivery_method(receiver, RECEIVER_EXEC);
     text_copy_padded(receiver->target, sizeof receiver->target, name, strlen(name));
     return NULL;
 }
 
-static const char *parse_severity(struct receiver *receiver, const char *text)
-{
-    for (int i = 0; i < SEVERITIES_N; i++) {
-        if (strcasecmp(text, SEVERITIES[i]) == 0) {
-            receiver->severity = (enum severity)i;
-            return NULL;
-        }
-    }
-    return RECEIVER_ATTRIBUTES[RECEIVER_KEY_SEVERITY].expected;
-}
-
-static const char *add_names_to_filter(char filter[RECEIVER_FILTER_SIZE], int key, const char *text)
+static const char *add_names_to_filter(const struct attribute *row, void *object, const char *text,
+                                       const char **ret_invalid)
 {
     /* These three words stand for the empty filter, which matches everything. */
     if (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0 || streq(text, "*")) {
         return NULL;
     }
     if (text[0] == '\0' || !is_valid_name_filter(text)) {
-        return RECEIVER_ATTRIBUTES[key].expected;
+        return row->expected;
     }
-    if (!append_to_list(filter, RECEIVER_FILTER_SIZE, text)) {
+    if (!append_to_list((char *)object + row->offset, row->size, text)) {
         return "makes the list longer than 255 characters";
     }
     return NULL;
 }
 
-const char *receiver_parse_attribute(struct receiver *receiver, int key, const char *text)
+static void clear_list(const struct attribute *row, void *object)
 {
-    switch ((enum receiver_key)key) {
-    case RECEIVER_KEY_MAIL:
-        return add_mail_addresses(receiver, text);
-    case RECEIVER_KEY_WEBHOOK:
-        return set_webhook_url(receiver, text);
-    case RECEIVER_KEY_EXEC:
-        return set_program_name(receiver, text);
-    case RECEIVER_KEY_SEVERITY:
-        return parse_severity(receiver, text);
-    case RECEIVER_KEY_VIPS:
-        return add_names_to_filter(receiver->vips, key, text);
-    case RECEIVER_KEY_GROUPS:
-        return add_names_to_filter(receiver->groups, key, text);
-    case RECEIVER_KEY_NODES:
-        return add_names_to_filter(receiver->nodes, key, text);
-    case RECEIVER_KEYS_N:
-        break;
-    }
-    abort(); /* `key` is not a valid enum receiver_key. */
+    memset((char *)object + row->offset, 0, row->size);
 }
 
-const char *receiver_get_attribute(const struct receiver *receiver, int key)
+static bool is_other_method(const struct attribute *row, const void *object)
 {
-    switch ((enum receiver_key)key) {
-    case RECEIVER_KEY_MAIL:
-    case RECEIVER_KEY_WEBHOOK:
-    case RECEIVER_KEY_EXEC:
-        return (int)receiver->way == key ? receiver->target : "";
-    case RECEIVER_KEY_SEVERITY:
-        if (receiver->severity == SEVERITY_WARNING) {
-            return "";
-        }
-        return severity_text(receiver->severity);
-    case RECEIVER_KEY_VIPS:
-        return receiver->vips;
-    case RECEIVER_KEY_GROUPS:
-        return receiver->groups;
-    case RECEIVER_KEY_NODES:
-        return receiver->nodes;
-    case RECEIVER_KEYS_N:
-        break;
-    }
-    return "";
+    const struct receiver *receiver = object;
+
+    return row != &RECEIVER_ATTRIBUTES[receiver->way];
 }
+
+static bool are_targets_equal(const struct attribute *row, const void *a, const void *b)
+{
+    if (is_other_method(row, a) != is_other_method(row, b)) {
+        return false;
+    }
+    return is_other_method(row, a) || streq(attribute_get_field(row, a), attribute_get_field(row, b));
+}
+
+static void format_webhook_url(struct attribute_writer *writer, const struct attribute *row,
+                               const void *object)
+{
+    const struct receiver *receiver = object;
+    char redacted[RECEIVER_TARGET_SIZE];
+
+    if (writer->hides_secrets) {
+        writer->put_string(writer, receiver_redact_target(receiver, redacted));
+    } else {
+        writer->put_string(writer, receiver->target);
+    }
+}
+
+static const struct attribute_type MAIL_LIST = {
+    .kinds = CONFIG_SCALAR | CONFIG_LIST,
+    .parse = attribute_parse_items,
+    .format = attribute_format_comma_list,
+    .is_omitted = is_other_method,
+    .equal = are_targets_equal,
+    .clear = clear_list,
+    .add_item = add_mail_addresses,
+};
+
+static const struct attribute_type WEBHOOK_URL = {
+    .kinds = CONFIG_SCALAR,
+    .parse = attribute_parse_items,
+    .format = format_webhook_url,
+    .is_omitted = is_other_method,
+    .equal = are_targets_equal,
+    .add_item = set_webhook_url,
+    .secret_name = "the URL",
+};
+
+static const struct attribute_type PROGRAM_NAME = {
+    .kinds = CONFIG_SCALAR,
+    .parse = attribute_parse_items,
+    .format = attribute_format_string,
+    .is_omitted = is_other_method,
+    .equal = are_targets_equal,
+    .add_item = set_program_name,
+};
+
+static const struct attribute_type NAME_FILTER = {
+    .kinds = CONFIG_SCALAR | CONFIG_LIST,
+    .parse = attribute_parse_items,
+    .format = attribute_format_comma_list,
+    .clear = clear_list,
+    .add_item = add_names_to_filter,
+};
+
+#define FIELD(member) offsetof(struct receiver, member), sizeof(((struct receiver *)0)->member)
+
+/* clang-format off */
+const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N] = {
+    [RECEIVER_KEY_MAIL] = {"mail", 0, &MAIL_LIST, FIELD(target), .expected = "mail addresses, like ops@example.com", .is_lenient = true,
+        .value = "ADDRESS,..", .help = "send mail to these addresses"},
+    [RECEIVER_KEY_WEBHOOK] = {"webhook", 0, &WEBHOOK_URL, FIELD(target), .expected = "a URL, like https://chat.example.com/hooks/abc", .is_lenient = true,
+        .value = "URL", .help = "POST JSON to this URL, in a format that Slack and Alertmanager accept; instead of the URL you can give a file that contains it, or - for standard input"},
+    [RECEIVER_KEY_EXEC] = {"exec", 0, &PROGRAM_NAME, FIELD(target), .expected = "the name of a program in the nodes' hooks-dir, without a path or arguments", .is_lenient = true,
+        .value = "PROGRAM", .help = "run this program from the nodes' hooks-dir, with the JSON on its standard input"},
+    [RECEIVER_KEY_SEVERITY] = {"severity", 0, &ATTRIBUTE_WORD, FIELD(severity), .words = {SEVERITY_NAMES}, .standard = SEVERITY_WARNING, .is_lenient = true,
+        .value = "SEVERITY", .help = "the lowest severity to report: info, warning (default) or critical"},
+    [RECEIVER_KEY_VIPS] = {"vips", 0, &NAME_FILTER, FIELD(vips), .expected = "names of VIPs, like web or db-*", .is_lenient = true,
+        .option = "vip", .value = "VIP,..", .help = "report only events of these VIPs; * matches any characters; \"all\" removes the filter"},
+    [RECEIVER_KEY_GROUPS] = {"groups", 0, &NAME_FILTER, FIELD(groups), .expected = "names of groups, like web or db-*", .is_lenient = true,
+        .option = "group", .value = "GROUP,..", .help = "report only events of the VIPs in these groups; * matches any characters; \"all\" removes the filter"},
+    [RECEIVER_KEY_NODES] = {"nodes", 0, &NAME_FILTER, FIELD(nodes), .expected = "names of nodes, like a or rack1-*", .is_lenient = true,
+        .option = "node", .value = "A,B", .help = "report only events of these nodes; * matches any characters; \"all\" removes the filter"},
+};
+/* clang-format on */
 
 const char *receiver_redact_target(const struct receiver *receiver, char ret[RECEIVER_TARGET_SIZE])
 {
@@ -387,8 +391,12 @@ bool receiver_has_redacted_url(const struct receiver *receiver)
 
 bool receiver_equal(const struct receiver *a, const struct receiver *b)
 {
-    return a->way == b->way && a->severity == b->severity && streq(a->target, b->target) &&
-           streq(a->vips, b->vips) && streq(a->groups, b->groups) && streq(a->nodes, b->nodes);
+    FOR_ALL(row, RECEIVER_ATTRIBUTES) {
+        if (!attribute_is_equal(row, a, b)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* Returns whether a name matches a pattern in which '*' stands for any characters. The search backtracks

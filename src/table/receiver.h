@@ -87,8 +87,8 @@ struct delivery_item
 };
 
 /*
- * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute/attribute.h). The keys for mail,
- * webhook and exec have the same values as their counterparts in enum receiver_method.
+ * These constants are the indexes of the rows in RECEIVER_ATTRIBUTES (table/attribute/attribute.h). The keys
+ * for mail, webhook and exec have the same values as their counterparts in enum receiver_method.
  */
 enum receiver_key
 {
@@ -109,23 +109,6 @@ const char *severity_text(enum severity severity);
 
 /* Initialises a receiver with the default value of every attribute. */
 void receiver_init_defaults(struct receiver *receiver);
-
-/*
- * Parses `text` and sets the attribute `key` (enum receiver_key). Items of a list are appended; call
- * receiver_reset_attribute() first to replace them.
- *
- * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
- * string, which describes the valid values, or a phrase such as "is too long", which is meant to follow the
- * rejected text.
- */
-const char *receiver_parse_attribute(struct receiver *receiver, int key, const char *text);
-
-/* Resets the attribute `key` (enum receiver_key) to its default value. */
-void receiver_reset_attribute(struct receiver *receiver, int key);
-
-/* Returns the value of the attribute `key` as a string, with commas between the items of a list. Returns ""
- * for a default value, and for a delivery method that the receiver does not use. */
-const char *receiver_get_attribute(const struct receiver *receiver, int key);
 
 /* Returns the receiver's target in a form that may be shown to anyone, using `ret` as the buffer. A webhook's
  * URL loses its user, password, path and query. Other targets are unchanged. */

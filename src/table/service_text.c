@@ -1,4 +1,4 @@
-/* This file has the table of a service's attributes, and parses their values. Each static function named
+/* This file parses the ports, backends, networks and check method of a service. Each static function named
  * add_*(), set_*() or store_*() returns NULL on success, or an error in the form that
  * service_parse_attribute() returns. */
 
@@ -8,7 +8,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/duration.h"
 #include "table/target.h"
 
 #define DECIMAL_DIGITS "0123456789"
@@ -25,46 +24,6 @@
  */
 #define LIKELY_PORT_MIN 256
 
-#define FIELD(member) offsetof(struct service, member), sizeof(((struct service *)0)->member)
-
-#define LIST(n) .n_offset = offsetof(struct service, n)
-
-/* clang-format off */
-const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
-    [SERVICE_VIPS] = {"vips", .type = ATTRIBUTE_SERVICE_VIPS, LIST(n_vips), .expected = "a list of VIPs, like [web]"},
-    [SERVICE_PORTS] = {"ports", .type = ATTRIBUTE_SERVICE_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587 or 8000-8003"},
-    [SERVICE_TO] = {"to", .type = ATTRIBUTE_SERVICE_BACKENDS, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12"},
-    [SERVICE_BACKUP] = {"backup", .type = ATTRIBUTE_SERVICE_BACKENDS, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13"},
-    [SERVICE_MODE] = {"mode", 0, ATTRIBUTE_SERVICE_WORD, FIELD(mode), .max = 1, .words = {"nat", "direct"}, .expected = "nat or direct"},
-    [SERVICE_STICKY] = {"sticky", 0, ATTRIBUTE_SERVICE_WORD, FIELD(sticky), .max = 1, .words = {"none", "client"},
-                        .expected = "client or none"},
-    [SERVICE_ON_FAIL] = {"on-fail", 0, ATTRIBUTE_SERVICE_WORD, FIELD(keep), .max = 1, .words = {"reset", "keep"},
-                         .expected = "reset or keep"},
-    [SERVICE_ALL_FAILED] = {"all-failed", 0, ATTRIBUTE_SERVICE_WORD, FIELD(refuse), .since = 6, .max = 1, .words = {"use", "refuse"},
-                            .expected = "use or refuse"},
-    [SERVICE_ALLOW] = {"allow", .type = ATTRIBUTE_SERVICE_LIST, LIST(n_allow), .expected = "networks, like 10.0.0.0/8"},
-    [SERVICE_CHECK] = {"check", .type = ATTRIBUTE_SECTION, .max = SERVICE_ATTRIBUTES_N - SERVICE_CHECK - 1, .or_zero = true,
-                       .expected = "a map, like {http: /healthz, every: 1s}"},
-    [SERVICE_HTTP] = {"http", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "a path, like /healthz"},
-    [SERVICE_HTTPS] = {"https", .type = ATTRIBUTE_SERVICE_PROBE, .since = 6, .expected = "a path, like /healthz"},
-    [SERVICE_CONNECT] = {"tcp", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "true"},
-    [SERVICE_EXEC] = {"exec", .type = ATTRIBUTE_SERVICE_PROBE, .expected = "the name of a program in the nodes' checks-dir"},
-    [SERVICE_PROBE_PORT] = {"port", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.port), .max = 65535,
-                            .expected = "a port from 1 to 65535, or 0 for the backend's port"},
-    [SERVICE_EVERY] = {"every", 0, ATTRIBUTE_SERVICE_TIME, FIELD(check.every_ms), .min = 100, .max = TARGET_EVERY_MAX_MS, .standard = 1000,
-                       .expected = "a time from 100ms to 1h"},
-    [SERVICE_TIMEOUT] = {"timeout", 0, ATTRIBUTE_SERVICE_TIME, FIELD(check.timeout_ms), .min = TARGET_TIMEOUT_MIN_MS,
-                         .max = TARGET_EVERY_MAX_MS, .standard = 1000, .expected = "a time from 10ms up to the interval ('every')"},
-    [SERVICE_FALL] = {"fall", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.fall), .min = 1, .max = TARGET_COUNT_MAX, .standard = 3,
-                      .expected = "a number from 1 to 100"},
-    [SERVICE_RISE] = {"rise", 0, ATTRIBUTE_SERVICE_NUMBER, FIELD(check.rise), .min = 1, .max = TARGET_COUNT_MAX, .standard = 2,
-                      .expected = "a number from 1 to 100"},
-    [SERVICE_CA] = {"ca", 0, ATTRIBUTE_PROGRAM, FIELD(check.ca), .since = 6, .expected = "the name of a file in the nodes' checks-dir"},
-    [SERVICE_INSECURE] = {"insecure", 0, ATTRIBUTE_BOOL, FIELD(check.insecure), .since = 6, .max = 1},
-    [SERVICE_ROLE] = {"role", 0, ATTRIBUTE_BOOL, FIELD(check.role), .since = 6, .max = 1},
-};
-/* clang-format on */
-
 int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b)
 {
     int order = addr_compare(&a->addr, &b->addr);
@@ -73,14 +32,6 @@ int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b
         return order;
     }
     return (int)a->port - (int)b->port;
-}
-
-void service_init_defaults(struct service *service)
-{
-    memset(service, 0, sizeof *service);
-    FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
-        attribute_set_number(attribute, service, attribute->standard);
-    }
 }
 
 /* Parses the decimal number at the start of `text`. Returns the rest of the string, or NULL if there is no
@@ -105,18 +56,6 @@ static bool parse_decimal_number(const char *text, uint64_t *ret)
     const char *rest = parse_leading_number(text, ret);
 
     return rest != NULL && *rest == '\0';
-}
-
-/* Parses a duration, which is in seconds if it has no unit. Returns whether it is valid. */
-static bool parse_duration_ms(const char *text, uint64_t *ret_ms)
-{
-    uint64_t seconds = 0;
-
-    if (parse_decimal_number(text, &seconds)) {
-        *ret_ms = seconds * 1000;
-        return true;
-    }
-    return duration_parse_ms(text, ret_ms);
 }
 
 static const char *add_port(struct service *service, uint16_t port)
@@ -406,45 +345,6 @@ static const char *add_allowed_network(struct service *service, const char *text
     return NULL;
 }
 
-void service_clear_list_attribute(struct service *service, int attribute)
-{
-    switch ((enum service_attribute_index)attribute) {
-    case SERVICE_PORTS:
-        memset(service->ports, 0, sizeof service->ports);
-        service->n_ports = 0;
-        break;
-    case SERVICE_TO:
-    case SERVICE_BACKUP:
-        memset(service->backends, 0, sizeof service->backends);
-        service->n_backends = 0;
-        break;
-    case SERVICE_ALLOW:
-        memset(service->allow, 0, sizeof service->allow);
-        service->n_allow = 0;
-        break;
-    case SERVICE_VIPS:
-    case SERVICE_MODE:
-    case SERVICE_STICKY:
-    case SERVICE_ON_FAIL:
-    case SERVICE_ALL_FAILED:
-    case SERVICE_CHECK:
-    case SERVICE_HTTP:
-    case SERVICE_HTTPS:
-    case SERVICE_CONNECT:
-    case SERVICE_EXEC:
-    case SERVICE_PROBE_PORT:
-    case SERVICE_EVERY:
-    case SERVICE_TIMEOUT:
-    case SERVICE_FALL:
-    case SERVICE_RISE:
-    case SERVICE_CA:
-    case SERVICE_INSECURE:
-    case SERVICE_ROLE:
-    case SERVICE_ATTRIBUTES_N:
-        break;
-    }
-}
-
 static bool ends_with_udp_suffix(const char *text)
 {
     size_t len = strlen(text);
@@ -484,8 +384,23 @@ static const char *parse_comma_separated_items(struct service *service, int attr
     }
 }
 
-static const char *add_allowed_networks(struct service *service, const char *text,
-                                        const char **ret_invalid_item)
+const char *service_add_ports(struct service *service, const char *text, const char **ret_invalid_item)
+{
+    return parse_comma_separated_items(service, SERVICE_PORTS, add_port_range, text, ret_invalid_item);
+}
+
+const char *service_add_backends(struct service *service, bool backups, const char *text,
+                                 const char **ret_invalid_item)
+{
+    if (backups) {
+        return parse_comma_separated_items(service, SERVICE_BACKUP, add_backup_backend, text,
+                                           ret_invalid_item);
+    }
+    return parse_comma_separated_items(service, SERVICE_TO, add_backend, text, ret_invalid_item);
+}
+
+const char *service_add_allowed_networks(struct service *service, const char *text,
+                                         const char **ret_invalid_item)
 {
     /* The words "all" and "none" both stand for the empty list, which allows every client. */
     if (service->n_allow == 0 && (strcasecmp(text, "all") == 0 || strcasecmp(text, "none") == 0)) {
@@ -502,9 +417,8 @@ static bool is_valid_http_path(const char *text)
     return text[0] == '/' && strpbrk(text, " \t\r\n\"") == NULL;
 }
 
-/* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. */
-static const char *set_backend_health_check(struct service_check *check, enum service_check_kind kind,
-                                            const char *text)
+const char *service_set_check_method(struct service_check *check, enum service_check_kind kind,
+                                     const char *text)
 {
     _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
     const char *target = "";
@@ -513,7 +427,7 @@ static const char *set_backend_health_check(struct service_check *check, enum se
     case SERVICE_CHECK_PORT:
         break; /* SERVICE_CHECK_PORT is the default, and no attribute selects it. */
     case SERVICE_CHECK_TCP:
-        if (!streq(text, "true") && text[0] != '\0') {
+        if (strcasecmp(text, "true") != 0 && text[0] != '\0') {
             return "is not expected here: tcp connects to the backend's port; use 'port' to test a different "
                    "port";
         }
@@ -535,109 +449,6 @@ static const char *set_backend_health_check(struct service_check *check, enum se
     check->kind = kind;
     text_copy_padded(check->target, sizeof check->target, target, strlen(target));
     return NULL;
-}
-
-/* Stores a number in the attribute's field, if the number is within the attribute's range. */
-static const char *store_number_if_in_range(struct service *service, const struct attribute *row,
-                                            uint64_t number)
-{
-    if (number < row->min || number > row->max) {
-        return row->expected;
-    }
-    attribute_set_number(row, service, number);
-    return NULL;
-}
-
-static const char *set_keyword_attribute(struct service *service, const struct attribute *row,
-                                         const char *text)
-{
-    for (size_t i = 0; i < LENGTH(row->words); i++) {
-        if (strcasecmp(text, row->words[i]) == 0) {
-            return store_number_if_in_range(service, row, i);
-        }
-    }
-    return row->expected;
-}
-
-static const char *set_duration_attribute(struct service *service, const struct attribute *row,
-                                          const char *text)
-{
-    uint64_t ms = 0;
-
-    if (!parse_duration_ms(text, &ms)) {
-        return row->expected;
-    }
-    return store_number_if_in_range(service, row, ms);
-}
-
-static const char *set_number_attribute(struct service *service, const struct attribute *row,
-                                        const char *text)
-{
-    uint64_t number = 0;
-
-    if (!parse_decimal_number(text, &number)) {
-        return row->expected;
-    }
-    return store_number_if_in_range(service, row, number);
-}
-
-const char *service_parse_attribute(struct service *service, int attribute, const char *text)
-{
-    const char *invalid_item = NULL;
-
-    return service_parse_attribute_locating_error(service, attribute, text, &invalid_item);
-}
-
-const char *service_parse_attribute_locating_error(struct service *service, int attribute, const char *text,
-                                                   const char **ret_invalid_item)
-{
-    const struct attribute *row = &SERVICE_ATTRIBUTES[attribute];
-
-    *ret_invalid_item = text;
-    switch ((enum service_attribute_index)attribute) {
-    case SERVICE_PORTS:
-        return parse_comma_separated_items(service, attribute, add_port_range, text, ret_invalid_item);
-    case SERVICE_TO:
-        return parse_comma_separated_items(service, attribute, add_backend, text, ret_invalid_item);
-    case SERVICE_BACKUP:
-        return parse_comma_separated_items(service, attribute, add_backup_backend, text, ret_invalid_item);
-    case SERVICE_ALLOW:
-        return add_allowed_networks(service, text, ret_invalid_item);
-    case SERVICE_HTTP:
-        return set_backend_health_check(&service->check, SERVICE_CHECK_HTTP, text);
-    case SERVICE_HTTPS:
-        return set_backend_health_check(&service->check, SERVICE_CHECK_HTTPS, text);
-    case SERVICE_CONNECT:
-        return set_backend_health_check(&service->check, SERVICE_CHECK_TCP, text);
-    case SERVICE_EXEC:
-        return set_backend_health_check(&service->check, SERVICE_CHECK_EXEC, text);
-    case SERVICE_MODE:
-    case SERVICE_STICKY:
-    case SERVICE_ON_FAIL:
-    case SERVICE_ALL_FAILED:
-        return set_keyword_attribute(service, row, text);
-    case SERVICE_EVERY:
-    case SERVICE_TIMEOUT:
-        return set_duration_attribute(service, row, text);
-    case SERVICE_PROBE_PORT:
-    case SERVICE_FALL:
-    case SERVICE_RISE:
-    /*
-     * SERVICE_VIPS and SERVICE_CHECK have no field in struct service, so a number that is accepted for them
-     * is not stored.
-     */
-    case SERVICE_VIPS:
-    case SERVICE_CHECK:
-        return set_number_attribute(service, row, text);
-    /* The types of these attributes are not specific to services, so the general parsers for those types
-     * handle them. */
-    case SERVICE_CA:
-    case SERVICE_INSECURE:
-    case SERVICE_ROLE:
-    case SERVICE_ATTRIBUTES_N:
-        break;
-    }
-    abort();
 }
 
 void service_adjust_health_check_defaults(struct service *service, bool every_given, bool timeout_given)

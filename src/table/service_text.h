@@ -49,8 +49,8 @@ extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
 void service_init_defaults(struct service *service);
 
 /*
- * Parses `text` and sets an attribute of the service. The comma-separated items of a list are added to the
- * existing ones; call service_clear_list_attribute() first to replace them.
+ * Parses `text` and adds its comma-separated items to the service's ports, backends or networks, or sets the
+ * method of its health check.
  *
  * Returns NULL on success. On an error, returns one of two kinds of message: the attribute's `expected`
  * string, which describes the valid values, or a phrase such as "is no port ...", which is meant to follow
@@ -61,10 +61,22 @@ void service_init_defaults(struct service *service);
  */
 const char *service_parse_attribute(struct service *service, int attribute, const char *text);
 
-/* Works like service_parse_attribute(), and also points *ret_invalid_item to the part of `text` that an error
- * refers to. That part ends at the next comma or at the end of the string. */
-const char *service_parse_attribute_locating_error(struct service *service, int attribute, const char *text,
-                                                   const char **ret_invalid_item);
+/* Adds comma-separated ports, and returns what service_parse_attribute() does. On an error,
+ * *ret_invalid_item points to the rejected item within `text`. */
+const char *service_add_ports(struct service *service, const char *text, const char **ret_invalid_item);
+
+/* Adds comma-separated backends, in the same way as service_add_ports(). */
+const char *service_add_backends(struct service *service, bool backups, const char *text,
+                                 const char **ret_invalid_item);
+
+/* Adds comma-separated networks, in the same way as service_add_ports(). */
+const char *service_add_allowed_networks(struct service *service, const char *text,
+                                         const char **ret_invalid_item);
+
+/* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. Returns what
+ * service_parse_attribute() does. */
+const char *service_set_check_method(struct service_check *check, enum service_check_kind kind,
+                                     const char *text);
 
 /*
  * Replaces the backup backends of `service` by the backends that `backups` lists. A backend that `service`
@@ -76,9 +88,6 @@ const char *service_set_backup_backends(struct service *service, const struct se
 /* Copies the backup backends of `old` to `service`, except those that `service` already has as backends.
  * Returns NULL on success, or an error message. */
 const char *service_inherit_backup_backends(struct service *service, const struct service *old);
-
-/* Clears the service's list of ports, backends or allowed networks. Does nothing for other attributes. */
-void service_clear_list_attribute(struct service *service, int attribute);
 
 /*
  * Adjusts the health check's interval and timeout where the user has not given them. Call it after all
@@ -112,15 +121,6 @@ uint16_t service_get_backend_port(const struct service *service, const struct ba
  * was probably intended. */
 bool service_backend_lacks_ipv6_brackets(const struct service *service, const struct backend *backend,
                                          struct endpoint *ret_meant);
-
-#define SERVICE_VALUE_SIZE 4096
-
-/* Formats an attribute as a YAML value, such as `nat`, `2s`, `[25, 587]` or `{10.0.0.11: {weight: 50}}`.
- * Writes an empty string if the attribute has its default value. */
-void service_format_attribute(const struct service *service, int attribute, char ret[SERVICE_VALUE_SIZE]);
-
-/* Returns whether one attribute has the same value in both services. */
-bool service_attribute_is_equal(const struct service *a, const struct service *b, int attribute);
 
 /* Returns whether two services have the same attributes and VIPs. Their names are ignored. */
 bool service_equal(const struct service *a, const struct service *b);

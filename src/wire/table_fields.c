@@ -12,6 +12,7 @@
 
 #include "base/big_endian.h"
 #include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/vmac.h"
 
 #define MAC_NUMBER_MAX 0xffffffffffffull
@@ -322,7 +323,8 @@ uint32_t count_later_attributes(uint32_t format)
 /* Returns whether the attribute is stored as a bool. The boolean types come first in enum attribute_type. */
 static bool is_boolean_attribute(const struct attribute *attribute)
 {
-    return attribute->type <= ATTRIBUTE_WORD;
+    return attribute->type == &ATTRIBUTE_BOOL || attribute->type == &ATTRIBUTE_NEGATED_BOOL ||
+           (attribute->type == &ATTRIBUTE_WORD && attribute->words[2] == NULL);
 }
 
 void pack_later_attributes(struct packer *packer, const struct vip_settings *settings,

@@ -8,6 +8,7 @@
 
 #include "seeds.h"
 #include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/format.h"
 #include "table/service_text.h"
 #include "table/zone.h"
@@ -346,8 +347,8 @@ static void notifications(void)
 
     receiver_init_defaults(&command.notify.spec);
     strcpy(command.notify.spec.name, "ops");
-    seed_need(receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_MAIL, "ops@example.com,root") == NULL &&
-                  receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_VIPS, "web,db-*") == NULL, "a receiver");
+    seed_need(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_MAIL], &command.notify.spec, "ops@example.com,root") == NULL &&
+                  attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_VIPS], &command.notify.spec, "web,db-*") == NULL, "a receiver");
     entry(&command, "notify-set");
     command = (struct command){.type = COMMAND_NOTIFY_TEST, .format = 2, .notify.name = "ops"};
     entry(&command, "notify-test");

@@ -18,6 +18,7 @@
 #include "api/service/service_status.h"
 #include "ownership/core.h"
 #include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "wire/value.h"
 
 #define UNHELD_MAX 100 /* VIPs that `status` names; its counters have all */
@@ -42,10 +43,10 @@ struct value *api_show_settings(const struct api_call *call)
     char key[ATTRIBUTE_KEY_SIZE];
 
     FOR_FIRST(row, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
-        if (row->type == ATTRIBUTE_SECTION) {
+        if (row->type == &ATTRIBUTE_SECTION) {
             section = value_map(call->arena);
             value_put(call->arena, result, attribute_format_json_key(row, key), section);
-        } else if (row->type != ATTRIBUTE_TIMING) {
+        } else if (row->type != &ATTRIBUTE_TIMING) {
             api_put_attribute(call, strchr(row->name, '.') != NULL ? section : result, row, &call->table->settings);
         }
     }

@@ -26,12 +26,12 @@ static struct value *list_changed_attributes(const struct api_call *call, const 
     char from[CLUSTER_VALUE_SIZE], to[CLUSTER_VALUE_SIZE];
 
     for (int i = 0; i < n; i++) {
-        if (rows[i].type == ATTRIBUTE_SECTION || (now == NULL && (rows[i].type == ATTRIBUTE_ADDRESS || rows[i].type == ATTRIBUTE_NAME))) {
+        if (rows[i].type == &ATTRIBUTE_SECTION || (now == NULL && (rows[i].type == &ATTRIBUTE_ADDRESS || rows[i].type == &ATTRIBUTE_NAME))) {
             continue;
         }
         cluster_value(call->table, NULL, &rows[i], now, from);
         cluster_value(call->table, document, &rows[i], wanted, to);
-        bool hidden = rows == RECEIVER_ATTRIBUTES && now != NULL && !streq(receiver_get_attribute(now, i), receiver_get_attribute(wanted, i));
+        bool hidden = rows[i].type->secret_name != NULL && now != NULL && !attribute_is_equal(&rows[i], now, wanted);
         if (hidden || !streq(from, to)) {
             value_push(call->arena, attributes,
                        value_row(call->arena, "key %s, from %s, to %s", rows[i].name, from[0] != '\0' ? from : NULL, to[0] != '\0' ? to : NULL));

@@ -90,7 +90,7 @@ struct value *api_make_receiver_row(const struct api_call *call, int slot)
 static bool validate_filter_names(const struct api_call *call, const struct receiver *receiver, int key,
                                   enum api_object_type type)
 {
-    const char *filter = receiver_get_attribute(receiver, key);
+    const char *filter = attribute_get_string(&RECEIVER_ATTRIBUTES[key], receiver);
     char name[NAME_SIZE];
 
     if (value_get(api_get_arg(call, "set"), RECEIVER_ATTRIBUTES[key].name) == NULL) {

@@ -2,12 +2,11 @@
 
 #include "api/request/attribute.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "api/request/call.h"
-#include "api/request/object.h"
-#include "document/cluster_document.h"
-#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "wire/value.h"
 
 struct value *api_list_check_names(const struct api_call *call, uint64_t checks)
@@ -30,20 +29,6 @@ struct value *api_list_node_names(const struct api_call *call, uint64_t nodes)
         }
     }
     return names;
-}
-
-static struct value *make_node_weights_map(const struct api_call *call, const struct prefer *prefers,
-                                           unsigned n)
-{
-    struct value *weights = value_map(call->arena);
-
-    FOR_FIRST(prefer, prefers, n) {
-        const char *name = api_get_node_name(call->table, prefer->node);
-        if (name != NULL) {
-            value_put_uint(call->arena, weights, name, prefer->weight);
-        }
-    }
-    return weights;
 }
 
 struct value *api_split_comma_list(const struct api_call *call, const char *list)
@@ -75,85 +60,134 @@ static struct value *list_vip_names(const struct api_call *call, const uint16_t 
     return names;
 }
 
-struct value *api_make_hooks_map(const struct api_call *call, const struct hook hooks[HOOK_POINTS_N])
+/* Builds the value of one attribute. A collection is added to its parent when it begins. */
+struct reply_writer
 {
-    struct value *map = value_map(call->arena);
+    struct attribute_writer writer;
+    const struct api_call *call;
+    struct value *root;
+    struct value *collections[ATTRIBUTE_DEPTH_MAX];
+    int depth;
+    const char *key; /* the key of the next value, or NULL in a list */
+};
 
-    for (int i = 0; i < HOOK_POINTS_N; i++) {
-        if (hooks[i].program[0] != '\0') {
-            value_put(call->arena, map, hook_point_text((enum hook_point)i),
-                      value_row(call->arena, "run %s, timeout_ms %u", hooks[i].program, hooks[i].timeout_ms));
-        }
+static struct reply_writer *get_reply_writer(struct attribute_writer *writer)
+{
+    return (struct reply_writer *)writer;
+}
+
+static void add_value(struct reply_writer *reply, struct value *value)
+{
+    if (reply->depth == 0) {
+        reply->root = value;
+    } else if (reply->key != NULL) {
+        value_put(reply->call->arena, reply->collections[reply->depth - 1], reply->key, value);
+    } else {
+        value_push(reply->call->arena, reply->collections[reply->depth - 1], value);
     }
-    return map;
+    reply->key = NULL;
+}
+
+static void begin_collection(struct reply_writer *reply, struct value *collection)
+{
+    assert(reply->depth < ATTRIBUTE_DEPTH_MAX);
+    add_value(reply, collection);
+    reply->collections[reply->depth++] = collection;
+}
+
+static void put_string(struct attribute_writer *writer, const char *text)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    add_value(reply, value_string(reply->call->arena, text));
+}
+
+static void put_bool(struct attribute_writer *writer, bool value)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    add_value(reply, value_bool(reply->call->arena, value));
+}
+
+static void put_number(struct attribute_writer *writer, uint64_t number)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    add_value(reply, value_uint(reply->call->arena, number));
+}
+
+static void put_vips(struct attribute_writer *writer, const uint16_t slots[], size_t n)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    add_value(reply, list_vip_names(reply->call, slots, (unsigned)n));
+}
+
+static void put_checks(struct attribute_writer *writer, uint64_t slots)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    add_value(reply, api_list_check_names(reply->call, slots));
+}
+
+static void begin_list(struct attribute_writer *writer)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    begin_collection(reply, value_array(reply->call->arena));
+}
+
+static void begin_map(struct attribute_writer *writer)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    begin_collection(reply, value_map(reply->call->arena));
+}
+
+static void put_key(struct attribute_writer *writer, const char *key)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    reply->key = key;
+}
+
+static void end_collection(struct attribute_writer *writer)
+{
+    struct reply_writer *reply = get_reply_writer(writer);
+
+    assert(reply->depth > 0);
+    reply->depth--;
 }
 
 static struct value *make_attribute_value(const struct api_call *call, const struct attribute *attribute,
                                           const void *object)
 {
-    struct value_arena *arena = call->arena;
-    const char *field = (const char *)object + attribute->offset;
-    uint64_t number = attribute_get_number(attribute, object);
-    uint8_t n_items = *((const uint8_t *)object + attribute->n_offset);
-    char failback[CLUSTER_SETTING_SIZE];
+    const struct attribute_writer writer = {
+        .table = call->table,
+        .is_reply = true,
+        .hides_secrets = true,
+        .put_string = put_string,
+        .put_keyword = put_string,
+        .put_bool = put_bool,
+        .put_number = put_number,
+        .put_vips = put_vips,
+        .put_checks = put_checks,
+        .begin_list = begin_list,
+        .begin_map = begin_map,
+        .put_key = put_key,
+        .end = end_collection,
+    };
+    struct reply_writer reply = {.writer = writer, .call = call};
 
-    switch (attribute->type) {
-    case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NEGATED_BOOL:
-        return value_bool(arena, attribute_get_bool(attribute, object));
-    case ATTRIBUTE_WORD:
-        return value_string(arena, attribute->words[number]);
-    case ATTRIBUTE_FAILBACK:
-        /* The field is 0 if the object has no failback mode of its own, and otherwise the mode plus 1. */
-        if (number == 0) {
-            return value_string(arena, "");
-        }
-        return value_string(arena, cluster_failback((uint32_t)number - 1, failback));
-    case ATTRIBUTE_CLUSTER_FAILBACK:
-        return value_row(call->arena, "mode %s", cluster_failback((uint32_t)number, failback));
-    case ATTRIBUTE_PINNED:
-        return value_string(arena, api_get_node_name(call->table, (int8_t)number));
-    case ATTRIBUTE_NODES:
-        return api_list_node_names(call, number);
-    case ATTRIBUTE_CHECKS:
-        return api_list_check_names(call, number);
-    case ATTRIBUTE_PREFERS:
-        return make_node_weights_map(call, (const struct prefer *)field, n_items);
-    case ATTRIBUTE_APART:
-        return list_vip_names(call, (const uint16_t *)field, n_items);
-    case ATTRIBUTE_HOOKS:
-        return api_make_hooks_map(call, (const struct hook *)field);
-    case ATTRIBUTE_PROGRAM:
-        return value_string(arena, field);
-    case ATTRIBUTE_LINKS:
-    case ATTRIBUTE_ROUTES:
-    case ATTRIBUTE_RULES:
-    case ATTRIBUTE_UNITS:
-    case ATTRIBUTE_COMMUNITIES:
-        return api_split_comma_list(call, field);
-    case ATTRIBUTE_NUMBER:
-    case ATTRIBUTE_TIME:
-    /* The callers format the attributes of the remaining types themselves. */
-    case ATTRIBUTE_DEV:
-    case ATTRIBUTE_VMAC:
-    case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_NAME:
-    case ATTRIBUTE_GROUP:
-    case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_TIMING:
-    case ATTRIBUTE_SECTION:
-    case ATTRIBUTE_SERVICE_VIPS:
-    case ATTRIBUTE_SERVICE_WORD:
-    case ATTRIBUTE_SERVICE_TIME:
-    case ATTRIBUTE_SERVICE_NUMBER:
-    case ATTRIBUTE_SERVICE_PROBE:
-    case ATTRIBUTE_SERVICE_LIST:
-    case ATTRIBUTE_SERVICE_BACKENDS:
-    case ATTRIBUTE_RECEIVER:
-    case ATTRIBUTE_RECEIVER_LIST:
-        break;
-    }
-    return value_uint(arena, number);
+    attribute->type->format(&reply.writer, attribute, object);
+    return reply.root;
+}
+
+struct value *api_make_hooks_map(const struct api_call *call, const struct hook hooks[HOOK_POINTS_N])
+{
+    static const struct attribute HOOKS = {.type = &ATTRIBUTE_HOOKS};
+
+    return make_attribute_value(call, &HOOKS, hooks);
 }
 
 void api_put_attribute(const struct api_call *call, struct value *row, const struct attribute *attribute,

@@ -43,7 +43,7 @@ static struct value *make_group_row(const struct api_call *call, int slot,
                                   summary->n_vips, summary->n_held, summary->owner);
 
     FOR_FIRST(attribute, GROUP_ATTRIBUTES, GROUP_ATTRIBUTES_N) {
-        if (!cluster_is_default(attribute, group)) {
+        if (!attribute_is_omitted(attribute, group)) {
             api_put_attribute(call, row, attribute, group);
         }
     }

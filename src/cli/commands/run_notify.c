@@ -12,12 +12,6 @@
 #define RETRY_TIME_TOLERANCE_MS 1000
 #define DELIVERY_PENDING (-1)
 
-/* Each row maps a command-line option to the key for the same setting in the cluster's YAML document. */
-static const char *const OPTION_KEYS[][2] = {
-    {"mail", "mail"}, {"webhook", "webhook"}, {"exec", "exec"},  {"severity", "severity"},
-    {"vip", "vips"},  {"group", "groups"},    {"node", "nodes"},
-};
-
 /* The delivery counters of a notification receiver at the time when a test message was requested. */
 struct delivery_baseline
 {
@@ -86,7 +80,7 @@ static int send_notification_definition(struct cli *cli, const char *op, const c
     struct vipd_args *args = args_named(cli);
     struct vipd_value *attributes = vipd_new_map(args);
 
-    args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
+    attribute_options_put(cli, args, attributes, vipd_notify_attribute);
     if (cli->n_args > 1) {
         vipd_put(args, attributes, guess_destination_type(cli->args[1]), vipd_new_text(args, cli->args[1]));
     }

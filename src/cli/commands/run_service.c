@@ -13,28 +13,6 @@
 #define WAIT_REQUEST_TIMEOUT_MS 3000u
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
 
-/* Each row maps a command-line option to the key for the same setting in the cluster's YAML document. */
-static const char *const OPTION_KEYS[][2] = {
-    {"vip", "vips"},
-    {"port", "ports"},
-    {"to", "to"},
-    {"mode", "mode"},
-    {"sticky", "sticky"},
-    {"on-fail", "on-fail"},
-    {"allow", "allow"},
-    {"http", "http"},
-    {"tcp", "tcp"},
-    {"exec", "exec"},
-    {"check-port", "port"},
-    {"every", "every"},
-    {"time", "timeout"},
-    {"fall", "fall"},
-    {"rise", "rise"},
-    {"backup", "backup"},
-    {"all-failed", "all-failed"},
-    {"https", "https"},
-};
-
 /* The options --add and --remove edit the existing list of backends, whereas --to replaces it. */
 static const char *const BACKEND_EDIT_KEYS[][2] = {{"add", "add"}, {"remove", "remove"}};
 
@@ -43,12 +21,7 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
     struct vipd_args *args = args_named(cli);
     struct vipd_value *attributes = vipd_new_map(args);
 
-    args_put_lists(cli, args, attributes, OPTION_KEYS, LENGTH(OPTION_KEYS));
-    if (has_option(cli, "ca")) {
-        vipd_put(args, attributes, "ca", vipd_new_text(args, arguments_option(cli, "ca")));
-    }
-    args_put_yes_or_no(cli, args, attributes, "insecure");
-    args_put_yes_or_no(cli, args, attributes, "role");
+    attribute_options_put(cli, args, attributes, vipd_service_attribute);
     args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, LENGTH(BACKEND_EDIT_KEYS));
     return cli_define(cli, op, "service", args, "set", attributes, success_message);
 }

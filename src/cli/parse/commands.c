@@ -32,7 +32,9 @@ static void put_attributes(struct option_spec options[ATTRIBUTES_MAX], bool (*ne
     memcpy(own, options, sizeof own);
     for (unsigned i = 0; next(i, &attribute) && n < ATTRIBUTES_MAX; i++) {
         if (attribute.value != NULL) {
-            options[n++] = (struct option_spec){ attribute.option, attribute.letter, attribute.value, attribute.help };
+            const char *value = attribute.value[0] != '\0' ? attribute.value : NULL;
+
+            options[n++] = (struct option_spec){ attribute.option, attribute.letter, value, attribute.help };
         }
     }
     for (size_t i = 0; n < ATTRIBUTES_MAX - 1 && own[i].name != NULL; i++) {
@@ -54,64 +56,16 @@ static const struct option_spec move_options[] = {
     { 0 },
 };
 
-#define SERVICE_ATTRIBUTES                                                                                  \
-    { "vip", 0, "VIP,..", "the VIPs on which the service accepts connections, by name or address" },                    \
-        { "port", 0, "PORT,..", "the ports to load-balance, like 443, 53/udp, 25,587 or 8000-8003; traffic to other ports still goes to the node that holds the VIP" },   \
-        { "to", 0, "BACKEND,..", "the backends, each as ADDRESS[:PORT][=WEIGHT] (default: the service's port, and weight 100)" }, \
-        { "backup", 0, "BACKEND,..", "backends that are used only while all other backends are down; \"none\" clears the list" }, \
-        { "mode", 0, "MODE", "nat (default): SNAT, which needs no setup on the backends; direct: direct server return (DSR), for which each backend must have the VIP configured" }, \
-        { "http", 0, "PATH", "health check: an HTTP GET of PATH returns a 2xx or 3xx status" },                          \
-        { "https", 0, "PATH", "health check: an HTTPS GET of PATH returns a 2xx or 3xx status" },                                           \
-        { "ca", 0, "FILE", "with --https: trust only the CA certificates in this file in the node's checks-dir; \"none\" trusts the system's CAs again" }, \
-        { "insecure", 0, "yes|no", "with --https: do not verify the backend's certificate" },                       \
-        { "tcp", 0, NULL, "health check: the backend accepts a TCP connection (the default, except for UDP services)" },                 \
-        { "exec", 0, "NAME", "health check: this program in the node's checks-dir exits with 0; the variable VIPD_BACKEND names the backend" }, \
-        { "role", 0, "yes|no", "the health check tests a role, such as database primary, so exactly one backend should pass it" }, \
-        { "check-port", 0, "PORT", "the port that the health check tests (default: the backend's port)" },         \
-        { "every", 0, "TIME", "time between two runs of the health check (default: 1s)" },                                 \
-        { "time", 0, "TIME", "timeout of one run of the health check (default: 1s; at most --every)" },                                 \
-        { "fall", 0, "N", "a backend is down after N consecutive failed runs (default: 3)" },                  \
-        { "rise", 0, "N", "a backend is up again after N consecutive successful runs (default: 2)" },                                \
-        { "sticky", 0, "client|none", "client: send all connections from one client address to the same backend (default: none)" },   \
-        { "on-fail", 0, "reset|keep", "when a backend fails: reset its open TCP connections (default), or keep them" }, \
-        { "all-failed", 0, "use|refuse", "when every backend fails its health check: use all backends anyway (default), or refuse clients" }, \
-    {                                                                                                        \
-        "allow", 0, "PREFIX,..", "accept only clients from these networks; \"all\" accepts every client"                         \
-    }
-
-static const struct option_spec service_options[] = {
-    SERVICE_ATTRIBUTES,
-    { 0 },
-};
-
-static const struct option_spec service_set_options[] = {
-    SERVICE_ATTRIBUTES,
+static struct option_spec service_options[ATTRIBUTES_MAX];
+static struct option_spec service_set_options[ATTRIBUTES_MAX] = {
     { "add", 0, "BACKEND,..", "add backends, written as for --to; for an existing backend, set its weight" },
     { "remove", 0, "BACKEND,..", "remove these backends; their open connections continue" },
     { "name", 'n', "NAME", "the new name of the service" },
-    { 0 },
 };
 
-#define NOTIFY_ATTRIBUTES                                                                                     \
-    { "mail", 0, "ADDRESS,..", "send mail to these addresses" },                                               \
-        { "webhook", 0, "URL", "POST JSON to this URL, in a format that Slack and Alertmanager accept; instead of the URL you can give a file that contains it, or - for standard input" }, \
-        { "exec", 0, "PROGRAM", "run this program from the nodes' hooks-dir, with the JSON on its standard input" },               \
-        { "severity", 0, "SEVERITY", "the lowest severity to report: info, warning (default) or critical" },           \
-        { "vip", 0, "VIP,..", "report only events of these VIPs; * matches any characters; \"all\" removes the filter" },         \
-        { "group", 0, "GROUP,..", "report only events of the VIPs in these groups; * matches any characters; \"all\" removes the filter" },                      \
-    {                                                                                                         \
-        "node", 0, "A,B", "report only events of these nodes; * matches any characters; \"all\" removes the filter"                                          \
-    }
-
-static const struct option_spec notify_options[] = {
-    NOTIFY_ATTRIBUTES,
-    { 0 },
-};
-
-static const struct option_spec notify_set_options[] = {
-    NOTIFY_ATTRIBUTES,
+static struct option_spec notify_options[ATTRIBUTES_MAX];
+static struct option_spec notify_set_options[ATTRIBUTES_MAX] = {
     { "name", 'n', "NAME", "the new name of the notification" },
-    { 0 },
 };
 
 static const struct option_spec explain_options[] = {
@@ -837,6 +791,10 @@ void commands_prepare(void)
     put_attributes(add_options, vipd_attribute);
     put_attributes(set_options, vipd_attribute);
     put_attributes(check_options, vipd_check_attribute);
+    put_attributes(service_options, vipd_service_attribute);
+    put_attributes(service_set_options, vipd_service_attribute);
+    put_attributes(notify_options, vipd_notify_attribute);
+    put_attributes(notify_set_options, vipd_notify_attribute);
     commands = table;
     commands_n = LENGTH(table);
 }

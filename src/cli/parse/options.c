@@ -303,15 +303,6 @@ static struct vipd_value *yes_of(struct vipd_args *args, const char *given)
     return vipd_new_text(args, given);
 }
 
-void args_put_yes_or_no(struct cli *cli, struct vipd_args *args, struct vipd_value *map, const char *option)
-{
-    const char *given = arguments_option(cli, option);
-
-    if (given != NULL) {
-        vipd_put(args, map, option, yes_of(args, given));
-    }
-}
-
 static struct vipd_value *failback_of(struct vipd_args *args, const char *given)
 {
     uint64_t ms = 0;
@@ -344,6 +335,8 @@ static struct vipd_value *value_of(struct cli *cli, struct vipd_args *args, cons
         return number_of(args, given, attribute->kind == VIPD_ATTRIBUTE_TIME);
     case VIPD_ATTRIBUTE_TEXT:
         return vipd_new_text(args, is_nothing(attribute->option, given) ? "" : given);
+    case VIPD_ATTRIBUTE_STRINGS:
+        return texts_of(cli, args, attribute->option);
     case VIPD_ATTRIBUTE_WORD:
         break;
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/service_judge.h"
 #include "table/service_pool.h"
@@ -220,11 +221,11 @@ static void record_changed_attributes_in_history(const struct apply *apply, cons
         keys[n++] = "name";
     }
     for (int i = 0; i < SERVICE_ATTRIBUTES_N; i++) {
-        if (service_attribute_is_equal(old, updated, i)) {
+        if (attribute_is_equal(&SERVICE_ATTRIBUTES[i], old, updated)) {
             continue;
         }
         /* The attributes that select the kind of health check change together, and are listed once. */
-        if (SERVICE_ATTRIBUTES[i].type != ATTRIBUTE_SERVICE_PROBE) {
+        if (SERVICE_ATTRIBUTES[i].type != SERVICE_ATTRIBUTES[SERVICE_HTTP].type) {
             keys[n++] = SERVICE_ATTRIBUTES[i].name;
         } else if (i == SERVICE_HTTP) {
             keys[n++] = "check";

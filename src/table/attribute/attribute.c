@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "table/attribute/type.h"
 #include "table/format.h"
 #include "table/target.h"
 #include "table/vmac.h"
@@ -15,76 +16,77 @@
 #define MEMBER(tag, member) offsetof(struct tag, member), sizeof((struct tag *)0)->member
 #define LIST_MEMBER(tag, member, n)                                                                          \
     .offset = offsetof(struct tag, member), .n_offset = offsetof(struct tag, n)
-#define SETTING_FIELD(name) MEMBER(vip_settings, name)
-#define STRING_FIELD(name) MEMBER(vip_texts, name)
+#define SETTING_FIELD(name) MEMBER(vip_settings, name), .part = ATTRIBUTE_IN_VIP_SETTINGS
+#define SETTING_LIST(name, n) LIST_MEMBER(vip_settings, name, n), .part = ATTRIBUTE_IN_VIP_SETTINGS
+#define STRING_FIELD(name) MEMBER(vip_texts, name), .part = ATTRIBUTE_IN_VIP_TEXTS
 
 /* clang-format off */
 
 /* The rows of VIP_ATTRIBUTES are in the order in which documents list the attributes. */
 const struct attribute VIP_ATTRIBUTES[] = {
-    {"address", VIP_SET_LEN, ATTRIBUTE_ADDRESS, MEMBER(vip_spec, address), .help = "the address and prefix length; only the prefix length can be changed"},
-    {"name", VIP_SET_NAME, ATTRIBUTE_NAME, MEMBER(vip_spec, name), .letter = 'n', .value = "NAME", .help = "name of the VIP (default: its address)"},
-    {"dev", VIP_SET_DEV, ATTRIBUTE_DEV, SETTING_FIELD(dev), .letter = 'd', .value = "IF",
+    {"address", VIP_SET_LEN, &ATTRIBUTE_ADDRESS, MEMBER(vip_spec, address), .help = "the address and prefix length; only the prefix length can be changed"},
+    {"name", VIP_SET_NAME, &ATTRIBUTE_NAME, MEMBER(vip_spec, name), .letter = 'n', .value = "NAME", .help = "name of the VIP (default: its address)"},
+    {"dev", VIP_SET_DEV, &ATTRIBUTE_DEV, SETTING_FIELD(dev), .letter = 'd', .value = "IF",
      .help = "interface for the VIP (default, or \"none\": the interface whose subnet contains the VIP)"},
-    {"group", VIP_SET_GROUP, ATTRIBUTE_GROUP, MEMBER(vip_spec, group), .letter = 'g', .value = "GROUP",
+    {"group", VIP_SET_GROUP, &ATTRIBUTE_GROUP, MEMBER(vip_spec, group), .letter = 'g', .value = "GROUP",
      .help = "put the VIP in this group, whose VIPs move together; \"none\" removes it from its group"},
-    {"nodes", VIP_SET_NODES, ATTRIBUTE_NODES, SETTING_FIELD(nodes), .value = "A,B",
+    {"nodes", VIP_SET_NODES, &ATTRIBUTE_NODES, SETTING_FIELD(nodes), .value = "A,B",
      .help = "allow only these nodes to hold the VIP; \"all\" allows every node"},
-    {"prefer", VIP_SET_PREFERS, ATTRIBUTE_PREFERS, LIST_MEMBER(vip_settings, prefers, n_prefers), .letter = 'p', .value = "A=100,B=50",
+    {"prefer", VIP_SET_PREFERS, &ATTRIBUTE_PREFERS, SETTING_LIST(prefers, n_prefers), .letter = 'p', .value = "A=100,B=50",
      .help = "preferred nodes and their weights (default weight: 100); the highest weight wins; \"none\" clears the list"},
-    {"apart-from", VIP_SET_APART, ATTRIBUTE_APART, LIST_MEMBER(vip_settings, apart, n_apart), .letter = 'a', .value = "V,W",
+    {"apart-from", VIP_SET_APART, &ATTRIBUTE_APART, SETTING_LIST(apart, n_apart), .letter = 'a', .value = "V,W",
      .help = "never place the VIP on the same node as these VIPs; \"none\" clears the list"},
-    {"enabled", VIP_SET_ENABLED, ATTRIBUTE_BOOL, SETTING_FIELD(enabled), .standard = true, .help = "if false, no node holds the VIP"},
-    {"probe", VIP_SET_PROBE, ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_probe), .value = "yes|no",
+    {"enabled", VIP_SET_ENABLED, &ATTRIBUTE_BOOL, SETTING_FIELD(enabled), .standard = true, .help = "if false, no node holds the VIP"},
+    {"probe", VIP_SET_PROBE, &ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_probe), .value = "yes|no",
      .help = "probe for an address conflict before a node takes a VIP that had no owner (default: yes)"},
-    {"conflict", VIP_SET_CONFLICT, ATTRIBUTE_WORD, SETTING_FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
+    {"conflict", VIP_SET_CONFLICT, &ATTRIBUTE_WORD, SETTING_FIELD(yield), .words = {"defend", "yield"}, .value = "POLICY",
      .help = "when another host announces the address: defend it (default), or yield it to that host"},
-    {"require", VIP_SET_CHECKS, ATTRIBUTE_CHECKS, SETTING_FIELD(checks), .letter = 'r', .value = "C,D",
+    {"require", VIP_SET_CHECKS, &ATTRIBUTE_CHECKS, SETTING_FIELD(checks), .letter = 'r', .value = "C,D",
      .help = "health checks that a node must pass to hold the VIP; \"none\" clears the list"},
-    {"hooks", VIP_SET_HOOKS, ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
+    {"hooks", VIP_SET_HOOKS, &ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
      .help = "run PROGRAM, a file in each node's hooks-dir, when the VIP moves; WHEN is before-take, after-take, before-release or after-release; \"none\" removes all hooks"},
-    {"reset-connections", VIP_SET_RESET, ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
+    {"reset-connections", VIP_SET_RESET, &ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
      .help = "reset the VIP's open TCP connections in a planned move (default: yes)"},
-    {"failback", VIP_SET_FAILBACK, ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
+    {"failback", VIP_SET_FAILBACK, &ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "when the VIP returns to a preferred node: never, auto (as soon as possible), or after the node has been healthy for a time such as 10m; \"default\" uses the cluster's setting"},
-    {"track", VIP_SET_TRACK, ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",
+    {"track", VIP_SET_TRACK, &ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",
      .help = "additional interfaces that must be up on the VIP's node, such as the uplink of a bridge; \"none\" clears the list"},
-    {"route", VIP_SET_ROUTE, ATTRIBUTE_ROUTES, STRING_FIELD(route), .since = 2, .value = "\"default via G\"",
+    {"route", VIP_SET_ROUTE, &ATTRIBUTE_ROUTES, STRING_FIELD(route), .since = 2, .value = "\"default via G\"",
      .help = "a route to install on the node that holds the VIP, in the syntax of `ip route add`; \"none\" removes all routes"},
-    {"rule", VIP_SET_RULE, ATTRIBUTE_RULES, STRING_FIELD(rule), .since = 2, .value = "\"from A table N\"",
+    {"rule", VIP_SET_RULE, &ATTRIBUTE_RULES, STRING_FIELD(rule), .since = 2, .value = "\"from A table N\"",
      .help = "a policy routing rule to install on the node that holds the VIP, in the syntax of `ip rule add`; \"none\" removes all rules"},
-    {"source", VIP_SET_SOURCE, ATTRIBUTE_BOOL, SETTING_FIELD(source), .since = 2, .value = "yes|no",
+    {"source", VIP_SET_SOURCE, &ATTRIBUTE_BOOL, SETTING_FIELD(source), .since = 2, .value = "yes|no",
      .help = "use the VIP as the source address of its routes (--route), or of the node's default route if the VIP has no routes (default: no)"},
-    {"vmac", VIP_SET_VMAC, ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_FROM_ADDRESS, .since = 2, .value = "yes|1..255",
+    {"vmac", VIP_SET_VMAC, &ATTRIBUTE_VMAC, SETTING_FIELD(vmac), .max = VMAC_FROM_ADDRESS, .since = 2, .value = "yes|1..255",
      .help = "give the VIP the virtual MAC address 00:00:5e:00:01:NN, as in VRRP; with \"yes\", NN is the last byte of the VIP's address"},
-    {"bgp", VIP_SET_BGP, ATTRIBUTE_BOOL, SETTING_FIELD(bgp), .since = 3, .value = "yes|no",
+    {"bgp", VIP_SET_BGP, &ATTRIBUTE_BOOL, SETTING_FIELD(bgp), .since = 3, .value = "yes|no",
      .help = "announce the VIP to routers with BGP; it then need not be in a subnet of the nodes (default: no)"},
-    {"every-node", VIP_SET_EVERY_NODE, ATTRIBUTE_BOOL, SETTING_FIELD(every_node), .since = 4, .value = "yes|no",
+    {"every-node", VIP_SET_EVERY_NODE, &ATTRIBUTE_BOOL, SETTING_FIELD(every_node), .since = 4, .value = "yes|no",
      .help = "with --bgp: every node in the owner's network announces the VIP and forwards the connections of its services (default: no)"},
-    {"community", VIP_SET_COMMUNITY, ATTRIBUTE_COMMUNITIES, STRING_FIELD(community), .since = 6, .value = "AS:N,..",
+    {"community", VIP_SET_COMMUNITY, &ATTRIBUTE_COMMUNITIES, STRING_FIELD(community), .since = 6, .value = "AS:N,..",
      .help = "with --bgp: BGP communities for the VIP's route, in addition to the setting bgp.communities; \"none\" clears the list"},
-    {"attach", VIP_SET_ATTACH, ATTRIBUTE_PROGRAM, SETTING_FIELD(attach), .since = 3, .value = "PROGRAM",
+    {"attach", VIP_SET_ATTACH, &ATTRIBUTE_PROGRAM, SETTING_FIELD(attach), .since = 3, .value = "PROGRAM",
      .help = "a program in each node's hooks-dir that makes a cloud provider route the VIP to its owner; the VIP then need not be in a subnet of the nodes; \"none\" removes the program"},
-    {"unit", VIP_SET_UNIT, ATTRIBUTE_UNITS, STRING_FIELD(unit), .since = 6, .value = "UNIT,..",
+    {"unit", VIP_SET_UNIT, &ATTRIBUTE_UNITS, STRING_FIELD(unit), .since = 6, .value = "UNIT,..",
      .help = "systemd units that run only on the node that holds the VIP, in start order; \"none\" clears the list"},
-    {"pinned", VIP_SET_PINNED, ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
+    {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
 _Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each attribute has a bit of its own");
 
-#define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, how, MEMBER(check_spec, member), from, __VA_ARGS__},
+#define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, &(how), MEMBER(check_spec, member), from, __VA_ARGS__},
 
 const struct attribute CHECK_ATTRIBUTES[] = {
-    [CHECK_HTTP] = {"http", .type = ATTRIBUTE_TARGET, .value = "URL", .expected = "a URL, like \"http://127.0.0.1:8404/healthz\"",
+    [CHECK_HTTP] = {"http", .type = &ATTRIBUTE_TARGET, .value = "URL", .expected = "a URL, like \"http://127.0.0.1:8404/healthz\"",
                     .help = "request http[s]://ADDRESS[:PORT][/PATH] with GET; passes on a 2xx or 3xx status"},
-    [CHECK_TCP] = {"tcp", .type = ATTRIBUTE_TARGET, .value = "ADDRESS:PORT", .expected = "ADDRESS:PORT, like 127.0.0.1:5432",
+    [CHECK_TCP] = {"tcp", .type = &ATTRIBUTE_TARGET, .value = "ADDRESS:PORT", .expected = "ADDRESS:PORT, like 127.0.0.1:5432",
                    .help = "passes if a TCP connection is accepted; here and in a URL, {address} stands for the node's own address"},
-    [CHECK_EXEC] = {"exec", .type = ATTRIBUTE_TARGET, .value = "NAME", .expected = "a program name",
+    [CHECK_EXEC] = {"exec", .type = &ATTRIBUTE_TARGET, .value = "NAME", .expected = "a program name",
                     .help = "run this program from the node's checks-dir; passes if it exits with 0"},
-    [CHECK_PROCESS] = {"process", .type = ATTRIBUTE_TARGET, .value = "NAME", .expected = "a process name",
+    [CHECK_PROCESS] = {"process", .type = &ATTRIBUTE_TARGET, .value = "NAME", .expected = "a process name",
                        .help = "passes while a process with this name is running"},
-    [CHECK_FILE] = {"file", .type = ATTRIBUTE_TARGET, .value = "PATH", .expected = "an absolute path", .help = "passes while this file exists"},
-    [CHECK_PING] = {"ping", .type = ATTRIBUTE_TARGET, .value = "ADDRESS|gateway", .expected = "an address, or gateway",
+    [CHECK_FILE] = {"file", .type = &ATTRIBUTE_TARGET, .value = "PATH", .expected = "an absolute path", .help = "passes while this file exists"},
+    [CHECK_PING] = {"ping", .type = &ATTRIBUTE_TARGET, .value = "ADDRESS|gateway", .expected = "an address, or gateway",
                     .help = "passes if this address, or the node's gateway, replies to a ping"},
     CHECK_ROWS(CHECK_ROW)
 };
@@ -93,69 +95,69 @@ _Static_assert(LENGTH(CHECK_ATTRIBUTES) == CHECK_KINDS_N + LENGTH((struct attrib
                "each kind of health check has a row");
 
 const struct attribute GROUP_ATTRIBUTES[] = {
-    {"prefer", .type = ATTRIBUTE_PREFERS, LIST_MEMBER(group, prefers, n_prefers), .help = "the preferred nodes of the group"},
-    {"require", 0, ATTRIBUTE_CHECKS, MEMBER(group, checks), .help = "health checks that a node must pass to hold the group's VIPs"},
-    {"hooks", .type = ATTRIBUTE_HOOKS, .offset = offsetof(struct group, hooks), .help = "programs that run when a VIP of the group is taken or released"},
-    {"failback", 0, ATTRIBUTE_FAILBACK, MEMBER(group, failback), .help = "overrides the cluster's failback setting"},
+    {"prefer", .type = &ATTRIBUTE_PREFERS, LIST_MEMBER(group, prefers, n_prefers), .help = "the preferred nodes of the group"},
+    {"require", 0, &ATTRIBUTE_CHECKS, MEMBER(group, checks), .help = "health checks that a node must pass to hold the group's VIPs"},
+    {"hooks", .type = &ATTRIBUTE_HOOKS, .offset = offsetof(struct group, hooks), .help = "programs that run when a VIP of the group is taken or released"},
+    {"failback", 0, &ATTRIBUTE_FAILBACK, MEMBER(group, failback), .help = "overrides the cluster's failback setting"},
 };
 const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
 
 /* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
  * users. */
 const struct attribute SETTING_ATTRIBUTES[] = {
-    {"announce", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
+    {"announce", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys count, interval and refresh, and optionally rate",
      .help = "gratuitous ARP and unsolicited neighbour advertisements"},
-    {"announce.count", 0, ATTRIBUTE_NUMBER, MEMBER(settings, announce_count), .min = 1, .max = 100, .standard = 5,
+    {"announce.count", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_count), .min = 1, .max = 100, .standard = 5,
      .help = "number of announcements in a burst"},
-    {"announce.interval", 0, ATTRIBUTE_TIME, MEMBER(settings, announce_interval_ms), .min = 10, .max = 60000, .standard = 200,
+    {"announce.interval", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_interval_ms), .min = 10, .max = 60000, .standard = 200,
      .help = "time between the announcements of a burst"},
-    {"announce.refresh", 0, ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
+    {"announce.refresh", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
      .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again"},
-    {"announce.rate", 0, ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
+    {"announce.rate", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
      .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},
-    {"arbiter", 0, ATTRIBUTE_PROGRAM, MEMBER(settings, arbiter), .since = 6,
+    {"arbiter", 0, &ATTRIBUTE_PROGRAM, MEMBER(settings, arbiter), .since = 6,
      .help = "decides which of two nodes takes over: gateway, or a program in hooks-dir"},
-    {"bgp", .type = ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
-    {"bgp.as", 0, ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
+    {"bgp", .type = &ATTRIBUTE_SECTION, .max = 8, .since = 3, .expected = "a map with the keys as, hold, bfd, communities, as-path, extensions, port and table", .help = "how nodes announce VIPs with BGP"},
+    {"bgp.as", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, bgp_as), .since = 3, .max = UINT32_MAX,
      .expected = "an AS number from 1 to 4294967295, or 0 for none", .help = "the AS number of the nodes"},
-    {"bgp.hold", 0, ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
+    {"bgp.hold", 0, &ATTRIBUTE_TIME, MEMBER(settings, bgp_hold_ms), .since = 3, .min = 3000, .max = 3600000, .or_zero = true,
      .expected = "a time from 3s to 1h, or 0s for the default of 9s", .help = "time after which a router withdraws the routes of an unreachable node"},
-    {"bgp.bfd", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether BFD is used to detect a failed node sooner"},
-    {"bgp.communities", 0, ATTRIBUTE_COMMUNITIES, MEMBER(settings, bgp_communities), .since = 6, .help = "BGP communities for the routes of all VIPs"},
-    {"bgp.as-path", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_has_short_path), .since = 7, .words = {"long", "short"},
+    {"bgp.bfd", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_bfd), .since = 3, .words = {"off", "on"}, .help = "whether BFD is used to detect a failed node sooner"},
+    {"bgp.communities", 0, &ATTRIBUTE_COMMUNITIES, MEMBER(settings, bgp_communities), .since = 6, .help = "BGP communities for the routes of all VIPs"},
+    {"bgp.as-path", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_has_short_path), .since = 7, .words = {"long", "short"},
      .help = "whether a route's AS path normally has 11 or 6 entries"},
-    {"bgp.extensions", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_lacks_extensions), .since = 7, .words = {"on", "off"},
+    {"bgp.extensions", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_lacks_extensions), .since = 7, .words = {"on", "off"},
      .help = "whether sessions support a router's graceful restart, and IPv4 routes over link-local IPv6"},
-    {"bgp.port", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_port_179), .since = 7, .words = {"7479", "179"},
+    {"bgp.port", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_port_179), .since = 7, .words = {"7479", "179"},
      .help = "the TCP port on which vipd's BIRD listens"},
-    {"bgp.table", 0, ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_main_table), .since = 7, .words = {"separate", "main"},
+    {"bgp.table", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_main_table), .since = 7, .words = {"separate", "main"},
      .help = "the kernel's routing table for the routes that vipd's BIRD announces"},
-    {"failback", 0, ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
-    {"hold-down", .type = ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys after, window, first and max",
+    {"failback", 0, &ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
+    {"hold-down", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys after, window, first and max",
      .help = "how long a flapping node is kept from holding VIPs"},
-    {"hold-down.after", 0, ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,
+    {"hold-down.after", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,
      .help = "number of consecutive failures that a node is allowed before its first hold-down"},
-    {"hold-down.window", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_window_ms), .max = HOLD_MAX_MS, .standard = 60000,
+    {"hold-down.window", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_window_ms), .max = HOLD_MAX_MS, .standard = 60000,
      .help = "time without a failure or hold-down after which the failure count is reset"},
-    {"hold-down.first", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_first_ms), .max = HOLD_MAX_MS, .standard = 1000,
+    {"hold-down.first", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_first_ms), .max = HOLD_MAX_MS, .standard = 1000,
      .help = "length of the first hold-down; each further one is twice as long"},
-    {"hold-down.max", 0, ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
+    {"hold-down.max", 0, &ATTRIBUTE_TIME, MEMBER(settings, hold_max_ms), .max = HOLD_MAX_MS, .standard = 8000,
      .help = "maximum length of a hold-down; 0s disables hold-downs"},
-    {"long-lease", 0, ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,
+    {"long-lease", 0, &ATTRIBUTE_TIME, MEMBER(settings, long_lease_ms), .since = LONG_LEASE_FORMAT, .min = 1000, .max = LONG_LEASE_MAX_MS,
      .standard = LONG_LEASE_DEFAULT_MS, .or_zero = true, .expected = "0s (none), or a time from 1s to 30m",
      .help = "how long an owner keeps its VIPs if a voter fails while another one is down"},
-    {"pair-voters", 0, ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
+    {"pair-voters", 0, &ATTRIBUTE_WORD, MEMBER(settings, pair_has_one_voter), .since = 7, .words = {"both", "one"},
      .help = "which nodes vote in a cluster of two that has no arbiter"},
-    {"rebalance", 0, ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
+    {"rebalance", 0, &ATTRIBUTE_WORD, MEMBER(settings, rebalance), .since = 2, .words = {"never", "auto"},
      .help = "whether VIPs are moved automatically to spread them evenly"},
-    {"timing", .type = ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
-    {"when-free", 0, ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
+    {"timing", .type = &ATTRIBUTE_TIMING, .since = 2, .help = "how quickly a failure is detected"},
+    {"when-free", 0, &ATTRIBUTE_WORD, MEMBER(settings, when_free), .since = 7, .words = {"off", "on"},
      .help = "whether a new VIP whose address another host uses is taken once that host stops replying"},
 };
 const int SETTING_ATTRIBUTES_N = LENGTH(SETTING_ATTRIBUTES);
 
-#define TIMING_ROW(name, member, text) {name, 0, ATTRIBUTE_TIME, MEMBER(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
+#define TIMING_ROW(name, member, text) {name, 0, &ATTRIBUTE_TIME, MEMBER(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
 
 const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
     TIMING_ROW("interval", interval_ms, "time between two heartbeats of a node"),
@@ -166,12 +168,12 @@ const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N] = {
 };
 
 const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N] = {
-    {"count", 0, ATTRIBUTE_NUMBER, MEMBER(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
-    {"replace", 0, ATTRIBUTE_TIME, MEMBER(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,
+    {"count", 0, &ATTRIBUTE_NUMBER, MEMBER(voting, count), .min = 3, .max = VOTERS_MAX, .odd = true, .expected = "3, 5 or 7", .help = "how many nodes vote"},
+    {"replace", 0, &ATTRIBUTE_TIME, MEMBER(voting, replace_ms), .min = 1000, .max = 86400000, .standard = VOTER_REPLACE_MS,
      .help = "time after which a standby replaces a voter that is down"},
 };
 
-const struct attribute NODE_CAPACITY = {"capacity", .type = ATTRIBUTE_NUMBER, .size = sizeof(uint16_t), .min = 1, .max = CAPACITY_MAX,
+const struct attribute NODE_CAPACITY = {"capacity", .type = &ATTRIBUTE_NUMBER, .size = sizeof(uint16_t), .min = 1, .max = CAPACITY_MAX,
                                         .standard = CAPACITY_DEFAULT, .help = "the node's share of the VIPs relative to other nodes; the default is 100"};
 
 /* clang-format on */
@@ -201,7 +203,7 @@ const char *attribute_format_json_key(const struct attribute *attribute, char re
     for (; name[n] != '\0' && n < ATTRIBUTE_KEY_SIZE - 1; n++) {
         ret[n] = name[n] == '-' ? '_' : name[n];
     }
-    snprintf(ret + n, ATTRIBUTE_KEY_SIZE - n, "%s", attribute->type == ATTRIBUTE_TIME ? "_ms" : "");
+    snprintf(ret + n, ATTRIBUTE_KEY_SIZE - n, "%s", attribute->type == &ATTRIBUTE_TIME ? "_ms" : "");
     return ret;
 }
 
@@ -294,193 +296,13 @@ const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]
     return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / UNITS[i].ms, UNITS[i].name);
 }
 
-const char *attribute_describe_valid_values(const struct attribute *attribute,
-                                            char ret[ATTRIBUTE_EXPECTED_SIZE])
-{
-    char min[ATTRIBUTE_TIME_SIZE];
-    char max[ATTRIBUTE_TIME_SIZE];
-
-    if (attribute->expected != NULL) {
-        return attribute->expected;
-    }
-    switch (attribute->type) {
-    case ATTRIBUTE_WORD:
-        return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "%s or %s", attribute->words[0],
-                           attribute->words[1]);
-    case ATTRIBUTE_TIME:
-        return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a time from %s to %s",
-                           attribute_format_duration(attribute->min, min),
-                           attribute_format_duration(attribute->max, max));
-    case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NEGATED_BOOL:
-    case ATTRIBUTE_FAILBACK:
-    case ATTRIBUTE_DEV:
-    case ATTRIBUTE_VMAC:
-    case ATTRIBUTE_PINNED:
-    case ATTRIBUTE_NODES:
-    case ATTRIBUTE_CHECKS:
-    case ATTRIBUTE_PREFERS:
-    case ATTRIBUTE_APART:
-    case ATTRIBUTE_PROGRAM:
-    case ATTRIBUTE_LINKS:
-    case ATTRIBUTE_ROUTES:
-    case ATTRIBUTE_RULES:
-    case ATTRIBUTE_UNITS:
-    case ATTRIBUTE_COMMUNITIES:
-    case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_NAME:
-    case ATTRIBUTE_GROUP:
-    case ATTRIBUTE_HOOKS:
-    case ATTRIBUTE_NUMBER:
-    case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_CLUSTER_FAILBACK:
-    case ATTRIBUTE_TIMING:
-    case ATTRIBUTE_SECTION:
-    case ATTRIBUTE_SERVICE_VIPS:
-    case ATTRIBUTE_SERVICE_WORD:
-    case ATTRIBUTE_SERVICE_TIME:
-    case ATTRIBUTE_SERVICE_NUMBER:
-    case ATTRIBUTE_SERVICE_PROBE:
-    case ATTRIBUTE_SERVICE_LIST:
-    case ATTRIBUTE_SERVICE_BACKENDS:
-    case ATTRIBUTE_RECEIVER:
-    case ATTRIBUTE_RECEIVER_LIST:
-        break;
-    }
-    return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a number from %u to %u", attribute->min,
-                       attribute->max);
-}
-
-/* The ways in which struct vip_settings stores an attribute. */
-enum setting_layout
-{
-    LAYOUT_NONE,    /* The attribute is not stored in struct vip_settings. */
-    LAYOUT_FIELD,   /* The attribute is one field, which can be copied and compared as bytes. */
-    LAYOUT_PREFERS, /* The attribute is the list of preferred nodes. */
-    LAYOUT_APART,   /* The attribute is the list of VIPs that must be on other nodes. */
-};
-
-static enum setting_layout get_setting_layout(const struct attribute *attribute)
-{
-    switch (attribute->type) {
-    case ATTRIBUTE_BOOL:
-    case ATTRIBUTE_NEGATED_BOOL:
-    case ATTRIBUTE_WORD:
-    case ATTRIBUTE_FAILBACK:
-    case ATTRIBUTE_DEV:
-    case ATTRIBUTE_VMAC:
-    case ATTRIBUTE_PINNED:
-    case ATTRIBUTE_NODES:
-    case ATTRIBUTE_CHECKS:
-    case ATTRIBUTE_PROGRAM:
-        return LAYOUT_FIELD;
-    case ATTRIBUTE_PREFERS:
-        return LAYOUT_PREFERS;
-    case ATTRIBUTE_APART:
-        return LAYOUT_APART;
-    case ATTRIBUTE_LINKS:
-    case ATTRIBUTE_ROUTES:
-    case ATTRIBUTE_RULES:
-    case ATTRIBUTE_UNITS:
-    case ATTRIBUTE_COMMUNITIES:
-    case ATTRIBUTE_ADDRESS:
-    case ATTRIBUTE_NAME:
-    case ATTRIBUTE_GROUP:
-    case ATTRIBUTE_HOOKS:
-    case ATTRIBUTE_NUMBER:
-    case ATTRIBUTE_TIME:
-    case ATTRIBUTE_TARGET:
-    case ATTRIBUTE_CLUSTER_FAILBACK:
-    case ATTRIBUTE_TIMING:
-    case ATTRIBUTE_SECTION:
-    case ATTRIBUTE_SERVICE_VIPS:
-    case ATTRIBUTE_SERVICE_WORD:
-    case ATTRIBUTE_SERVICE_TIME:
-    case ATTRIBUTE_SERVICE_NUMBER:
-    case ATTRIBUTE_SERVICE_PROBE:
-    case ATTRIBUTE_SERVICE_LIST:
-    case ATTRIBUTE_SERVICE_BACKENDS:
-    case ATTRIBUTE_RECEIVER:
-    case ATTRIBUTE_RECEIVER_LIST:
-        break;
-    }
-    return LAYOUT_NONE;
-}
-
-/* Copies the list of preferred nodes field by field, so that its padding bytes stay zero. */
-static void copy_preferred_nodes(struct vip_settings *to, const struct vip_settings *from)
-{
-    memset(to->prefers, 0, sizeof to->prefers);
-    for (unsigned i = 0; i < from->n_prefers; i++) {
-        to->prefers[i].node = from->prefers[i].node;
-        to->prefers[i].weight = from->prefers[i].weight;
-    }
-    to->n_prefers = from->n_prefers;
-}
-
-static bool are_preferred_nodes_equal(const struct vip_settings *a, const struct vip_settings *b)
-{
-    if (a->n_prefers != b->n_prefers) {
-        return false;
-    }
-    for (unsigned i = 0; i < a->n_prefers; i++) {
-        if (a->prefers[i].node != b->prefers[i].node || a->prefers[i].weight != b->prefers[i].weight) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static void copy_apart_from_list(struct vip_settings *to, const struct vip_settings *from)
-{
-    memset(to->apart, 0, sizeof to->apart);
-    memcpy(to->apart, from->apart, from->n_apart * sizeof to->apart[0]);
-    to->n_apart = from->n_apart;
-}
-
-static bool are_apart_from_lists_equal(const struct vip_settings *a, const struct vip_settings *b)
-{
-    return a->n_apart == b->n_apart && memcmp(a->apart, b->apart, a->n_apart * sizeof a->apart[0]) == 0;
-}
-
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        if ((set & attribute->bit) == 0) {
-            continue;
-        }
-        switch (get_setting_layout(attribute)) {
-        case LAYOUT_NONE:
-            break;
-        case LAYOUT_FIELD:
-            memcpy((char *)to + attribute->offset, (const char *)from + attribute->offset, attribute->size);
-            break;
-        case LAYOUT_PREFERS:
-            copy_preferred_nodes(to, from);
-            break;
-        case LAYOUT_APART:
-            copy_apart_from_list(to, from);
-            break;
+        if ((set & attribute->bit) != 0 && attribute->part == ATTRIBUTE_IN_VIP_SETTINGS) {
+            attribute_copy(attribute, to, from);
         }
     }
-}
-
-/* Returns whether an attribute is equal in `a` and `b`, or is not stored in struct vip_settings at all. */
-static bool is_setting_equal(const struct attribute *attribute, const struct vip_settings *a,
-                             const struct vip_settings *b)
-{
-    switch (get_setting_layout(attribute)) {
-    case LAYOUT_NONE:
-        break;
-    case LAYOUT_FIELD:
-        return memcmp((const char *)a + attribute->offset, (const char *)b + attribute->offset,
-                      attribute->size) == 0;
-    case LAYOUT_PREFERS:
-        return are_preferred_nodes_equal(a, b);
-    case LAYOUT_APART:
-        return are_apart_from_lists_equal(a, b);
-    }
-    return true;
 }
 
 uint32_t vip_settings_find_differences(const struct vip_settings *a, const struct vip_settings *b)
@@ -488,7 +310,7 @@ uint32_t vip_settings_find_differences(const struct vip_settings *a, const struc
     uint32_t set = 0;
 
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {
-        if (!is_setting_equal(attribute, a, b)) {
+        if (attribute->part == ATTRIBUTE_IN_VIP_SETTINGS && !attribute_is_equal(attribute, a, b)) {
             set |= attribute->bit;
         }
     }

@@ -11,80 +11,42 @@
  * few VIPs have. Then append a row to VIP_ATTRIBUTES, with the next free bit and the format that introduces
  * it. The default value of the field must be zero.
  *
- * A new type of value must be handled in check_vip.c (validation), wire/table_fields.c,
- * document/cluster_attribute.c, document/cluster_value.c, api/request/attribute.c and client/attribute.c. */
+ * A new type of value is a struct attribute_type (type.h). */
 
 #include "table/command.h"
 
-/* The type of an attribute's value. The order of the groups below matters, because
- * attribute_is_vip_setting() and attribute_is_vip_string() compare these values. */
-enum attribute_type
+#define ATTRIBUTE_WORDS_MAX 4
+
+struct attribute_type;
+
+/* The struct that contains an attribute's field. */
+enum attribute_part
 {
-    /* The fields of the following types are in struct vip_settings, if the attribute belongs to a VIP. */
-    ATTRIBUTE_BOOL = 0,     /* a bool */
-    ATTRIBUTE_NEGATED_BOOL, /* a bool that is stored negated, because the attribute is true by default */
-    ATTRIBUTE_WORD,         /* a bool that users write as one of two keywords */
-    ATTRIBUTE_FAILBACK,     /* a uint32_t failback delay, encoded by own_failback() */
-    ATTRIBUTE_DEV,          /* an interface name in a char[DEV_SIZE] */
-    ATTRIBUTE_VMAC,         /* a uint16_t that selects a virtual MAC address (table/vmac.h) */
-    ATTRIBUTE_PINNED,       /* an int8_t with a node's index in the node table */
-    ATTRIBUTE_NODES,        /* a uint64_t bitmap of nodes */
-    ATTRIBUTE_CHECKS,       /* a uint64_t bitmap of health checks */
-    ATTRIBUTE_PREFERS,      /* a list of preferred nodes, in `prefers` and `n_prefers` */
-    ATTRIBUTE_APART,        /* a list of VIPs that must be on other nodes, in `apart` and `n_apart` */
-    ATTRIBUTE_PROGRAM,      /* a program name in a char[HOOK_PROGRAM_SIZE] */
-
-    /* The fields of the following types are in struct vip_texts. */
-    ATTRIBUTE_LINKS,       /* a list of tracked interfaces in a char[TRACK_SIZE] */
-    ATTRIBUTE_ROUTES,      /* a list of routes in a char[ROUTES_SIZE] */
-    ATTRIBUTE_RULES,       /* a list of policy routing rules in a char[RULES_SIZE] */
-    ATTRIBUTE_COMMUNITIES, /* a list of BGP communities in a char[COMMUNITIES_SIZE] */
-    ATTRIBUTE_UNITS,       /* a list of systemd units in a char[UNITS_SIZE] */
-
-    /* The fields of the following types are in struct vip_spec. */
-    ATTRIBUTE_ADDRESS,
-    ATTRIBUTE_NAME,
-    ATTRIBUTE_GROUP,
-    ATTRIBUTE_HOOKS,
-
-    /* The following types are used only by objects other than VIPs. */
-    ATTRIBUTE_NUMBER, /* an unsigned integer from `min` to `max` */
-    ATTRIBUTE_TIME,   /* a uint32_t duration in milliseconds, from `min` to `max` */
-    /* The `target` of a struct check_spec. The row's index in CHECK_ATTRIBUTES is the check's `kind`. */
-    ATTRIBUTE_TARGET,
-    ATTRIBUTE_CLUSTER_FAILBACK, /* the cluster-wide `failback_ms` of struct settings */
-    ATTRIBUTE_TIMING,           /* the fields `timing` and `range` of struct settings */
-    /*
-     * A section is a nested map in the document. Its keys are the next `max` rows of the table, whose names
-     * may begin with the section's name and a dot. The map may be empty if `or_zero` is set.
-     */
-    ATTRIBUTE_SECTION,
-
-    /* The following types are parsed and formatted by table/service_text.h and table/receiver.h. */
-    ATTRIBUTE_SERVICE_VIPS,
-    ATTRIBUTE_SERVICE_WORD,
-    ATTRIBUTE_SERVICE_TIME,
-    ATTRIBUTE_SERVICE_NUMBER,
-    ATTRIBUTE_SERVICE_PROBE, /* an attribute that selects the kind of the backends' health check */
-    ATTRIBUTE_SERVICE_LIST,
-    ATTRIBUTE_SERVICE_BACKENDS,
-    ATTRIBUTE_RECEIVER,
-    ATTRIBUTE_RECEIVER_LIST,
+    ATTRIBUTE_IN_OBJECT = 0, /* the object's own struct, which for a VIP is struct vip_spec */
+    ATTRIBUTE_IN_VIP_SETTINGS,
+    ATTRIBUTE_IN_VIP_TEXTS,
 };
 
 struct attribute
 {
     const char *name; /* the key in documents; JSON and history replace '-' by '_' */
     uint32_t bit;     /* the attribute's bit of enum vip_set, or 0 if the object is not a VIP */
-    enum attribute_type type;
-    size_t offset;        /* the field's offset in its struct; see attribute_get_struct_offset() */
-    size_t size;          /* the field's size in bytes if it is a single value, and otherwise 0 */
-    uint32_t since;       /* the data format that introduced the attribute, or 0 for format 1 */
-    const char *words[2]; /* the keywords for false and true, for ATTRIBUTE_WORD */
+    const struct attribute_type *type;
+    size_t offset;  /* the field's offset in its struct; see attribute_get_struct_offset() */
+    size_t size;    /* the field's size in bytes if it is a single value, and otherwise 0 */
+    uint32_t since; /* the data format that introduced the attribute, or 0 for format 1 */
+    enum attribute_part part;
+    const char *words[ATTRIBUTE_WORDS_MAX]; /* the keyword for each value of an ATTRIBUTE_WORD */
+    /*
+     * Services and notifications have a more lenient syntax than other objects. Keywords ignore case, numbers
+     * may be in quotes, a duration without a unit is in seconds, and a document may give `none`. A request
+     * gives a list with the text of each option. Default values are not written to documents.
+     */
+    bool is_lenient;
 
     const char *option; /* the name of vipctl's option, or NULL if it equals `name` */
     char letter;        /* vipctl's short option, or 0 if there is none */
-    const char *value;  /* the option's argument as shown in help, or NULL if vipctl has no such option */
+    const char *value;  /* the option's argument in help; "" for a flag, NULL if there is no option */
     const char *help;   /* the help text for both the option and the document */
 
     size_t n_offset;      /* the offset of the uint8_t that holds the length of a list */
@@ -147,35 +109,26 @@ extern const struct attribute NODE_CAPACITY;
 /* Returns whether a VIP's attribute is stored in struct vip_settings or struct vip_texts. */
 static inline bool attribute_is_vip_setting(const struct attribute *attribute)
 {
-    return attribute->type < ATTRIBUTE_ADDRESS;
+    return attribute->part != ATTRIBUTE_IN_OBJECT;
 }
 
 /* Returns whether a VIP's attribute is stored in struct vip_texts. */
 static inline bool attribute_is_vip_string(const struct attribute *attribute)
 {
-    return attribute->type >= ATTRIBUTE_LINKS && attribute_is_vip_setting(attribute);
+    return attribute->part == ATTRIBUTE_IN_VIP_TEXTS;
 }
 
 /* Returns the offset within struct vip_spec of the nested struct that contains the attribute's field.
  * Returns 0 for a direct member of struct vip_spec, and for the attributes of other objects. */
 static inline size_t attribute_get_struct_offset(const struct attribute *attribute)
 {
-    if (attribute->bit == 0 || !attribute_is_vip_setting(attribute)) {
+    if (!attribute_is_vip_setting(attribute)) {
         return 0;
     }
     if (attribute_is_vip_string(attribute)) {
         return offsetof(struct vip_spec, texts);
     }
     return offsetof(struct vip_spec, settings);
-}
-
-/* Returns the row after `attribute`. If `attribute` is a section, the rows inside it are skipped. */
-static inline const struct attribute *attribute_next_sibling(const struct attribute *attribute)
-{
-    if (attribute->type == ATTRIBUTE_SECTION) {
-        return attribute + 1 + attribute->max;
-    }
-    return attribute + 1;
 }
 
 /* Returns the row of VIP_ATTRIBUTES for a bit of enum vip_set, or NULL if there is none. */
@@ -223,14 +176,5 @@ const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]
  * or a static string. */
 const char *attribute_describe_valid_values(const struct attribute *attribute,
                                             char ret[ATTRIBUTE_EXPECTED_SIZE]);
-
-/* Returns a boolean attribute as the user wrote it, undoing the negation of ATTRIBUTE_NEGATED_BOOL. For
- * ATTRIBUTE_WORD, true means the second keyword. */
-static inline bool attribute_get_bool(const struct attribute *attribute, const void *object)
-{
-    bool stored = *(const bool *)((const char *)object + attribute->offset);
-
-    return attribute->type == ATTRIBUTE_NEGATED_BOOL ? !stored : stored;
-}
 
 #endif

@@ -110,7 +110,7 @@ static const struct
     {CHECK("every: 2"), "did you mean 2s?"},
     {CHECK("every: 010"), "did you mean 10s?"},
     {CHECK("every: 90m"), "90m is out of range: expected a time from 100ms to 1h"},
-    {SERVICE("check: {every: 90m}"), "expected a time from 100ms to 1h, found '90m'"},
+    {SERVICE("check: {every: 90m}"), "90m is out of range: expected a time from 100ms to 1h"},
     {VIP("track: [eth1, none]"), "'none' stands for an empty list"},
     {"notifications: {ops: {mail: [none]}}", "has no destination"},
     {"vips:\n- name: web\n  address: 10.0.0.9/24", "; instead of '- name: web', write 'web:'"},

@@ -21,8 +21,20 @@
 #include "notify/delivery_request.h"
 #include "ownership/core_state.h"
 #include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
 #include "table/command.h"
 #include "table/table.h"
+
+/* Parses an attribute as a request gives it. Returns whether it is valid. */
+static bool parse_as_request(struct receiver *receiver, int attribute, const char *text)
+{
+    char error[DOCUMENT_ERROR_SIZE];
+    const struct config_key key = {.attribute = &RECEIVER_ATTRIBUTES[attribute]};
+    struct config_reader reader = {.error = error, .key = &key};
+    const struct document_node value = {.kind = DOCUMENT_SCALAR, .text = text};
+
+    return key.attribute->type->parse(&reader, &value, receiver) == 0;
+}
 
 static void test_receiver_attributes_are_validated(void **state)
 {
@@ -82,13 +94,14 @@ static void test_receiver_attributes_are_validated(void **state)
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct receiver receiver;
         receiver_init_defaults(&receiver);
-        bool is_valid = receiver_parse_attribute(&receiver, cases[i].key, cases[i].text) == NULL;
+        bool is_valid = parse_as_request(&receiver, cases[i].key, cases[i].text);
         if (is_valid != cases[i].is_valid) {
             fail_msg("%s \"%s\"", RECEIVER_ATTRIBUTES[cases[i].key].name, cases[i].text);
         }
         if (is_valid && cases[i].key < RECEIVER_METHODS_N) {
             assert_null(receiver_validate(&receiver));
-            assert_string_equal(receiver_get_attribute(&receiver, cases[i].key), cases[i].text);
+            assert_string_equal(attribute_get_string(&RECEIVER_ATTRIBUTES[cases[i].key], &receiver),
+                                cases[i].text);
         }
     }
 }
@@ -109,10 +122,10 @@ static void test_webhook_url_is_shown_without_secrets(void **state)
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct receiver receiver;
         receiver_init_defaults(&receiver);
-        assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, cases[i][0]));
+        assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK], &receiver, cases[i][0]));
         assert_string_equal(receiver_redact_target(&receiver, shown), cases[i][1]);
         assert_false(receiver_has_redacted_url(&receiver));
-        assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, shown));
+        assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK], &receiver, shown));
         assert_int_equal(receiver_has_redacted_url(&receiver), strstr(shown, "***") != NULL);
         assert_int_equal(receiver_validate(&receiver) != NULL, strstr(shown, "***") != NULL);
     }
@@ -185,7 +198,7 @@ static struct command make_mail_receiver_command(const char *name, const char *m
 
     receiver_init_defaults(&command.notify.spec);
     snprintf(command.notify.spec.name, NAME_SIZE, "%s", name);
-    assert_null(receiver_parse_attribute(&command.notify.spec, RECEIVER_KEY_MAIL, mail));
+    assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_MAIL], &command.notify.spec, mail));
     return command;
 }
 

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "table/attribute/type.h"
 #include "table/receiver.h"
 
 static void test_resetting_a_list_attribute_drops_its_old_items(void **state)
@@ -18,10 +19,10 @@ static void test_resetting_a_list_attribute_drops_its_old_items(void **state)
         struct receiver receiver;
 
         receiver_init_defaults(&receiver);
-        assert_null(receiver_parse_attribute(&receiver, LISTS[i], "old"));
-        receiver_reset_attribute(&receiver, LISTS[i]);
-        assert_null(receiver_parse_attribute(&receiver, LISTS[i], "new"));
-        assert_string_equal(receiver_get_attribute(&receiver, LISTS[i]), "new");
+        assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[LISTS[i]], &receiver, "old"));
+        RECEIVER_ATTRIBUTES[LISTS[i]].type->clear(&RECEIVER_ATTRIBUTES[LISTS[i]], &receiver);
+        assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[LISTS[i]], &receiver, "new"));
+        assert_string_equal(attribute_get_string(&RECEIVER_ATTRIBUTES[LISTS[i]], &receiver), "new");
     }
 }
 
@@ -30,9 +31,9 @@ static void test_change_from_webhook_to_mail_drops_the_url(void **state)
     struct receiver receiver;
 
     receiver_init_defaults(&receiver);
-    assert_null(
-        receiver_parse_attribute(&receiver, RECEIVER_KEY_WEBHOOK, "https://chat.example.com/hooks/abc"));
-    assert_null(receiver_parse_attribute(&receiver, RECEIVER_KEY_MAIL, "ops@example.com"));
+    assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK], &receiver,
+                                   "https://chat.example.com/hooks/abc"));
+    assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_MAIL], &receiver, "ops@example.com"));
     assert_string_equal(receiver.target, "ops@example.com");
 }
 

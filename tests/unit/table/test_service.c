@@ -12,9 +12,21 @@
 
 #include <cmocka.h>
 
+#include "document/cluster_document.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "table/table.h"
+
+/* Parses an attribute as a request gives it. Returns whether it is valid. */
+static bool parse_as_request(struct service *service, int attribute, const char *text)
+{
+    char error[DOCUMENT_ERROR_SIZE];
+    const struct config_key key = {.attribute = &SERVICE_ATTRIBUTES[attribute]};
+    struct config_reader reader = {.error = error, .key = &key};
+    const struct document_node value = {.kind = DOCUMENT_SCALAR, .text = text};
+
+    return key.attribute->type->parse(&reader, &value, service) == 0;
+}
 
 /* Returns a service with `n` backends, which were all added when the service was created. */
 static struct service make_service(uint8_t n)
@@ -269,6 +281,7 @@ static void test_attributes_are_parsed_and_formatted_canonically(void **state)
         {SERVICE_TO, "web1.example.org", NULL},
         {SERVICE_MODE, "direct", "direct"},
         {SERVICE_MODE, "nat", ""},
+        {SERVICE_MODE, "Direct", "direct"},
         {SERVICE_MODE, "dsr", NULL},
         {SERVICE_ALLOW, "10.1.2.3/8,2001:db8::/32", "[10.0.0.0/8, \"2001:db8::/32\"]"},
         {SERVICE_ALLOW, "all", ""},
@@ -279,23 +292,25 @@ static void test_attributes_are_parsed_and_formatted_canonically(void **state)
         {SERVICE_EVERY, "1500ms", "1500ms"},
         {SERVICE_EVERY, "2m", "120s"},
         {SERVICE_EVERY, "1", ""},
+        {SERVICE_EVERY, "300", "300s"},
+        {SERVICE_EVERY, "05", NULL},
         {SERVICE_EVERY, "10ms", NULL},
         {SERVICE_EVERY, "2h", NULL},
         {SERVICE_FALL, "100", "100"},
         {SERVICE_FALL, "101", NULL},
     };
-    char text[SERVICE_VALUE_SIZE];
+    char text[CLUSTER_VALUE_SIZE];
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service;
 
         service_init_defaults(&service);
-        const char *err = service_parse_attribute(&service, cases[i].attribute, cases[i].text);
-        if ((err == NULL) != (cases[i].written != NULL)) {
-            fail_msg("%s: %s", cases[i].text, err != NULL ? err : "was taken");
+        bool is_valid = parse_as_request(&service, cases[i].attribute, cases[i].text);
+        if (is_valid != (cases[i].written != NULL)) {
+            fail_msg("%s: %s", cases[i].text, is_valid ? "was taken" : "was rejected");
         }
-        if (err == NULL) {
-            service_format_attribute(&service, cases[i].attribute, text);
+        if (is_valid) {
+            cluster_value(NULL, NULL, &SERVICE_ATTRIBUTES[cases[i].attribute], &service, text);
             assert_string_equal(text, cases[i].written);
         }
     }
@@ -313,16 +328,15 @@ static void test_error_points_to_invalid_list_item(void **state)
         {SERVICE_TO, "10.0.0.11,web2,10.0.0.13", "web2,10.0.0.13"},
         {SERVICE_PORTS, "25,587,0", "0"},
         {SERVICE_ALLOW, "10.0.0.0/8,all", "all"},
-        {SERVICE_MODE, "dsr", "dsr"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct service service;
-        const char *item;
+        const struct attribute *row = &SERVICE_ATTRIBUTES[cases[i].attribute];
+        const char *item = NULL;
 
         service_init_defaults(&service);
-        assert_non_null(
-            service_parse_attribute_locating_error(&service, cases[i].attribute, cases[i].text, &item));
+        assert_non_null(row->type->add_item(row, &service, cases[i].text, &item));
         assert_string_equal(item, cases[i].item);
         assert_ptr_equal(item, cases[i].text + strlen(cases[i].text) - strlen(cases[i].item));
     }

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "api/service/service.h"
+#include "document/cluster_document.h"
 #include "table/command.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
@@ -259,7 +260,7 @@ static void set_service_backends(struct table *table, const char *to)
 }
 
 /* Writes a list of `n` consecutive addresses that starts with 10.0.0.`first`. Returns `text`. */
-static const char *format_backend_range(int first, int n, char text[SERVICE_VALUE_SIZE])
+static const char *format_backend_range(int first, int n, char text[CLUSTER_VALUE_SIZE])
 {
     size_t used = 0;
 
@@ -274,7 +275,7 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     struct table *table = make_table_with_two_vips();
     const struct service *web = &table->services[0];
     struct service_health health = {.passing = UINT32_MAX};
-    char text[SERVICE_VALUE_SIZE];
+    char text[CLUSTER_VALUE_SIZE];
 
     (void)state;
     set_service_backends(table, "10.0.0.11,10.0.0.12");
@@ -287,7 +288,7 @@ static void test_removed_backend_keeps_its_flows_and_gets_no_new_ones(void **sta
     /* When the removed backend fails its check, its flows are no longer kept. */
     health = (struct service_health){.passing = 1, .failing = 2};
     assert_int_equal(service_select_backends_keeping_flows(web, &health), 1);
-    service_format_attribute(web, SERVICE_TO, text);
+    cluster_value(NULL, NULL, &SERVICE_ATTRIBUTES[SERVICE_TO], web, text);
     assert_string_equal(text, "{10.0.0.12: {}}");
     /* A removed backend that is added again is no longer marked as removed. */
     set_service_backends(table, "10.0.0.11,10.0.0.12");
@@ -321,7 +322,7 @@ static void test_backend_keeps_its_hash_position_and_free_positions_are_reused(v
 {
     struct table *table = make_table_with_two_vips();
     const struct service *web = &table->services[0];
-    char text[SERVICE_VALUE_SIZE];
+    char text[CLUSTER_VALUE_SIZE];
 
     (void)state;
     set_service_backends(table, "10.0.0.11,10.0.0.12,10.0.0.13");

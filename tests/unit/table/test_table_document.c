@@ -398,7 +398,7 @@ static void the_digest_sees_every_field(void **state)
     table.format = FORMAT_LAST;
     digest = table_digest(&table);
     for (int i = 0; i < VIP_ATTRIBUTES_N; i++) {
-        if (attribute_is_vip_setting(&VIP_ATTRIBUTES[i]) && VIP_ATTRIBUTES[i].type < ATTRIBUTE_PREFERS) {
+        if (VIP_ATTRIBUTES[i].part == ATTRIBUTE_IN_VIP_SETTINGS && VIP_ATTRIBUTES[i].size > 0) {
             DIFFERS(((char *)&copy.vips[0].settings)[VIP_ATTRIBUTES[i].offset] ^= 1);
         }
     }

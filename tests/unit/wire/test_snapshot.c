@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "table/attribute/type.h"
 #include "table/command.h"
 #include "wire/command.h"
 #include "table/format.h"
@@ -408,9 +409,9 @@ static void random_receiver(struct command *command)
         memcpy(command->notify.name, table.receivers[slot].name, NAME_SIZE);
         command->notify.changed = below(8) ? table.receivers[slot].changed : 0;
     }
-    assert_null(receiver_parse_attribute(receiver, (int)below(3) ? RECEIVER_KEY_MAIL : RECEIVER_KEY_EXEC, "ops"));
+    assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[(int)below(3) ? RECEIVER_KEY_MAIL : RECEIVER_KEY_EXEC], receiver, "ops"));
     if (below(2)) {
-        assert_null(receiver_parse_attribute(receiver, RECEIVER_KEY_VIPS, below(2) ? "web-*" : "a,b"));
+        assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_VIPS], receiver, below(2) ? "web-*" : "a,b"));
     }
 }
 

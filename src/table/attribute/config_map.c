@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "document/config_schema.h"
+#include "table/attribute/config_map.h"
 
 #include "base/buffer.h"
+#include "base/duration.h"
 #include "base/near.h"
 #include "base/utf8.h"
 
@@ -27,7 +28,7 @@ static size_t write_path(const struct document_node *key, char *ret, size_t size
 
 int config_refuse(struct config_reader *reader, const struct document_node *at, const char *format, ...)
 {
-    char message[CONFIG_ERROR_SIZE];
+    char message[DOCUMENT_ERROR_SIZE];
     va_list args;
 
     va_start(args, format);
@@ -36,11 +37,11 @@ int config_refuse(struct config_reader *reader, const struct document_node *at, 
     if (!config_is_request(reader)) {
         return document_fault(reader->document, at, reader->error, "%s", message);
     }
-    size_t used = write_path(at->key, reader->error, CONFIG_ERROR_SIZE / 2);
+    size_t used = write_path(at->key, reader->error, DOCUMENT_ERROR_SIZE / 2);
     if (used > 0) {
-        used += (size_t)snprintf(reader->error + used, CONFIG_ERROR_SIZE - used, ": ");
+        used += (size_t)snprintf(reader->error + used, DOCUMENT_ERROR_SIZE - used, ": ");
     }
-    utf8_escape_misleading(message, reader->error + used, CONFIG_ERROR_SIZE - used);
+    utf8_escape_misleading(message, reader->error + used, DOCUMENT_ERROR_SIZE - used);
     return -EINVAL;
 }
 
@@ -276,5 +277,35 @@ int config_check_root(struct config_reader *reader, const char *example)
     if (root->kind != DOCUMENT_MAP) {
         return config_refuse(reader, root, "expected keys and values, like '%s', found %s", example, document_kind_text(root->kind));
     }
+    return 0;
+}
+
+int config_parse_bool(struct config_reader *reader, const struct document_node *value, void *field)
+{
+    bool yes = strcasecmp(value->text, "true") == 0, no = strcasecmp(value->text, "false") == 0; /* True and TRUE are YAML, too */
+
+    if ((!yes && !no) || value->quoted) {
+        return config_refuse(reader, value, "expected true or false, found '%.40s'%s", value->text, yes || no ? " in quotes" : "");
+    }
+    memcpy(field, &yes, sizeof(yes));
+    return 0;
+}
+
+int config_read_time(struct config_reader *reader, const struct document_node *value, uint32_t *ret_ms)
+{
+    const char *key = value->key != NULL ? value->key->text : "", *number = value->text + strspn(value->text, "0");
+    size_t digits = strspn(value->text, "0123456789");
+    uint64_t ms = 0;
+
+    if (digits > 0 && value->text[digits] == '\0') {
+        if (*number == '\0') {
+            number--; /* The value has only zeros, so one of them is shown. */
+        }
+        return config_refuse(reader, value, "'%.40s' lacks a unit: did you mean %.40s%s?", value->text, number,
+            strlen(number) > 2 || streq(key, "interval") || streq(key, "margin") ? "ms" : "s");
+    } else if (!duration_parse_ms(value->text, &ms)) {
+        return config_refuse(reader, value, "'%.40s' is not a duration: expected a number and a unit (ms, s, m, h, d), like 200ms or 60s", value->text);
+    }
+    *ret_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
     return 0;
 }

@@ -1,6 +1,8 @@
 /* The timing of the node's file: profiles, durations, and the rules that keep a lease shorter than a promise. */
 
-#include "document/cluster_read_private.h"
+#include <string.h>
+
+#include "table/attribute/type.h"
 #include "table/timing.h"
 
 #define INTERVAL_MIN_MS 5 /* ranges: struct timing in table/table.h */
