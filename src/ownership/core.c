@@ -103,7 +103,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     core->lead.plan_dirty = core->lead.plan_dirty || !core->lead.n_planned || table->changed != core->lead.own;
     core->lead.calm_at = now + 2 * core_promise(core);
     agent_table_changed(core);
-    contest_table_changed(core, now);
+    tenure_handle_table_change(core, now);
     dry_run_table_changed(core);
     health_table_changed(core);
     stages_table_changed(core, now);
@@ -186,7 +186,7 @@ static void dispatch(struct core *core, const struct event *event, struct action
             core->caught_up = core->agent.dirty = core->agent.beat_now = true;
             core->start_index = event->disk.target;
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
-            contest_caught_up(core, event->now);
+            tenure_resume_all(core, event->now);
             roll_call_begin(core);
         }
         return;
@@ -212,10 +212,10 @@ static void dispatch(struct core *core, const struct event *event, struct action
         request_change(core, event, actions);
         return;
     case EV_FOREIGN:
-        contest_foreign(core, event, actions);
+        address_conflict_handle_claim(core, event, actions);
         return;
     case EV_PROBE:
-        contest_probe(core, event, actions);
+        address_conflict_handle_probe_end(core, event, actions);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

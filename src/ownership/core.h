@@ -11,7 +11,7 @@
  *
  * Files: core.c dispatch; slew.c the own clock; disk.c a disk that hangs; voter.c promises (V1-V4); lease.c (N1);
  * delay.c, tune.c the timing that the leader chooses; right.c who may hold (N2); agent.c hold, release (N3-N5); beat.c heartbeats; report.c;
- * contest.c other hosts (N6); hook.c hooks; release.c VIPs that leave;
+ * address_conflict.c other hosts (N6); hook.c hooks; release.c VIPs that leave;
  * leader.c, admission.c, moves.c, overview.c, request.c, roster.c fence, clear, move, admit, voters (L1-L6); election.c; stages.c, outage.c how long it took;
  * standing.c who counts as a voter and as a holder; plan.c placement; table.c the table.
  *
@@ -85,6 +85,8 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
 
 /* Returns the code for the message of core_vip_state(), or VIP_CAUSE_NONE if the VIP is held or disabled. */
 enum vip_cause core_vip_cause(const struct core *core, int vip, time_ns now);
+/* Returns the obstacles between the VIP and its owner. The owner knows of them a moment before the table. */
+struct obstacles core_get_vip_obstacles(const struct core *core, int vip);
 /* The VIP's conflict with a foreign host, and, if there is one, that host's hardware address; the owner knows of it a moment before the
  * table. */
 enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_mac[MAC_TEXT_SIZE]);

@@ -5,6 +5,7 @@
 
 #include "base/rule.h"
 #include "ownership/core_state.h"
+#include "ownership/holder/tenure.h"
 #include "ownership/view/standing.h"
 #include "table/upgrade.h"
 
@@ -85,8 +86,6 @@ bool disk_excuses(const struct core *core, int node, time_ns since, time_ns now)
 void units_handle_event(struct core *core, const struct event *event);
 /* Returns whether the VIP has units that are not known to have stopped on this node. */
 bool units_may_be_running(const struct core *core, unsigned vip);
-/* contest.c: begins or ends the refusal by which the table learns that a VIP's units fail on this node. */
-void contest_set_unit_failure(struct core *core, unsigned vip, bool has_failed, time_ns now);
 
 /* restart.c */
 /* Returns whether the node's last heartbeat announces a restart. */
@@ -165,27 +164,6 @@ void dry_run_handle_result(struct core *core, const struct event *event);
 
 /* Appends the results that the table lacks to the report's conflicts. */
 void dry_run_add_results(const struct core *core, struct report *report);
-
-/* contest.c */
-void contest_table_changed(struct core *core, time_ns now);
-/* What an earlier run of this node owned without a conflict is not asked for again: a daemon that comes back is to be quick. */
-void contest_caught_up(struct core *core, time_ns now);
-void contest_foreign(struct core *core, const struct event *event, struct actions *actions);
-void contest_probe(struct core *core, const struct event *event, struct actions *actions);
-/* What the kernel said to the address of the VIP: it has it, or refuses it with an errno. */
-void contest_kernel(struct core *core, unsigned vip, const struct event *event, struct actions *actions);
-/* What came of the program of `attach`. */
-void contest_attached(struct core *core, const struct event *event);
-void contest_step(struct core *core, time_ns now, struct actions *actions);
-void contest_defend(struct core *core, time_ns now, struct actions *actions); /* the gate is open */
-/* Another host keeps this node from holding the VIP. */
-bool contest_blocks(const struct core *core, unsigned vip);
-/* ... or its kernel does, and the table says so, too: it is no fault of this node that it does not hold it (L1). */
-bool contest_excuses(const struct core *core, unsigned vip);
-/* Whether the VIP may be added now; if not, it is asked for, as far as `n` of the step's actions leave room. */
-bool contest_prepare_add(struct core *core, unsigned vip, unsigned *n, time_ns now, struct actions *actions);
-/* Puts what the table does not know yet into the report; whether there is any. */
-bool contest_report(struct core *core, struct report *report);
 
 /* hook.c. Whether a VIP that this node owns may be added; if not, what it waits for is asked
  * for, and counted in `n`, and hook.due is when it is waited for no longer. */

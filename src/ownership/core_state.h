@@ -55,23 +55,47 @@ struct runout
     time_ns at;     /* and slew_wait() later */
 };
 
-/* What other hosts, or this node's kernel, mean for a VIP that this node owns, since the move that gave it to this node (contest.c). */
-struct contest
+/* The other host that has the address of a VIP, and the probes for such hosts (address_conflict.c). */
+struct conflict_watch
 {
-    uint64_t moved;  /* which move; 0 = none yet */
-    time_ns since;   /* when this node saw it */
-    enum conflict_kind kind;
-    bool attaches;   /* the program of `attach` is at work; given up at `at` */
-    bool probing;    /* an ACT_PROBE is out ... */
-    bool clear;      /* nobody answered one, or the provider sends the VIP here: need not be asked again */
-    uint8_t mac[MAC_SIZE];
-    uint16_t error;  /* of the kernel or the program, last; of CONFLICT_TAKEN: 1, if that host answers for every address */
-    time_ns heard;   /* the other host, last; or the kernel's refusal, first */
-    time_ns at;      /* probing: given up then; else asked, or tried, again then */
-    uint32_t tries;  /* that failed in a row */
-    time_ns attached; /* when the program of `attach` had the provider send the VIP here; 0 = not in this run */
-    time_ns defended; /* not announced for its defence again before */
-    int64_t conflict_ms; /* `conflict.at_ms` of the table, when this node last adopted the table's conflict */
+    struct conflict found;
+    bool is_probing;
+    bool is_free;         /* The address need not be probed before it is added. */
+    time_ns seen_at;      /* when the other host last claimed the address */
+    time_ns probe_at;     /* when the running probe counts as lost, or else when the next one is due */
+    time_ns defend_at;    /* The address is not announced in its defence before this time. */
+};
+
+/* The reasons why a VIP does not work on this node (refusal.c). */
+struct refusal_watch
+{
+    struct refusal reported; /* the most important one */
+    uint16_t kinds;          /* all of them, as a set of enum refusal_kind */
+    uint32_t n_kernel_failures;
+    time_ns since;
+    time_ns retry_at; /* when the kernel is asked again; 0 = it has not refused */
+};
+
+/* The runs of a VIP's attach program on its owner (attach.c). */
+struct attach_watch
+{
+    enum provider_state state;
+    bool is_running;
+    bool is_routed;      /* The provider sends the VIP here, so the address may be added. */
+    uint32_t n_failures; /* in a row */
+    time_ns run_at;      /* when the running program counts as lost, or else when the next run is due */
+    time_ns attached_at; /* when the program had the provider send the VIP here; 0 = not in this run of the daemon */
+    int64_t adopted_ms;  /* the table's `provider_ms` when this node last adopted the table's state */
+};
+
+/* What this node knows about a VIP that it owns, since the move that gave it the VIP (tenure.c). */
+struct tenure
+{
+    uint64_t moved; /* the index of that move; 0 = none yet */
+    time_ns since;  /* when this node saw it */
+    struct conflict_watch conflict;
+    struct refusal_watch refusal;
+    struct attach_watch attach;
 };
 
 /* A dry run of a VIP's attach program that the leader has requested from this node (dry_run.c). */
@@ -278,7 +302,7 @@ struct core
         uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
     } voter;
 
-    struct /* agent.c, lease.c, beat.c, report.c, contest.c */
+    struct /* agent.c, lease.c, beat.c, report.c, tenure.c */
     {
         uint64_t seq;
         uint64_t last_term, last_index;
@@ -327,11 +351,11 @@ struct core
         time_ns report_at; /* when to send it again unless the table has it */
         uint64_t claimed[BIT_WORDS]; /* VIP slots that another host has announced, to be defended when the gate is open again */
         bool defends; /* it is, and there may be some */
-        struct contest contests[VIPS_MAX];
-        uint64_t contested[BIT_WORDS]; /* VIP slots that contest.c has to look after */
-        uint32_t n_contested, n_defended;
-        bool conflicts_differ; /* from the table's, as far as was looked */
-        time_ns contest_at;    /* to look after them again: not before */
+        struct tenure tenures[VIPS_MAX];
+        uint64_t watched[BIT_WORDS]; /* VIP slots that tenure.c has to look after */
+        uint32_t n_watched, n_defended;
+        bool obstacles_differ; /* from the table's, as far as was looked */
+        time_ns watch_at;      /* to look after them again: not before */
         time_ns defend_at; /* of those that are claimed the next one may be announced */
         time_ns told_at;   /* of hosts that are no conflict: not before */
         uint8_t n_told;    /* conflicts in the last report */

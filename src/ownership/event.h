@@ -174,7 +174,7 @@ struct event
             uint16_t vip;
             enum hook_point point;
             uint64_t moved; /* as in the ACT_HOOK */
-            uint16_t error; /* of the program of `attach`: ATTACH_...; 0 = it did its work */
+            struct program_result result;
         } hook;
         struct
         {

@@ -9,8 +9,7 @@
 
 bool plan_has_attach_failed(const struct vip *vip)
 {
-    return conflict_is_refusal(vip->conflict.kind) && vip->conflict.error >= ATTACH_EXITED &&
-           !conflict_is_unit_failure(vip->conflict.kind, vip->conflict.error);
+    return vip->obstacles.refusal.kind == REFUSAL_ATTACH;
 }
 
 /* Returns whether a VIP that has returned to its previous node, because the cloud provider failed to move it,
@@ -21,7 +20,7 @@ static bool may_try_another_node(const struct plan *plan, int unit, const struct
 
     /* While the VIP's attach program fails on the current owner as well, each move would only cause another
      * outage. So only a node to which the VIP is pinned is tried. */
-    if (provider_is_unconfirmed(vip->conflict.kind)) {
+    if (provider_is_unconfirmed(vip->obstacles.provider)) {
         return plan_in(untried_nodes, plan_pin(plan, unit));
     }
     return untried_nodes != 0;
@@ -78,7 +77,7 @@ static bool can_move_wait(const struct table *table, const struct move *move)
     if (move->to == SLOT_NONE || !reason_is_planned(move->reason)) {
         return false;
     }
-    if (vip->conflict.kind != CONFLICT_NONE && !provider_is_kind_of_held_vip(vip->conflict.kind)) {
+    if (vip->obstacles.conflict.kind != CONFLICT_NONE || obstacles_prevent_service(&vip->obstacles)) {
         return false;
     }
     return provider_can_fall_back_to(table, vip->owner, vip);

@@ -105,10 +105,8 @@ struct conflict_item
 {
     uint16_t vip;   /* slot */
     uint64_t moved; /* the move by which the node owns it (L0) */
-    enum conflict_kind kind; /* CONFLICT_NONE: it is over */
-    uint8_t mac[MAC_SIZE];
-    uint16_t error; /* errno of a refusal */
-    enum dry_run_step dry_run; /* Any value but DRY_RUN_NONE replaces `kind`, and is about a node that does not own the VIP. */
+    struct obstacles obstacles; /* They replace those in the table. */
+    enum dry_run_step dry_run; /* Any value but DRY_RUN_NONE replaces `obstacles`, and is about a node that does not own the VIP. */
 };
 
 /* What the leader learned of a VIP that is held. */

@@ -44,7 +44,7 @@ static bool conflicts_by_virtual_mac(const struct vip *vip)
         return false;
     }
     vmac_compute_address(&vip->address.addr, vip->settings.vmac, mac);
-    return memcmp(mac, vip->conflict.mac, MAC_SIZE) == 0;
+    return memcmp(mac, vip->obstacles.conflict.mac, MAC_SIZE) == 0;
 }
 
 void first_probe_record_change(struct vip *vip, const struct vip_settings *settings, uint32_t set)
@@ -83,6 +83,6 @@ bool first_probe_record_move(struct vip *vip, int from)
         vip->first_probe = FIRST_PROBE_PENDING; /* When enabled again, the VIP is probed like a new one. */
         return false;
     }
-    vip->conflict.kind = vip->owner == SLOT_NONE ? CONFLICT_NONE : CONFLICT_TAKEN;
+    vip->obstacles.conflict.kind = vip->owner == SLOT_NONE ? CONFLICT_NONE : CONFLICT_TAKEN;
     return true;
 }

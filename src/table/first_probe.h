@@ -39,7 +39,7 @@ void first_probe_record_change(struct vip *vip, const struct vip_settings *setti
 void first_probe_record_conflict(struct vip *vip, enum conflict_kind kind);
 
 /* Updates vip->first_probe after the VIP has moved away from node `from`. vip->owner and vip->reason must
- * already have their new values, while vip->conflict is still the previous owner's. Returns whether the
+ * already have their new values, while its conflict is still the previous owner's. Returns whether the
  * record of the address conflict must be kept. */
 bool first_probe_record_move(struct vip *vip, int from);
 

@@ -2,17 +2,15 @@
 
 #include "table/provider.h"
 
+#include <stdio.h>
+
 #include "table/apply/apply.h"
 #include "table/lookup.h"
+#include "table/refusal.h"
 
-bool provider_is_unconfirmed(enum conflict_kind kind)
+bool provider_is_unconfirmed(enum provider_state state)
 {
-    return kind == CONFLICT_RETURNED || kind == CONFLICT_UNCONFIRMED;
-}
-
-bool provider_is_kind_of_held_vip(enum conflict_kind kind)
-{
-    return provider_is_unconfirmed(kind) || kind == CONFLICT_REPAIRED;
+    return state == PROVIDER_RETURNED || state == PROVIDER_UNCONFIRMED;
 }
 
 int provider_get_node(const struct vip *vip)
@@ -39,9 +37,32 @@ bool provider_can_fall_back_to(const struct table *table, int node, const struct
     return link != NULL && link->up && table_passing(table, vip, 1ull << node) != 0;
 }
 
+uint64_t provider_get_failed_nodes(const struct vip *vip)
+{
+    return vip_get_refusing_nodes(vip, REFUSAL_ATTACH) | vip_get_refusing_nodes(vip, REFUSAL_KERNEL);
+}
+
+const char *provider_describe_result(struct program_result result, char buf[PROVIDER_RESULT_SIZE])
+{
+    switch (result.end) {
+    case PROGRAM_TIMED_OUT:
+        return "timed out after 20 s";
+    case PROGRAM_NOT_EXECUTABLE:
+        return "it cannot be executed";
+    case PROGRAM_KILLED:
+        return "it was killed";
+    case PROGRAM_SUCCEEDED:
+    case PROGRAM_REPAIRED:
+    case PROGRAM_EXITED:
+        break;
+    }
+    snprintf(buf, PROVIDER_RESULT_SIZE, "exit code %d", result.exit_code);
+    return buf;
+}
+
 bool provider_has_move_failed(const struct vip *vip)
 {
-    uint64_t failed_nodes = vip->refused & ~vip_get_unit_failures(vip);
+    uint64_t failed_nodes = provider_get_failed_nodes(vip);
 
     return vip->owner != SLOT_NONE && vip->owner == provider_get_node(vip) && failed_nodes != 0 &&
            !has_bit(vip->refused, vip->owner);
@@ -53,7 +74,7 @@ static void set_dry_run_node(struct vip *vip, int node)
     vip->has_dry_run_passed = false;
 }
 
-void provider_apply_move(const struct table *table, struct vip *vip, int from, enum conflict_kind from_kind)
+void provider_apply_move(const struct table *table, struct vip *vip, int from, bool had_obstacle)
 {
     set_dry_run_node(vip, SLOT_NONE);
     if (table->format < PROVIDER_FORMAT || !vip_is_attached(vip) || vip->owner == SLOT_NONE) {
@@ -62,13 +83,14 @@ void provider_apply_move(const struct table *table, struct vip *vip, int from, e
     }
     /* vip->provider_node is not set yet if the VIP was attached in an older data format, or got its attach
      * program while it was held. */
-    if (from != SLOT_NONE && from_kind == CONFLICT_NONE) {
+    if (from != SLOT_NONE && !had_obstacle) {
         vip->provider_node = (uint8_t)(from + 1);
     }
     /* This status stays until the new owner reports a result, so the table learns of the attach program's
      * success even if the program finishes at once. */
-    vip->conflict.kind = vip->owner == provider_get_node(vip) ? CONFLICT_RETURNED : CONFLICT_ATTACHING;
-    vip->conflict.at_ms = vip->moved_ms;
+    vip_clear_obstacles(vip);
+    vip->obstacles.provider = vip->owner == provider_get_node(vip) ? PROVIDER_RETURNED : PROVIDER_ATTACHING;
+    vip->provider_ms = vip->moved_ms;
 }
 
 static void add_vip_history_event(const struct apply *apply, const struct vip *vip, enum history_kind kind)
@@ -78,41 +100,63 @@ static void add_vip_history_event(const struct apply *apply, const struct vip *v
 
 /* Records that the VIP's attach program has succeeded on its owner, for the first time since the VIP's last
  * move. */
-static void record_attach_success_on_owner(const struct apply *apply, struct vip *vip)
+static void record_attach_success_on_owner(const struct apply *apply, struct vip *vip,
+                                           enum provider_state before)
 {
+    uint64_t owner = 1ull << vip->owner;
+
     vip->provider_node = (uint8_t)(vip->owner + 1);
-    vip->refused &= ~(1ull << vip->owner);
+    if (vip->obstacles.refusal.kind == REFUSAL_NONE) {
+        vip->refused &= ~owner;
+    }
     apply_mark_table_changed(apply);
 
-    if (vip->conflict.kind == CONFLICT_UNCONFIRMED) {
+    if (before == PROVIDER_UNCONFIRMED) {
         /* The attach program had failed on this owner too, so the fault was the cloud provider's and not that
          * of the other nodes. */
-        vip->refused = 0;
+        vip->refused &= owner;
         add_vip_history_event(apply, vip, HISTORY_ACCEPTED);
     } else if (vip->settings.pinned != SLOT_NONE && has_bit(vip->refused, vip->settings.pinned)) {
         vip->settings.pinned = SLOT_NONE; /* The manual move has failed, so its pin is removed. */
     }
 }
 
-bool provider_apply_report(const struct apply *apply, struct vip *vip, enum conflict_kind kind)
+/* Returns whether the obstacles leave it open that the provider sends the VIP to its owner. */
+static bool is_attach_pending(const struct obstacles *obstacles, uint32_t format)
 {
-    enum conflict_kind before = vip->conflict.kind;
+    if (obstacles->provider == PROVIDER_ATTACHING || provider_is_unconfirmed(obstacles->provider)) {
+        return true;
+    }
+    if (format < OBSTACLES_FORMAT) {
+        return obstacles->refusal.kind != REFUSAL_NONE;
+    }
+    return REFUSAL_TYPES[obstacles->refusal.kind].withholds_address;
+}
 
-    if (apply->table->format < PROVIDER_FORMAT) {
-        return false;
+void provider_apply_report(const struct apply *apply, struct vip *vip, const struct obstacles *before,
+                           enum provider_state state)
+{
+    uint32_t format = apply->table->format;
+
+    if (state != before->provider) {
+        vip->obstacles.provider = state;
+        vip->provider_ms = state != PROVIDER_IDLE ? apply->command->at_ms : 0;
     }
-    bool was_waiting =
-        before == CONFLICT_ATTACHING || conflict_is_refusal(before) || provider_is_unconfirmed(before);
-    if (vip_is_attached(vip) && was_waiting && (kind == CONFLICT_NONE || kind == CONFLICT_REPAIRED)) {
-        record_attach_success_on_owner(apply, vip);
+    if (format < PROVIDER_FORMAT || !vip_is_attached(vip)) {
+        return;
     }
-    if (kind == CONFLICT_REPAIRED) {
+    if (is_attach_pending(before, format) && !is_attach_pending(&vip->obstacles, format) &&
+        vip->obstacles.conflict.kind == CONFLICT_NONE) {
+        record_attach_success_on_owner(apply, vip, before->provider);
+    }
+    if (state == before->provider) {
+        return;
+    }
+    if (state == PROVIDER_REPAIRED) {
         add_vip_history_event(apply, vip, HISTORY_REPAIRED);
-    } else if (kind == CONFLICT_UNCONFIRMED) {
+    } else if (state == PROVIDER_UNCONFIRMED) {
         add_vip_history_event(apply, vip, HISTORY_REFUSED);
     }
-    return provider_is_kind_of_held_vip(kind) ||
-           (kind == CONFLICT_NONE && provider_is_kind_of_held_vip(before));
 }
 
 int provider_get_dry_run_node(const struct vip *vip)
@@ -148,13 +192,13 @@ bool provider_is_dry_run_step_valid(const struct table *table, int node, const s
 static void apply_failed_dry_run(const struct apply *apply, struct vip *vip, int node)
 {
     set_dry_run_node(vip, SLOT_NONE);
-    vip->refused |= 1ull << node;
-    vip->refused_by_unit &= ~(1ull << node);
+    vip_set_refusal_of_node(vip, node, REFUSAL_ATTACH, apply->table->format);
     apply_add_history_event(apply, HISTORY_REFUSED, vip->reason, SLOT_NONE, node, vip->name);
 
-    if (vip->conflict.kind == CONFLICT_NONE || vip->conflict.kind == CONFLICT_REPAIRED) {
+    if (!obstacles_exist(&vip->obstacles) || vip->obstacles.provider == PROVIDER_REPAIRED) {
         vip->provider_node = (uint8_t)(vip->owner + 1);
-        vip->conflict = (struct conflict){.kind = CONFLICT_RETURNED, .at_ms = apply->command->at_ms};
+        vip->obstacles.provider = PROVIDER_RETURNED;
+        vip->provider_ms = apply->command->at_ms;
     }
 }
 

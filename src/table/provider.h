@@ -7,7 +7,7 @@
 
 #include "table/table.h"
 
-/* the first data format with `provider_node`, and with the conflict kinds after CONFLICT_ATTACHING */
+/* the first data format with `provider_node`, and with the states after PROVIDER_ATTACHING */
 #define PROVIDER_FORMAT 6
 
 #define ATTACH_TIME_MS 20000 /* An attach program is killed after this time. */
@@ -15,13 +15,9 @@
 struct apply;
 struct conflict_item;
 
-/* Returns whether `kind` only reports on the VIP's attach program, while the owner does hold the VIP:
- * CONFLICT_RETURNED, CONFLICT_UNCONFIRMED or CONFLICT_REPAIRED. */
-bool provider_is_kind_of_held_vip(enum conflict_kind kind);
-
-/* Returns whether `kind` says that the VIP has returned to its previous node after a failed move, and that
+/* Returns whether `state` says that the VIP has returned to its previous node after a failed move, and that
  * its attach program has not succeeded there since. */
-bool provider_is_unconfirmed(enum conflict_kind kind);
+bool provider_is_unconfirmed(enum provider_state state);
 
 /* Returns the slot of the node on which the VIP's attach program succeeded last, or SLOT_NONE. */
 int provider_get_node(const struct vip *vip);
@@ -30,18 +26,26 @@ int provider_get_node(const struct vip *vip);
  * return to a drained node, but not to one that is shutting down. */
 bool provider_can_fall_back_to(const struct table *table, int node, const struct vip *vip);
 
+/* Returns the nodes to which an attached VIP could not be moved. */
+uint64_t provider_get_failed_nodes(const struct vip *vip);
+
+#define PROVIDER_RESULT_SIZE 32
+
+/* Describes how an attach program has ended. Returns a static string or `buf`. */
+const char *provider_describe_result(struct program_result result, char buf[PROVIDER_RESULT_SIZE]);
+
 /* Returns whether moving the VIP to other nodes has failed, and the VIP is on the node to which the cloud
  * provider still sends its traffic. */
 bool provider_has_move_failed(const struct vip *vip);
 
-/* Updates vip->provider_node and the conflict kind of a VIP that was just moved. `from` and `from_kind` are
- * the VIP's owner and conflict kind before the move. */
-void provider_apply_move(const struct table *table, struct vip *vip, int from, enum conflict_kind from_kind);
+/* Updates vip->provider_node and the provider's state of a VIP that was just moved away from the node `from`.
+ * `had_obstacle` says whether that node had reported any obstacle. */
+void provider_apply_move(const struct table *table, struct vip *vip, int from, bool had_obstacle);
 
-/* Records the result of the VIP's attach program, which the owner has reported as the conflict kind `kind`.
- * Must be called before vip->conflict is replaced. Returns true if the caller need not add a history event
- * for the report. */
-bool provider_apply_report(const struct apply *apply, struct vip *vip, enum conflict_kind kind);
+/* Records the state of the VIP's attach program that the owner has reported. The report's other obstacles
+ * must have been recorded already. `before` has the obstacles from before the report. */
+void provider_apply_report(const struct apply *apply, struct vip *vip, const struct obstacles *before,
+                           enum provider_state state);
 
 /* Returns the slot of the node that was asked for a dry run of the VIP's program, or SLOT_NONE. */
 int provider_get_dry_run_node(const struct vip *vip);

@@ -12,7 +12,7 @@ static struct serving_fault find_fault_on_owner(const struct table *table, const
     if (vip->owner == SLOT_NONE) {
         return (struct serving_fault){.kind = SERVING_FAULT_NONE};
     }
-    if (conflict_is_unit_failure(vip->conflict.kind, vip->conflict.error)) {
+    if (vip->obstacles.refusal.kind == REFUSAL_UNIT) {
         return (struct serving_fault){.kind = SERVING_FAULT_UNIT, .name = units_get_list(table, vip)};
     }
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {

@@ -99,18 +99,6 @@ const char *conflict_kind_text(enum conflict_kind kind)
         return "defended";
     case CONFLICT_YIELDED:
         return "yielded";
-    case CONFLICT_REFUSED:
-        return "refused";
-    case CONFLICT_REFUSED_LONG:
-        return "refused-long";
-    case CONFLICT_ATTACHING:
-        return "attaching";
-    case CONFLICT_RETURNED:
-        return "returned";
-    case CONFLICT_UNCONFIRMED:
-        return "unconfirmed";
-    case CONFLICT_REPAIRED:
-        return "repaired";
     }
     return "unknown";
 }

@@ -10,6 +10,7 @@
 #include "table/alarm.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
+#include "table/obstacle.h"
 
 /* Why a VIP was moved; history and `vip show` tell it. */
 enum reason
@@ -142,28 +143,6 @@ struct group
     struct prefer prefers[PREFERS_MAX];
 };
 
-/* What stands between a VIP and its owner, as that one reported it: a foreign host, or its own kernel. */
-enum conflict_kind
-{
-    CONFLICT_NONE = 0,
-    CONFLICT_TAKEN,    /* the host answered the probe: the VIP is not taken, and probed again every few seconds */
-    CONFLICT_DEFENDED, /* the host announces it, and so does its owner */
-    CONFLICT_YIELDED,  /* the host announces it, and its owner gave it up until the host is silent */
-    CONFLICT_REFUSED,  /* the owner's kernel does not take the address: the VIP goes to one that did not refuse it */
-    CONFLICT_REFUSED_LONG, /* ... and there is none: the others are asked again */
-    CONFLICT_ATTACHING,    /* its provider does not send it to its owner yet (docs/design/provider-addresses.md) */
-    CONFLICT_RETURNED,     /* Since format 6, as the next two. It is held where its provider sent it last, and the program has yet to end there. */
-    CONFLICT_UNCONFIRMED,  /* It is held where its provider sent it last, although the program fails there. */
-    CONFLICT_REPAIRED,     /* The program has found that the provider sent it elsewhere, and has corrected that. */
-};
-#define CONFLICT_KINDS_N 10
-ASSERT_ENUM_COUNT(conflict_kind, CONFLICT_KINDS_N);
-
-static inline bool conflict_is_refusal(enum conflict_kind kind)
-{
-    return kind == CONFLICT_REFUSED || kind == CONFLICT_REFUSED_LONG;
-}
-
 /* The steps of a dry run of the attach program, which precedes a planned move (docs/design/provider-addresses.md). */
 enum dry_run_step
 {
@@ -172,29 +151,6 @@ enum dry_run_step
     DRY_RUN_CANCELLED,
     DRY_RUN_PASSED, /* The target of the move reports this step or the next one. */
     DRY_RUN_FAILED,
-};
-
-/* How the program of `attach` failed, above every errno; with its exit status, where it has one. */
-#define ATTACH_EXITED 0x1000
-#define ATTACH_ENDED 0x2000 /* by a signal, or for writing too much */
-#define ATTACH_LATE 0x3000
-#define ATTACH_UNFIT 0x4000 /* it could not be run */
-#define ATTACH_REPAIRED 0x5000 /* This is no failure: a verification has succeeded, and had to change something. */
-
-/* The error of a refusal that is not the kernel's: the owner holds the address, but a unit of the VIP does not run there. */
-#define CONFLICT_UNIT_FAILED 0xf000
-
-static inline bool conflict_is_unit_failure(enum conflict_kind kind, uint16_t error)
-{
-    return conflict_is_refusal(kind) && error == CONFLICT_UNIT_FAILED;
-}
-
-struct conflict
-{
-    int64_t at_ms;         /* Unix, by the proposer's wall clock: to show */
-    enum conflict_kind kind;
-    uint16_t error;        /* of a refusal: the kernel's errno, or what came of the program of `attach` */
-    uint8_t mac[MAC_SIZE]; /* of the host that was seen first */
 };
 
 /* Whether a VIP may be taken once a host that has replied to a probe stops replying (table/first_probe.h). */
@@ -259,13 +215,15 @@ struct vip
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
     int64_t unserved_since_ms; /* the start of the recorded outage in which it is held but not serving; 0 = none */
-    uint64_t refused;   /* set of nodes whose kernel refused the address, and may do so still */
-    uint64_t refused_by_unit; /* the nodes whose last refusal was the failure of a unit; see vip_get_unit_failures() */
+    uint64_t refused;   /* the set of nodes that have refused the VIP, and may do so still */
+    /* These sets record why each node refused it last. Read them with vip_get_refusing_nodes(). */
+    uint64_t refused_for[REFUSAL_SETS_N];
     uint64_t unreached; /* set of nodes where it was held and no client could have reached it, lately */
     /* These are the sets of fenced nodes whose BIRD may still announce the VIP, by the length of their AS path (table/bgp.h). */
     uint64_t stale_long_paths;
     uint64_t stale_shorter_paths;
-    struct conflict conflict; /* of the owner; ended by a move */
+    int64_t conflict_ms, refusal_ms, provider_ms; /* the Unix times at which the members of `obstacles` last changed; 0 = none */
+    struct obstacles obstacles; /* as the owner has reported them; a move ends them */
     enum reason reason; /* of the last move */
     enum first_probe first_probe;
     int16_t group;         /* index into groups, or SLOT_NONE */
@@ -286,12 +244,6 @@ struct vip
 static inline bool vip_is_there(const struct vip *vip)
 {
     return vip->used && !vip->deleted;
-}
-
-/* Returns the nodes that the VIP avoids because one of its units has failed there. */
-static inline uint64_t vip_get_unit_failures(const struct vip *vip)
-{
-    return vip->refused & vip->refused_by_unit;
 }
 
 static inline bool vip_is_attached(const struct vip *vip)

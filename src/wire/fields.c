@@ -6,12 +6,17 @@
 
 #define ALIGNMENT _Alignof(max_align_t)
 
+static bool is_in_format(const struct field *field, uint32_t format)
+{
+    return field->since <= format && (field->until == 0 || format <= field->until);
+}
+
 uint32_t fields_count_values(const struct field *fields, uint32_t format)
 {
     uint32_t n = 0;
 
     for (const struct field *field = fields; field->type != FIELD_END; field++) {
-        if (field->since > format) {
+        if (!is_in_format(field, format)) {
             continue;
         }
         switch (field->type) {
@@ -104,7 +109,7 @@ void pack_fields(struct packer *packer, const struct field *fields, const void *
     for (const struct field *field = fields; field->type != FIELD_END; field++) {
         const char *at = (const char *)from + field->offset;
 
-        if (field->since > packer->format) {
+        if (!is_in_format(field, packer->format)) {
             continue;
         }
         switch (field->type) {
@@ -248,7 +253,7 @@ void unpack_fields(struct unpacker *unpacker, const struct field *fields, void *
     for (const struct field *field = fields; field->type != FIELD_END; field++) {
         char *at = (char *)ret + field->offset;
 
-        if (field->since > unpacker->format) {
+        if (!is_in_format(field, unpacker->format)) {
             continue;
         }
         switch (field->type) {

@@ -39,6 +39,7 @@ struct field
 {
     enum field_type type;
     uint32_t since;  /* the format version that introduced the member; 0 for the first version */
+    uint32_t until;  /* the last format version that has the member; 0 if the newest one has it */
     size_t offset;   /* the offset of the member in its struct */
     size_t size;     /* the size of the member, or of one item of a list */
     size_t n_offset; /* the offset of the member that counts the items or bytes */

@@ -1,5 +1,6 @@
 /* The field tables of the structs that are encoded only in snapshots. */
 
+#include "wire/obstacle_fields.h"
 #include "wire/snapshot_parts.h"
 
 #include "wire/table_fields.h"
@@ -117,10 +118,7 @@ FIELDS(SNAPSHOT_VIP,
 
 FIELDS(SNAPSHOT_VIP_STATE,
     BOOL(vip, fresh),
-    UINT_UPTO(vip, conflict.kind, CONFLICT_KINDS_N - 1),
-    OTHER(vip, conflict.mac, mac),
-    UINT(vip, conflict.error),
-    INT64(vip, conflict.at_ms),
+    ITEM_PART(VIP_OBSTACLES_FIELDS),
     UINT(vip, refused),
     UINT_UPTO(vip, home, NODES_MAX, .since = 2),
     UINT(vip, unreached, .since = 2),
@@ -128,7 +126,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     INT64(vip, held_ms, .since = 3),
     UINT(vip, stale_long_paths, .since = 6),
     UINT(vip, stale_shorter_paths, .since = 6),
-    UINT(vip, refused_by_unit, .since = 6),
+    UINT(vip, refused_for[REFUSAL_SET(REFUSAL_UNIT)], .since = 6),
+    UINT(vip, refused_for[REFUSAL_SET(REFUSAL_ATTACH)], .since = 7),
     UINT_UPTO(vip, provider_node, NODES_MAX, .since = 6),
     UINT_UPTO(vip, dry_run_node, NODES_MAX, .since = 6),
     BOOL(vip, has_dry_run_passed, .since = 6),

@@ -14,6 +14,7 @@
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
 #include "table/vmac.h"
+#include "wire/obstacle_fields.h"
 
 #define MAC_NUMBER_MAX 0xffffffffffffull
 
@@ -171,9 +172,7 @@ const struct field CHECK_FIELDS[] = {
 FIELDS(CONFLICT_FIELDS,
     VIP(conflict_item, vip),
     UINT(conflict_item, moved),
-    UINT_UPTO(conflict_item, kind, CONFLICT_KINDS_N - 1),
-    OTHER(conflict_item, mac, mac),
-    UINT(conflict_item, error),
+    PART(conflict_item, obstacles, OBSTACLES_FIELDS),
     UINT_UPTO(conflict_item, dry_run, DRY_RUN_FAILED, .since = 6));
 
 FIELDS(RECEIVER_FIELDS,

@@ -155,7 +155,7 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t *ret, 
         report.conflicts[report.n_conflicts] =
             (struct conflict_item){.vip = (uint16_t)draw_random_below(VIPS_MAX),
                                    .moved = draw_random_below(1000),
-                                   .kind = CONFLICT_NONE};
+                                   .obstacles.conflict.kind = CONFLICT_NONE};
     }
     if (report_encode(&report, 2, ret, size, &n) != 0) {
         return 0;

@@ -222,7 +222,7 @@ static void settings_and_group(void)
 static void conflict(uint16_t vip, enum conflict_kind kind, const char *name)
 {
     const struct conflict_item item = {
-        .vip = vip, .moved = table.vips[vip].moved, .kind = kind, .mac = {2, 0x66, 0, 0, 0, 1}};
+        .vip = vip, .moved = table.vips[vip].moved, .obstacles.conflict = {.kind = kind, .mac = {2, 0x66, 0, 0, 0, 1}}};
     const struct command command = {.type = COMMAND_CONFLICT,
                                     .at_ms = 1700000001000,
                                     .conflict = {.node = table.vips[vip].owner,

@@ -163,7 +163,7 @@ static void report(const char *name, uint8_t links, uint8_t prefixes)
     report.n_conflicts = links;
     for (int i = 0; i < links; i++) {
         report.conflicts[i] = (struct conflict_item){
-            .vip = (uint16_t)i, .moved = 300, .kind = CONFLICT_TAKEN, .mac = {2, 0x66, 0, 0, 0, 1}};
+            .vip = (uint16_t)i, .moved = 300, .obstacles.conflict = {.kind = CONFLICT_TAKEN, .mac = {2, 0x66, 0, 0, 0, 1}}};
     }
     seed_need(report_encode(&report, FORMAT_LAST, bytes, sizeof bytes, &len) == 0, name);
     seed("report", name, bytes, len);

@@ -1,6 +1,6 @@
 # Scenarios: events in, actions out, as text; one file a rule of the ownership protocol.
 add_executable(scenario scenario.c)
-target_link_libraries(scenario PRIVATE ownership)
+target_link_libraries(scenario PRIVATE wire)
 file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/rules/*.txt)
 foreach(file ${scenarios})
   get_filename_component(name ${file} NAME_WE)

@@ -15,6 +15,7 @@
 #include "ownership/core.h"
 #include "table/defaults.h"
 #include "table/timing.h"
+#include "wire/obstacle_fields.h"
 
 #define WORDS_MAX 24
 #define PILE_MAX 4096
@@ -355,16 +356,22 @@ static void parse_mac(const char *text, uint8_t ret[MAC_SIZE])
     }
 }
 
+static const char *const OBSTACLE_WORDS[SINGLE_OBSTACLES_N] = {
+    "none", "taken", "defended", "yielded", "refused", "refused-long", "attaching", "returned", "unconfirmed", "repaired",
+};
+
 static struct conflict_item parse_conflict(char **words)
 {
     int slot = vip_slot(words[0]);
     struct conflict_item item = {.vip = (uint16_t)slot, .moved = table->vips[slot].moved};
-    while (strcmp(conflict_kind_text(item.kind), words[1]) != 0) {
-        if (++item.kind == CONFLICT_KINDS_N) {
+    int kind = 0;
+    while (strcmp(OBSTACLE_WORDS[kind], words[1]) != 0) {
+        if (++kind == SINGLE_OBSTACLES_N) {
             fail("'%s' is no outcome of a conflict", words[1]);
         }
     }
-    parse_mac(words[2], item.mac);
+    item.obstacles = SINGLE_OBSTACLES[kind];
+    parse_mac(words[2], item.obstacles.conflict.mac);
     return item;
 }
 
@@ -973,7 +980,7 @@ static void do_hooked(char **words, int n)
     while (event.hook.point < HOOK_RUNS_N && strcmp(words[1], hook_point_text(event.hook.point)) != 0) {
         event.hook.point++;
     }
-    event.hook.error = n > 2 ? ATTACH_EXITED | 1 : 0;
+    event.hook.result.end = n > 2 ? PROGRAM_EXITED : PROGRAM_SUCCEEDED;
     step(&event);
 }
 
@@ -1144,7 +1151,7 @@ static void describe(const struct pile *p, char *buf, size_t size)
         for (uint32_t i = 0; c->type == COMMAND_CONFLICT && i < c->conflict.n_items && used < (int)size; i++) {
             char mac[MAC_TEXT_SIZE];
             used += snprintf(buf + used, size - (size_t)used, " %s %s %s", table->vips[p->items[i].vip].name,
-                             conflict_kind_text(p->items[i].kind), mac_format(p->items[i].mac, mac));
+                             OBSTACLE_WORDS[single_obstacle_get_kind(&p->items[i].obstacles)], mac_format(p->items[i].obstacles.conflict.mac, mac));
         }
         for (int i = 0; c->type == COMMAND_HEALTH && i < CHECKS_MAX && used < (int)size; i++) {
             bool passes = c->health.passing >> i & 1, fails = c->health.failing >> i & 1;

@@ -11,6 +11,7 @@
 
 #include "sim.h"
 #include "table/timing.h"
+#include "wire/obstacle_fields.h"
 #include "wire/raft_message.h"
 #include "wire/report.h"
 
@@ -210,10 +211,10 @@ static size_t falsify_health_report(const void *data, size_t len, uint8_t ret[FA
         report.links[0].prefixes[0].len = (uint8_t)chance_below(&world.liar, 33);
     }
     for (; should_falsify_message() && report.n_conflicts < CONFLICTS_MAX; report.n_conflicts++) {
-        report.conflicts[report.n_conflicts] =
-            (struct conflict_item){.vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
-                                   .moved = chance_below(&world.liar, world.newest + 1),
-                                   .kind = (enum conflict_kind)chance_below(&world.liar, CONFLICT_KINDS_N)};
+        report.conflicts[report.n_conflicts] = (struct conflict_item){
+            .vip = (uint16_t)chance_below(&world.liar, VIPS_MAX),
+            .moved = chance_below(&world.liar, world.newest + 1),
+            .obstacles = SINGLE_OBSTACLES[chance_below(&world.liar, SINGLE_OBSTACLES_N)]};
     }
     if (report_encode(&report, FORMAT_LAST, ret, FAULTY_BYTES, &n) != 0) {
         return len;

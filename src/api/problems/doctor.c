@@ -295,12 +295,6 @@ static const char *describe_conflict(const struct api_call *call, int slot, enum
         return "announces the address (vipd defends it)";
     case CONFLICT_YIELDED:
     case CONFLICT_NONE:
-    case CONFLICT_REFUSED:
-    case CONFLICT_REFUSED_LONG:
-    case CONFLICT_ATTACHING:
-    case CONFLICT_RETURNED:
-    case CONFLICT_UNCONFIRMED:
-    case CONFLICT_REPAIRED:
         break;
     }
     return "announces the address (vipd has released it)";
@@ -320,12 +314,12 @@ static void find_foreign(const struct api_call *call)
         n++;
         if (n <= FOREIGN_MAX) {
             api_add_finding(call, api_format(call, "VIP %s has an address conflict%s: host %s %s", vip->name,
-                                             api_format_since_time(call, vip->conflict.at_ms), mac, describe_conflict(call, slot, kind)),
+                                             api_format_since_time(call, vip->conflict_ms), mac, describe_conflict(call, slot, kind)),
                             &(struct finding){
                                 .check = "foreign",
                                 .cause = PROBLEM_ADDRESS_CONFLICT,
                                 .vip = vip->name,
-                                .since_ms = vip->conflict.at_ms,
+                                .since_ms = vip->conflict_ms,
                                 .command = api_format(call, "vipctl explain vip %s", vip->name),
                             });
         }

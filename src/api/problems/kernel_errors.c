@@ -22,8 +22,8 @@ struct value *api_explain_kernel_errors(const struct api_call *call, const struc
 
     FOR_EACH_NODE(slot, node, call->table) {
         const char *error = kernel_errors_find(&node->kernel_errors, &vip->address.addr, true);
-        bool still_refuses =
-            has_bit(vip->refused, slot) || (slot == vip->owner && conflict_is_refusal(vip->conflict.kind));
+        bool still_refuses = has_bit(vip->refused, slot) ||
+                             (slot == vip->owner && vip->obstacles.refusal.kind != REFUSAL_NONE);
 
         if (error != NULL && still_refuses) {
             value_push(call->arena, rows,

@@ -103,8 +103,8 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
         if (core_get_unheld_since_ms(call->core, slot) != 0) {
             return core_get_unheld_since_ms(call->core, slot);
         }
-        if (vip->conflict.kind != CONFLICT_NONE) {
-            return vip->conflict.at_ms;
+        if (obstacles_exist(&vip->obstacles)) {
+            return vip_get_obstacle_time_ms(vip);
         }
         if (vip->owner != SLOT_NONE && call->table->nodes[vip->owner].status != NODE_ADMITTED) {
             return call->table->nodes[vip->owner].since_ms;
@@ -205,7 +205,7 @@ static void put_foreign(const struct api_call *call, struct value *row, int slot
         return;
     }
     value_fill(call->arena, row, "foreign %p",
-               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", mac, conflict_kind_text(kind), call->table->vips[slot].conflict.at_ms));
+               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", mac, conflict_kind_text(kind), call->table->vips[slot].conflict_ms));
 }
 
 /* The attributes that a user gave and that differ from the defaults. Each row has `dev` and `enabled`; hooks are its own and its group's. */

@@ -142,7 +142,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
                  units_get_list(view->table, vip), core_units_fail(view->core, slot) ? "is not running" : "is not active yet");
         return false;
     }
-    if (vip->conflict.kind == CONFLICT_RETURNED) {
+    if (vip->obstacles.provider == PROVIDER_RETURNED) {
         snprintf(why, WHY_SIZE, "%.63s is held, but program %.31s has not exited yet", vip->name, vip->settings.attach);
         return false;
     }
@@ -335,7 +335,7 @@ static const struct vip *find_failed_provider_move(const struct api_view *view, 
     if (streq(until, "drain") || streq(until, "node.remove")) {
         int node = table_node_find(table, value_get_string(args, "node", ""));
         FOR_VIPS(slot, vip, table) {
-            if (vip->owner == node && provider_has_move_failed(vip) && (vip->conflict.kind == CONFLICT_UNCONFIRMED || !has_candidate(view, vip))) {
+            if (vip->owner == node && provider_has_move_failed(vip) && (vip->obstacles.provider == PROVIDER_UNCONFIRMED || !has_candidate(view, vip))) {
                 return vip;
             }
         }
@@ -398,7 +398,7 @@ struct value *api_show_wait_state(const struct api_call *call)
     const struct vip *stuck = done ? NULL : find_failed_provider_move(call->view, call->request->args);
     if (stuck != NULL) {
         value_fill(call->arena, result, "why %s, cause %s, given_up %d", api_describe_failed_provider_move(call->table, stuck, why, sizeof why),
-                   api_wait_cause_to_string(WAIT_CAUSE_PROVIDER_MOVE_FAILED), !provider_is_unconfirmed(stuck->conflict.kind));
+                   api_wait_cause_to_string(WAIT_CAUSE_PROVIDER_MOVE_FAILED), !provider_is_unconfirmed(stuck->obstacles.provider));
     } else if (!done) {
         value_fill(call->arena, result, "why %s, cause %s", why, api_wait_cause_to_string(cause));
     } else if (vips != NULL) {

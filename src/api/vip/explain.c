@@ -25,6 +25,7 @@
 #include "ownership/view/standing.h"
 #include "placement/plan.h"
 #include "table/bgp.h"
+#include "table/refusal.h"
 #include "table/track.h"
 #include "wire/value.h"
 
@@ -43,7 +44,7 @@ struct plan_input api_make_plan_input(const struct api_view *view)
 /* Returns whether the candidate was left out because a systemd unit of the VIP failed on it. */
 static bool has_unit_failed(const struct vip *vip, const struct plan_candidate *candidate)
 {
-    return (candidate->step == PLAN_REFUSED || candidate->step == PLAN_UNATTACHED) && has_bit(vip_get_unit_failures(vip), candidate->node);
+    return (candidate->step == PLAN_REFUSED || candidate->step == PLAN_UNATTACHED) && has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), candidate->node);
 }
 
 /* Returns the code that belongs to the message of because(). */
@@ -166,12 +167,6 @@ static struct value *about_hosts(const struct api_call *call, int slot)
                                          "To take it back now: vipctl vip set %s --conflict defend",
                             mac, owner, vip->name);
     case CONFLICT_NONE:
-    case CONFLICT_REFUSED:
-    case CONFLICT_REFUSED_LONG:
-    case CONFLICT_ATTACHING:
-    case CONFLICT_RETURNED:
-    case CONFLICT_UNCONFIRMED:
-    case CONFLICT_REPAIRED:
         break;
     }
     if (vip_is_attached(vip)) {

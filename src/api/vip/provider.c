@@ -24,11 +24,11 @@ const char *api_describe_failed_provider_move(const struct table *table, const s
 
     buffer_print(&out, "VIP %s stays on %s, because program %s failed on ", vip->name, owner,
                  vip->settings.attach);
-    FOR_BITS(node, vip->refused & ~vip_get_unit_failures(vip)) {
+    FOR_BITS(node, provider_get_failed_nodes(vip)) {
         buffer_print(&out, "%s%s", separator, table->nodes[node].name);
         separator = ", ";
     }
-    if (vip->conflict.kind == CONFLICT_UNCONFIRMED) {
+    if (vip->obstacles.provider == PROVIDER_UNCONFIRMED) {
         buffer_print(&out, "; it fails on %s as well; the move is retried once the program works there",
                      owner);
     }
@@ -45,7 +45,7 @@ void api_add_provider_findings(const struct api_call *call)
         if (!provider_has_move_failed(vip)) {
             continue;
         }
-        if (vip->conflict.kind == CONFLICT_UNCONFIRMED || call->table->nodes[vip->owner].draining) {
+        if (vip->obstacles.provider == PROVIDER_UNCONFIRMED || call->table->nodes[vip->owner].draining) {
             first = first != NULL ? first : vip;
             n_vips++;
         }
@@ -57,12 +57,11 @@ void api_add_provider_findings(const struct api_call *call)
         .check = "provider",
         .cause = PROBLEM_PROVIDER_FAILED,
         .vip = first->name,
-        .advice = api_format(
-            call,
-            "vipctl doctor on %s shows the program's error; vipctl vip move %s --to NODE "
-            "retries the move",
-            call->table->nodes[__builtin_ctzll(first->refused & ~vip_get_unit_failures(first))].name,
-            first->name),
+        .advice = api_format(call,
+                             "vipctl doctor on %s shows the program's error; vipctl vip move %s --to NODE "
+                             "retries the move",
+                             call->table->nodes[__builtin_ctzll(provider_get_failed_nodes(first))].name,
+                             first->name),
     };
     if (n_vips > 1) {
         finding.effect = api_format(call, "%u VIPs are affected", n_vips);

@@ -7,6 +7,7 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/request/call.h"
+#include "table/refusal.h"
 #include "table/units.h"
 
 #define CATEGORY "units"
@@ -130,7 +131,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
 {
     const char *list = units_get_list(call->table, vip);
     const char *owner = call->table->nodes[vip->owner].name;
-    uint64_t failed_elsewhere = vip_get_unit_failures(vip) & ~(UINT64_C(1) << vip->owner);
+    uint64_t failed_elsewhere = vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~(UINT64_C(1) << vip->owner);
 
     if (core_units_fail(call->core, slot)) {
         api_add_finding(
@@ -140,7 +141,7 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                               .cause = PROBLEM_UNIT_DOWN,
                               .node = owner,
                               .vip = vip->name,
-                              .since_ms = vip->conflict.at_ms,
+                              .since_ms = vip->refusal_ms,
                               .effect = "the VIP's service is down",
                               .advice = api_format(call,
                                                    "journalctl -u vipd on %s names the unit and "

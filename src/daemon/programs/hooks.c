@@ -99,17 +99,17 @@ static bool is_awaited(const struct hook_job *job)
 
 /* ---------------------------------------------------------------- what came of it */
 
-/* `error`: as struct event has it; `why` says it, and a job that has not begun was dropped. */
-static void conclude(const struct hook_job *job, uint16_t error, const char *why)
+/* `why` describes the result, and a job that has not begun was dropped. */
+static void conclude(const struct hook_job *job, struct program_result result, const char *why)
 {
     struct hooks *h = job->hooks;
     struct record *record = &h->records[job->event.vip][job->event.point];
     const char *point = hook_get_event_word(&job->event);
 
     *record = (struct record){.at_ms = daemon_wall_ms(), .addr = job->event.address.addr, .took_ms = job->begun_ms ? (uint32_t)(daemon_now_ms() - job->begun_ms) : 0};
-    if (error == ATTACH_REPAIRED) {
+    if (result.end == PROGRAM_REPAIRED) {
         log_write(LOG_ATTACH_REPAIRED, "vip=%s program=%s output=\"%s\"", job->event.name, job->program, why);
-    } else if (error) {
+    } else if (result.end != PROGRAM_SUCCEEDED) {
         enum log_id id = is_attach(job) ? LOG_ATTACH_FAILED : LOG_HOOK_FAILED;
         if (job->begun_ms) {
             h->n_failed++;
@@ -125,23 +125,23 @@ static void conclude(const struct hook_job *job, uint16_t error, const char *why
         log_write(LOG_HOOK, "hook=%s vip=%s program=%s ms=%u", point, job->event.name, job->program, record->took_ms);
     }
     if (is_awaited(job)) {
-        POST_EVENT(h->context, EV_HOOK, .hook = {.vip = job->event.vip, .point = job->event.point, .moved = job->event.moved, .error = error});
+        POST_EVENT(h->context, EV_HOOK, .hook = {.vip = job->event.vip, .point = job->event.point, .moved = job->event.moved, .result = result});
     }
 }
 
-/* Returns the code by which EV_HOOK tells the core how the program has ended. */
-static uint16_t encode_result(const struct child_result *result)
+/* Returns the result by which EV_HOOK tells the core how the program has ended. */
+static struct program_result encode_result(const struct child_result *result)
 {
     switch (result->end) {
     case CHILD_EXITED:
-        return result->passed ? 0 : (uint16_t)(ATTACH_EXITED | (result->code & 0xff));
+        return (struct program_result){.end = result->passed ? PROGRAM_SUCCEEDED : PROGRAM_EXITED, .exit_code = (uint8_t)result->code};
     case CHILD_TIMED_OUT:
-        return ATTACH_LATE;
+        return (struct program_result){.end = PROGRAM_TIMED_OUT};
     case CHILD_REFUSED:
-        return ATTACH_UNFIT;
+        return (struct program_result){.end = PROGRAM_NOT_EXECUTABLE};
     case CHILD_SIGNALLED:
     case CHILD_FLOODED:
-        return ATTACH_ENDED;
+        return (struct program_result){.end = PROGRAM_KILLED};
     }
     abort();
 }
@@ -151,7 +151,7 @@ static void on_ended(void *ud, const struct child_result *result)
     const struct hook_job *job = ud;
 
     if (result->passed && job->event.point == HOOK_VERIFY && strncmp(result->output, "repaired", strlen("repaired")) == 0) {
-        conclude(job, ATTACH_REPAIRED, result->output);
+        conclude(job, (struct program_result){.end = PROGRAM_REPAIRED}, result->output);
         return;
     }
     conclude(job, encode_result(result), result->why);
@@ -178,7 +178,7 @@ static void finish(struct hook_job *job, const char *why)
         h->n_awaited -= is_awaited(job);
     }
     if (why && !job->child) {
-        conclude(job, job->begun_ms ? ATTACH_UNFIT : ATTACH_LATE, why);
+        conclude(job, (struct program_result){.end = job->begun_ms ? PROGRAM_NOT_EXECUTABLE : PROGRAM_TIMED_OUT}, why);
     }
     free(job);
 }
@@ -279,7 +279,7 @@ static void enqueue_job(struct hooks *h, struct hook_job asked)
         job = malloc(sizeof *job);
     }
     if (!job) {
-        conclude(&asked, ATTACH_LATE, "not run: too many hooks are waiting");
+        conclude(&asked, (struct program_result){.end = PROGRAM_TIMED_OUT}, "not run: too many hooks are waiting");
         return;
     }
     *job = asked;

@@ -378,7 +378,7 @@ static void detect_unit_failure(struct units *units, struct unit_list *list)
     list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
     list->failed_ms = now_ms;
     list->is_recovering = true;
-    /* The failure is reported again: the core ignores it while the VIP has another conflict. */
+    /* The failure is reported again: the core forgets it when the VIP moves. */
     list->is_reported = false;
     /* A failure during the daemon's shutdown does not count: when the host shuts down, systemd stops the unit
      * while the VIP is still being moved away. */
@@ -533,9 +533,8 @@ static bool expects_units_to_run(const struct units *units, int slot)
         return false;
     }
     const struct link *link = core_link_for(context->core, slot);
-    enum conflict_kind conflict = vip->conflict.kind;
-    return link != NULL && link->up &&
-           (conflict == CONFLICT_NONE || conflict == CONFLICT_DEFENDED || conflict == CONFLICT_ATTACHING);
+    return link != NULL && link->up && !conflict_withholds_address(vip->obstacles.conflict.kind) &&
+           vip->obstacles.refusal.kind == REFUSAL_NONE;
 }
 
 bool units_are_starting(struct units *units)

@@ -4,7 +4,7 @@
  * a committed move makes this node the owner, the earlier owner's `released` arrives, the address is added, announced
  * and reported in `held`. Failure modes: no majority (the gate closes by itself in the kernel, the addresses are
  * dropped at the same time); an address is removed by somebody else (put back); the kernel refuses one, or another host
- * has or announces it (contest.c). */
+ * has or announces it (address_conflict.c). */
 
 #include <string.h>
 
@@ -152,7 +152,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
     bool was = bit_get(core->agent.present, (unsigned)vip);
     bool had_failed = bit_get(core->agent.failed, (unsigned)vip);
     bit_put(core->agent.failed, (unsigned)vip, event->kernel.failed);
-    contest_kernel(core, (unsigned)vip, event, actions);
+    tenure_handle_kernel_result(core, (unsigned)vip, event, actions);
     if (event->kernel.failed) {
         core->agent.retry_at = event->now + RETRY;
     }
@@ -268,7 +268,7 @@ static void add_permitted(struct core *core, time_ns now, struct actions *action
         if (!ready && vip_is_attached(v)) {
             continue; /* its programs run one after the other */
         }
-        if (contest_prepare_add(core, (unsigned)vip, &n, now, actions) && ready) {
+        if (tenure_prepare_add(core, (unsigned)vip, &n, now, actions) && ready) {
             n++;
             core_act(actions, ACT_ADDR_ADD, 0)->vip = (uint16_t)vip;
         }
@@ -295,7 +295,7 @@ static uint64_t compute_held(const struct core *core, time_ns now, struct lacks 
                 continue;
             }
             const struct link *link = core_link_for(core, vip);
-            if (!link || !link->up || (open && contest_excuses(core, (unsigned)vip))) {
+            if (!link || !link->up || (open && tenure_is_excused(core, (unsigned)vip))) {
                 continue;
             }
             first = MIN(v->moved, first);
@@ -461,10 +461,10 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
     if (core->hook.due <= now || core->release.due <= now) {
         core->agent.dirty = true;
     }
-    contest_step(core, now, actions);
+    tenure_step(core, now, actions);
     dry_run_step(core, now, actions);
     if (core->agent.defends && agent_is_fence_open(core, now)) {
-        contest_defend(core, now, actions);
+        address_conflict_defend(core, now, actions);
     }
     if (core->agent.results) {
         take_results(core, now, actions);

@@ -123,7 +123,7 @@ static void end_dry_run(struct core *core, unsigned slot, struct actions *action
 {
     /* A VIP's programs run one at a time, so a slow dry run would delay a failover to this node. The kill
      * applies to all of them, so it must not come after the real one was started. */
-    if (core->dry_run.runs[slot].is_running && !core->agent.contests[slot].attaches) {
+    if (core->dry_run.runs[slot].is_running && !attach_is_running(core, slot)) {
         control_program(core, slot, 0, actions);
     }
     bit_put(core->dry_run.active, slot, false);
@@ -176,7 +176,7 @@ void dry_run_handle_result(struct core *core, const struct event *event)
         run->moved != event->hook.moved) {
         return;
     }
-    if (event->hook.error != 0) {
+    if (event->hook.result.end != PROGRAM_SUCCEEDED) {
         record_failure(run, event->now);
         return;
     }

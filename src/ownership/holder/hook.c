@@ -78,7 +78,7 @@ void hook_ended(struct core *core, const struct event *event)
     case HOOK_AFTER_RELEASE:
     case HOOK_ATTACH:
     case HOOK_VERIFY:
-        contest_attached(core, event);
+        attach_handle_result(core, event);
         dry_run_handle_result(core, event);
         break;
     }
@@ -110,7 +110,7 @@ static void gave(struct core *core, unsigned vip, unsigned *n, struct actions *a
         enum hook_cause cause = HOOK_LEASE;
         if (v->owner != core->slot) {
             cause = HOOK_MOVED;
-        } else if (contest_blocks(core, vip)) {
+        } else if (address_conflict_blocks_vip(core, vip)) {
             cause = HOOK_FOREIGN;
         }
         hook_request(vip, HOOK_AFTER_RELEASE, cause, v->moved, hook->timeout_ms * MS, actions);

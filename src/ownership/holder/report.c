@@ -46,7 +46,7 @@ bool report_known(const struct table *table, int node, const struct report *r)
 static bool refresh_report(struct core *core)
 {
     struct report *r = &core->agent.report;
-    (void)contest_report(core, r); /* `n_conflicts` has the result. */
+    (void)tenure_report_obstacles(core, r); /* `n_conflicts` has the result. */
     dry_run_add_results(core, r);
     if (r->n_conflicts > 0) {
         if (r->n_conflicts != core->agent.n_told ||

@@ -34,7 +34,7 @@ bool right_permitted(const struct core *core, unsigned vip, time_ns now)
 
 bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 {
-    return right_permitted(core, vip, now) && !contest_blocks(core, vip);
+    return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip);
 }
 
 bool core_is_leased(const struct core *core, time_ns now)

@@ -10,7 +10,11 @@
 void units_handle_event(struct core *core, const struct event *event)
 {
     bit_put(core->units.stopped, event->units.vip, event->units.have_stopped);
-    contest_set_unit_failure(core, event->units.vip, event->units.have_failed, event->now);
+    if (event->units.have_failed) {
+        refusal_begin(core, event->units.vip, (struct refusal){.kind = REFUSAL_UNIT}, event->now);
+    } else {
+        refusal_end(core, event->units.vip, REFUSAL_UNIT);
+    }
     core->agent.dirty = true;
 }
 
@@ -23,7 +27,7 @@ bool core_units_fail(const struct core *core, int slot)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    return vip->owner != SLOT_NONE && conflict_is_unit_failure(vip->conflict.kind, vip->conflict.error);
+    return vip->owner != SLOT_NONE && vip->obstacles.refusal.kind == REFUSAL_UNIT;
 }
 
 bool core_units_are_starting(const struct core *core, int slot)

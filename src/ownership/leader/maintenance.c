@@ -515,7 +515,7 @@ static bool is_drained_except_for_roles(const struct core *core, int node, time_
         if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
             return false;
         }
-        if (vip->owner != node && provider_get_node(vip) == node && vip->conflict.kind != CONFLICT_NONE) {
+        if (vip->owner != node && provider_get_node(vip) == node && obstacles_exist(&vip->obstacles)) {
             return false; /* The VIP returns if its move fails at the provider. */
         }
         if (vip->prev == node && (!core_previous_owner_has_released(core, slot, now) || vip_state_moves(core_vip_state(core, slot, now, why)))) {

@@ -197,7 +197,7 @@ static bool vip_had_holder(const struct vip *v)
     if (v->owner == SLOT_NONE) {
         return v->reason == REASON_CRASH || v->reason == REASON_HEALTH;
     }
-    return !v->fresh || v->conflict.kind == CONFLICT_NONE;
+    return !v->fresh || !obstacles_exist(&v->obstacles);
 }
 
 /* Starts to track outages when this node becomes the leader, or regains its majority. A VIP that has an

@@ -137,7 +137,7 @@ static uint64_t lacks_since(const struct core *core, int node, time_ns *ret_more
         }
         const struct hook *hook = table_hook(core->table, v, HOOK_BEFORE_TAKE);
         hooks = hook && hook->timeout_ms * MS > hooks ? hook->timeout_ms * MS : hooks;
-        bool asks = (v->fresh && !vip_skips_probe(v)) || vip_is_attached(v) || v->conflict.kind != CONFLICT_NONE;
+        bool asks = (v->fresh && !vip_skips_probe(v)) || vip_is_attached(v) || obstacles_exist(&v->obstacles);
         time_ns probe = asks ? core_probe_ms(&core->table->timing, v) * MS : 0;
         probes = MAX(probe, probes);
         /* Of one entry's VIPs the one that is still being released counts. */

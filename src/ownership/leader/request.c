@@ -14,9 +14,6 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
     uint32_t n = 0;
     for (unsigned i = 0; i < report->n_conflicts && i < CONFLICTS_MAX; i++) {
         const struct conflict_item *item = &report->conflicts[i];
-        if (item->vip >= VIPS_MAX || (provider_is_kind_of_held_vip(item->kind) && core->table->format < PROVIDER_FORMAT)) {
-            continue;
-        }
         if (item->dry_run != DRY_RUN_NONE) {
             bool is_result = item->dry_run == DRY_RUN_PASSED || item->dry_run == DRY_RUN_FAILED;
             if (is_result && provider_is_dry_run_step_valid(core->table, slot, item)) {
@@ -24,8 +21,7 @@ static void report_conflicts(struct core *core, int slot, const struct report *r
             }
             continue;
         }
-        const struct vip *v = &core->table->vips[item->vip];
-        if (v->used && v->owner == slot && v->moved == item->moved && v->conflict.kind != item->kind) {
+        if (obstacles_are_news(core->table, slot, item)) {
             core->lead.conflicts[n++] = *item;
         }
     }

@@ -9,6 +9,7 @@
 
 #include "ownership/view/standing.h"
 #include "table/provider.h"
+#include "table/refusal.h"
 #include "table/track.h"
 #include "table/units.h"
 #include "table/vmac.h"
@@ -86,78 +87,57 @@ static bool owner_holds(const struct core *core, int vip, time_ns now)
            core_holds(h->last.held, &h->last.lacks, vip, v->moved);
 }
 
-/* What this node itself has against a VIP that it owns, which the table learns a moment later; NULL: nothing. */
-static const struct contest *own_contest(const struct core *core, int vip)
+struct obstacles core_get_vip_obstacles(const struct core *core, int vip)
 {
-    const struct vip *v = &core->table->vips[vip];
-    const struct contest *c = &core->agent.contests[vip];
-    bool own = core->slot != SLOT_NONE && v->owner == core->slot && c->moved == v->moved;
-    return own && c->kind != CONFLICT_NONE ? c : NULL;
+    if (tenure_is_current(core, (unsigned)vip)) {
+        struct obstacles own = tenure_get_obstacles(core, (unsigned)vip);
+        if (obstacles_exist(&own)) {
+            return own;
+        }
+    }
+    return core->table->vips[vip].obstacles;
 }
 
 enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_mac[MAC_TEXT_SIZE])
 {
-    const struct vip *v = &core->table->vips[vip];
-    const struct contest *own = own_contest(core, vip);
-    enum conflict_kind kind = own ? own->kind : v->conflict.kind;
-    if (kind != CONFLICT_NONE) {
-        mac_format(own ? own->mac : v->conflict.mac, ret_mac);
+    struct conflict conflict = core_get_vip_obstacles(core, vip).conflict;
+    if (conflict.kind != CONFLICT_NONE) {
+        mac_format(conflict.mac, ret_mac);
     }
-    return conflict_is_refusal(kind) || kind == CONFLICT_ATTACHING || provider_is_kind_of_held_vip(kind) ? CONFLICT_NONE : kind;
+    return conflict.kind;
 }
 
 static bool is_attaching(const struct core *core, int vip)
 {
-    const struct contest *own = own_contest(core, vip);
-    return (own ? own->kind : core->table->vips[vip].conflict.kind) == CONFLICT_ATTACHING;
+    return core_get_vip_obstacles(core, vip).provider == PROVIDER_ATTACHING;
 }
 
 bool core_vip_shares_mac(const struct core *core, int vip)
 {
     const struct vip *v = &core->table->vips[vip];
-    const struct contest *own = own_contest(core, vip);
+    struct conflict conflict = core_get_vip_obstacles(core, vip).conflict;
     uint8_t mac[MAC_SIZE];
-    if (v->settings.vmac == 0 || (own ? own->kind : v->conflict.kind) == CONFLICT_NONE) {
+    if (v->settings.vmac == 0 || conflict.kind == CONFLICT_NONE) {
         return false;
     }
     vmac_compute_address(&v->address.addr, v->settings.vmac, mac);
-    return memcmp(mac, own ? own->mac : v->conflict.mac, MAC_SIZE) == 0;
+    return memcmp(mac, conflict.mac, MAC_SIZE) == 0;
 }
 
 bool core_vip_by_all(const struct core *core, int vip)
 {
-    const struct vip *v = &core->table->vips[vip];
-    const struct contest *own = own_contest(core, vip);
-    return (own ? own->kind : v->conflict.kind) == CONFLICT_TAKEN && (own ? own->error : v->conflict.error) != 0;
-}
-
-/* What came of the program of `attach`. */
-static const char *attach_error(uint16_t error, char ret[32])
-{
-    if ((error & 0xf000) == ATTACH_EXITED) {
-        snprintf(ret, 32, "exit code %d", error & 0xff);
-        return ret;
-    }
-    if (error == ATTACH_LATE) {
-        return "timed out after 20 s";
-    }
-    if (error == ATTACH_UNFIT) {
-        return "it cannot be executed";
-    }
-    return "it was killed";
+    struct conflict conflict = core_get_vip_obstacles(core, vip).conflict;
+    return conflict.kind == CONFLICT_TAKEN && conflict.answers_all;
 }
 
 bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
 {
     const struct vip *v = &core->table->vips[vip];
-    const struct contest *own = own_contest(core, vip);
+    struct refusal refusal = core_get_vip_obstacles(core, vip).refusal;
     char names[120] = "";
     size_t len = 0;
-    if (v->owner == SLOT_NONE || !conflict_is_refusal(own ? own->kind : v->conflict.kind)) {
+    if (v->owner == SLOT_NONE || !REFUSAL_TYPES[refusal.kind].withholds_address) {
         return false;
-    }
-    if ((own ? own->error : v->conflict.error) == CONFLICT_UNIT_FAILED) {
-        return false; /* The address is held. */
     }
     FOR_BITS(node, v->refused | 1ull << v->owner) {
         const char *name = core->table->nodes[node].name;
@@ -167,15 +147,14 @@ bool core_vip_refused(const struct core *core, int vip, char ret_why[192])
         }
         len += (size_t)snprintf(names + len, sizeof names - len, "%s%s", len ? ", " : "", name);
     }
-    uint16_t code = own ? own->error : v->conflict.error;
     char text[32];
-    if (code >= ATTACH_EXITED) {
-        snprintf(ret_why, 192, "program %.31s fails on %s: %s", v->settings.attach, names, attach_error(code, text));
+    if (refusal.kind == REFUSAL_ATTACH) {
+        snprintf(ret_why, 192, "program %.31s fails on %s: %s", v->settings.attach, names, provider_describe_result(refusal.program, text));
         return true;
     }
     const char *error = kernel_errors_find(&core->table->nodes[v->owner].kernel_errors, &v->address.addr, true);
     if (error == NULL) {
-        error = strerrordesc_np(code);
+        error = strerrordesc_np(refusal.kernel_errno);
     }
     struct buffer why = buffer_from_array(ret_why, 192);
     buffer_print(&why, "refused by the kernel of %s: %s", names, error ? error : "an unknown error");
@@ -425,7 +404,7 @@ static bool coming_from(const struct core *core, int node, time_ns now)
         if (v->prev == node && v->owner != SLOT_NONE && (vip_state_moves(core_vip_state(core, i, now, why)) || units_are_pending(core, i))) {
             return true;
         }
-        if (provider_get_node(v) == node && v->conflict.kind != CONFLICT_NONE && core->table->nodes[node].status == NODE_ADMITTED) {
+        if (provider_get_node(v) == node && obstacles_exist(&v->obstacles) && core->table->nodes[node].status == NODE_ADMITTED) {
             return true; /* The provider still sends the VIP to the node, so the VIP may return there. */
         }
     }

@@ -1,5 +1,5 @@
-/* Conflicts with foreign hosts, and kernels that refuse an address, as the VIPs' owners report them: to show, and to excuse an
- * owner that does not hold. Which kernels refused a VIP outlasts its moves: it goes on to another one while there is one. */
+/* Records the obstacles that the owners of VIPs report (table/obstacle.h). They are shown to users, and excuse an owner that does not
+ * hold its VIP. The set of nodes that have refused a VIP outlasts its moves, so that it goes on to a node that has not. */
 
 #include <string.h>
 
@@ -7,77 +7,72 @@
 #include "table/detail.h"
 #include "table/first_probe.h"
 #include "table/provider.h"
+#include "table/refusal.h"
 
-static enum history_kind kind_of(enum conflict_kind was, enum conflict_kind kind)
+static const enum history_kind CONFLICT_EVENTS[] = {
+    [CONFLICT_NONE] = HISTORY_CONFLICT_END,
+    [CONFLICT_TAKEN] = HISTORY_TAKEN,
+    [CONFLICT_DEFENDED] = HISTORY_DEFENDED,
+    [CONFLICT_YIELDED] = HISTORY_YIELDED,
+};
+_Static_assert(LENGTH(CONFLICT_EVENTS) == CONFLICT_KINDS_N, "each kind of conflict has an event");
+
+static void add_event(const struct apply *apply, const struct vip *vip, enum history_kind kind, const struct obstacles *reported)
 {
-    switch (kind) {
-    case CONFLICT_TAKEN:
-        return HISTORY_TAKEN;
-    case CONFLICT_DEFENDED:
-        return HISTORY_DEFENDED;
-    case CONFLICT_YIELDED:
-        return HISTORY_YIELDED;
-    case CONFLICT_REFUSED:
-    case CONFLICT_REFUSED_LONG:
-        return HISTORY_REFUSED;
-    case CONFLICT_NONE:
-    case CONFLICT_ATTACHING:
-    case CONFLICT_RETURNED:
-    case CONFLICT_UNCONFIRMED:
-    case CONFLICT_REPAIRED:
-        break;
-    }
-    return conflict_is_refusal(was) ? HISTORY_ACCEPTED : HISTORY_CONFLICT_END;
+    struct table *table = apply->table;
+
+    apply_add_history_event(apply, kind, vip->reason, SLOT_NONE, vip->owner, vip->name);
+    memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, reported->conflict.mac, MAC_SIZE);
 }
 
-static enum history_kind choose_history_kind(const struct conflict *was, const struct conflict_item *item)
+/* In a format that stores only one obstacle, another one may merely hide the obstacle that is missing from a report. */
+static bool proves_end(const struct apply *apply, const struct obstacles *reported)
 {
-    if (conflict_is_unit_failure(item->kind, item->error)) {
-        return HISTORY_UNIT_FAILS;
-    }
-    if (conflict_is_unit_failure(was->kind, was->error) && item->kind == CONFLICT_NONE) {
-        return HISTORY_UNIT_RUNS;
-    }
-    return kind_of(was->kind, item->kind);
+    return apply->table->format >= OBSTACLES_FORMAT || !obstacles_exist(reported);
 }
 
-/* L0: the owner, by the very move by which it owned the VIP when it saw the other host. */
-static bool is_void(const struct apply *apply, const struct conflict_item *item)
+static void record_conflict(const struct apply *apply, struct vip *vip, const struct obstacles *reported)
 {
-    if (item->vip >= VIPS_MAX) {
-        return true;
+    enum conflict_kind kind = reported->conflict.kind;
+
+    first_probe_record_conflict(vip, kind);
+    if (kind == vip->obstacles.conflict.kind) {
+        return;
     }
-    const struct vip *vip = &apply->table->vips[item->vip];
-    if (provider_is_kind_of_held_vip(item->kind) && (apply->table->format < PROVIDER_FORMAT || !vip_is_attached(vip))) {
-        return true;
+    if (kind != CONFLICT_NONE || proves_end(apply, reported)) {
+        add_event(apply, vip, CONFLICT_EVENTS[kind], reported);
     }
-    return !vip->used || vip->owner != apply->command->conflict.node ||
-           vip->moved != item->moved || vip->conflict.kind == item->kind;
+    vip->obstacles.conflict = kind != CONFLICT_NONE ? reported->conflict : (struct conflict){0};
+    vip->conflict_ms = kind != CONFLICT_NONE ? apply->command->at_ms : 0;
 }
 
-/* A VIP that no kernel takes is offered to the others again after a long while, but only if it is alone: what is held of its group
- * stays where it is. */
-static void note_refusal(const struct apply *apply, struct vip *vip, const struct conflict_item *item)
+static void record_refusal(const struct apply *apply, struct vip *vip, const struct obstacles *reported)
 {
-    uint64_t owner = 1ull << vip->owner;
+    const struct refusal *refusal = &reported->refusal;
 
-    vip->refused_by_unit &= ~owner;
-    if (conflict_is_unit_failure(item->kind, item->error)) {
-        vip->refused_by_unit |= owner;
+    if (refusals_equal(refusal, &vip->obstacles.refusal)) {
+        return;
     }
-    if (item->kind == CONFLICT_REFUSED_LONG && vip->group == SLOT_NONE) {
-        vip->refused = owner;
-    } else if (conflict_is_refusal(item->kind)) {
-        vip->refused |= owner;
-    } else {
-        vip->refused &= ~owner;
+    /* A VIP that every node refuses is offered to the others again after a long while, but only if it is alone: what is held of its
+     * group stays where it is. */
+    if (refusal->is_long && vip->group == SLOT_NONE) {
+        vip->refused = 0;
     }
+    vip_set_refusal_of_node(vip, vip->owner, refusal->kind, apply->table->format);
     apply_mark_table_changed(apply);
+
+    if (refusal->kind == REFUSAL_NONE && proves_end(apply, reported)) {
+        add_event(apply, vip, REFUSAL_TYPES[vip->obstacles.refusal.kind].end_event, reported);
+    } else if (refusal->kind != REFUSAL_NONE && !refusal->is_long) {
+        add_event(apply, vip, REFUSAL_TYPES[refusal->kind].begin_event, reported);
+    }
+    vip->obstacles.refusal = *refusal;
+    vip->refusal_ms = refusal->kind != REFUSAL_NONE ? apply->command->at_ms : 0;
 }
 
 void apply_forget_refusal(struct vip *vip, uint64_t nodes)
 {
-    bool refuses = vip->owner != SLOT_NONE && conflict_is_refusal(vip->conflict.kind);
+    bool refuses = vip->owner != SLOT_NONE && vip->obstacles.refusal.kind != REFUSAL_NONE;
 
     vip->refused &= ~nodes | (refuses ? 1ull << vip->owner : 0);
     vip->unreached &= ~nodes | (vip->silence != 0 ? 1ull << vip->owner : 0);
@@ -108,27 +103,16 @@ void apply_conflict(const struct apply *apply)
             }
             continue;
         }
-        if (is_void(apply, item)) {
+        if (!obstacles_are_news(table, node, item)) {
             continue;
         }
         struct vip *vip = &table->vips[item->vip];
-        if (conflict_is_refusal(vip->conflict.kind) || conflict_is_refusal(item->kind)) {
-            note_refusal(apply, vip, item);
-        }
-        bool taking = item->kind == CONFLICT_ATTACHING || (vip->conflict.kind == CONFLICT_ATTACHING && item->kind == CONFLICT_NONE);
-        bool is_recorded = provider_apply_report(apply, vip, item->kind);
-        if (item->kind != CONFLICT_REFUSED_LONG && !taking && !is_recorded) { /* the beginning of it was told; a provider that does its part is no event */
-            apply_add_history_event(apply, choose_history_kind(&vip->conflict, item), vip->reason, SLOT_NONE, node, vip->name);
-            memcpy(table->history[(table->n_history - 1) % HISTORY_MAX].mac, item->mac, MAC_SIZE);
-        }
-        first_probe_record_conflict(vip, item->kind);
-        memset(&vip->conflict, 0, sizeof vip->conflict);
-        vip->conflict.kind = item->kind;
-        if (item->kind != CONFLICT_NONE) {
-            memcpy(vip->conflict.mac, item->mac, MAC_SIZE);
-            vip->conflict.error = item->error;
-            vip->conflict.at_ms = command->at_ms;
-        }
+        struct obstacles before = vip->obstacles;
+        struct obstacles reported = obstacles_fit_to_format(&item->obstacles, table->format);
+
+        record_conflict(apply, vip, &reported);
+        record_refusal(apply, vip, &reported);
+        provider_apply_report(apply, vip, &before, reported.provider);
         done++;
     }
     if (done == 0) {

@@ -29,7 +29,7 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
     }
     if (move->reason == REASON_MANUAL) {
         pinned = move->to;
-    } else if (move->to == provider_get_node(vip) && conflict_is_refusal(vip->conflict.kind)) {
+    } else if (move->to == provider_get_node(vip) && vip->obstacles.refusal.kind != REFUSAL_NONE) {
         return; /* A failed move is undone. provider_apply_report() ends the pin, unless the move is to be repeated. */
     } else if (pinned != SLOT_NONE && pinned != move->to && !table_may_own(apply->table, pinned, vip)) {
         pinned = SLOT_NONE;

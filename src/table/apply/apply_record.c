@@ -152,13 +152,16 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     vip->reason = reason;
     /* If the previous owner's probe found another host with the VIP's address, that owner never held the VIP.
      * So the next owner must probe for an address conflict too. */
-    bool met_host = vip->conflict.kind == CONFLICT_TAKEN && apply->table->format >= FIRST_PROBE_FORMAT;
+    bool met_host =
+        vip->obstacles.conflict.kind == CONFLICT_TAKEN && apply->table->format >= FIRST_PROBE_FORMAT;
     vip->fresh = (from == SLOT_NONE || met_host) && to != SLOT_NONE;
-    enum conflict_kind from_kind = vip->conflict.kind;
-    if (!first_probe_record_move(vip, from)) {
-        memset(&vip->conflict, 0, sizeof vip->conflict);
+    bool had_obstacle = obstacles_exist(&vip->obstacles);
+    if (first_probe_record_move(vip, from)) {
+        vip_clear_obstacles_except_conflict(vip);
+    } else {
+        vip_clear_obstacles(vip);
     }
-    provider_apply_move(apply->table, vip, from, from_kind);
+    provider_apply_move(apply->table, vip, from, had_obstacle);
     vip->silence = 0;
     apply_mark_table_changed(apply);
 }

@@ -1,4 +1,4 @@
-/* ownership/holder/contest.c: probes before a VIP is taken, and hosts that announce what this node holds (N6). */
+/* ownership/holder/address_conflict.c: probes before a VIP is taken, and hosts that announce what this node holds (N6). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -51,7 +51,7 @@ static void probed(struct bed *bed, int vip, uint64_t moved, bool failed)
 
 static enum conflict_kind kind(const struct bed *bed, int vip)
 {
-    return bed->core->agent.contests[vip].kind;
+    return bed->core->agent.tenures[vip].conflict.found.kind;
 }
 
 /* Time goes on to `ms`, with b's acks. */
@@ -123,15 +123,15 @@ static void test_somebody_has_it(void **state)
     foreign(bed, 0, STRANGER);
     assert_int_equal(kind(bed, 0), CONFLICT_TAKEN);
     assert_true(bed_said(bed, LOG_TAKEN));
-    assert_true(contest_blocks(bed->core, 0));
-    assert_false(contest_excuses(bed->core, 0)); /* not before the table knows, too */
+    assert_true(address_conflict_blocks_vip(bed->core, 0));
+    assert_false(tenure_is_excused(bed->core, 0)); /* not before the table knows, too */
     assert_int_equal(core_vip_conflict(bed->core, 0, mac), CONFLICT_TAKEN);
     assert_string_equal(mac, "52:54:00:01:02:03");
     probed(bed, 0, bed->table->vips[0].moved, false); /* the probe's end says nothing more */
-    assert_true(contest_blocks(bed->core, 0));
+    assert_true(address_conflict_blocks_vip(bed->core, 0));
     assert_null(bed_find(bed, ACT_ADDR_ADD));
-    bed->table->vips[0].conflict.kind = CONFLICT_TAKEN;
-    assert_true(contest_excuses(bed->core, 0));
+    bed->table->vips[0].obstacles.conflict.kind = CONFLICT_TAKEN;
+    assert_true(tenure_is_excused(bed->core, 0));
     live(bed, 4999);
     assert_false(core_probing(bed->core, 0));
     bed_at(bed, 5000);
@@ -141,7 +141,7 @@ static void test_somebody_has_it(void **state)
     assert_true(bed_said(bed, LOG_CONFLICT_END));
     bed_acked(bed, 1);
     bed_rest(bed);
-    assert_int_equal(bed->core->agent.contests[0].clear, true);
+    assert_int_equal(bed->core->agent.tenures[0].conflict.is_free, true);
 }
 
 static void asked_for(struct bed *bed, int vip, const uint8_t mac[MAC_SIZE])
@@ -173,7 +173,7 @@ static void test_somebody_asks_at_the_same_time(void **state)
     assert_null(bed_find(bed, ACT_ADDR_ADD));
     assert_int_equal(kind(bed, 0), CONFLICT_TAKEN);
     live(bed, 5200);
-    assert_true(bed->core->agent.contests[0].probing); /* asked again */
+    assert_true(bed->core->agent.tenures[0].conflict.is_probing); /* asked again */
     probed(bed, 0, bed->table->vips[0].moved, false);
     assert_non_null(bed_find(bed, ACT_ADDR_ADD));
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
@@ -188,7 +188,7 @@ static void test_told_to_take_it_nevertheless(void **state)
 
     bed_acked(bed, 1);
     foreign(bed, 0, STRANGER);
-    assert_true(contest_blocks(bed->core, 0));
+    assert_true(address_conflict_blocks_vip(bed->core, 0));
     struct command command = {.type = COMMAND_VIP_SET};
     command.vip_set.vip = 0;
     strcpy(command.vip_set.name, "v0");
@@ -197,7 +197,7 @@ static void test_told_to_take_it_nevertheless(void **state)
     command.vip_set.spec.settings.pinned = SLOT_NONE;
     bed_commit(bed, &command);
     bed_applied(bed);
-    assert_false(contest_blocks(bed->core, 0));
+    assert_false(address_conflict_blocks_vip(bed->core, 0));
     assert_int_equal(bed_find(bed, ACT_ADDR_ADD)->vip, 0);
 }
 
@@ -293,7 +293,7 @@ static void test_a_claim_is_yielded_to(void **state)
     held(bed);
     foreign(bed, 0, STRANGER);
     assert_true(bed_said(bed, LOG_YIELDED));
-    assert_true(contest_blocks(bed->core, 0));
+    assert_true(address_conflict_blocks_vip(bed->core, 0));
     assert_non_null(bed_find(bed, ACT_ADDR_DEL));
     bed_kernel(bed, 0, false);
     live(bed, 30500);
@@ -367,19 +367,19 @@ static void test_a_flood(void **state)
     }
     assert_int_equal(recorded, 64);
     assert_int_equal(bed->core->agent.n_defended, 64);
-    assert_true(contest_report(bed->core, &report));
+    assert_true(tenure_report_obstacles(bed->core, &report));
     assert_int_equal(report.n_conflicts, CONFLICTS_MAX);
     for (int i = 0; i < CONFLICTS_MAX; i++) {
-        assert_int_equal(report.conflicts[i].kind, CONFLICT_DEFENDED);
-        assert_memory_equal(report.conflicts[i].mac, STRANGER, MAC_SIZE);
-        bed->table->vips[report.conflicts[i].vip].conflict.kind = CONFLICT_DEFENDED; /* the table learns of them */
+        assert_int_equal(report.conflicts[i].obstacles.conflict.kind, CONFLICT_DEFENDED);
+        assert_memory_equal(report.conflicts[i].obstacles.conflict.mac, STRANGER, MAC_SIZE);
+        bed->table->vips[report.conflicts[i].vip].obstacles.conflict.kind = CONFLICT_DEFENDED; /* the table learns of them */
     }
-    assert_true(contest_report(bed->core, &report));
+    assert_true(tenure_report_obstacles(bed->core, &report));
     assert_int_equal(report.n_conflicts, CONFLICTS_MAX); /* the others follow */
     for (int i = 0; i < n; i++) {
-        bed->table->vips[i].conflict.kind = kind(bed, i);
+        bed->table->vips[i].obstacles.conflict.kind = kind(bed, i);
     }
-    assert_false(contest_report(bed->core, &report));
+    assert_false(tenure_report_obstacles(bed->core, &report));
     assert_int_equal(report.n_conflicts, 0);
     bed_close(bed);
 }

@@ -109,7 +109,7 @@ static void test_conflicts(void **state)
     bed_applied(bed);
     report.n_conflicts = 4;
     report.conflicts[0] = (struct conflict_item){.vip = (uint16_t)vip, .moved = bed->table->vips[vip].moved,
-                                                 .kind = CONFLICT_TAKEN, .mac = {1, 2, 3, 4, 5, 6}};
+                                                 .obstacles.conflict = {.kind = CONFLICT_TAKEN, .mac = {1, 2, 3, 4, 5, 6}}};
     report.conflicts[1] = report.conflicts[2] = report.conflicts[3] = report.conflicts[0];
     report.conflicts[1].moved--;                /* about an earlier move */
     report.conflicts[2].vip = (uint16_t)other;  /* another node's */

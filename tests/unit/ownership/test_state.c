@@ -9,6 +9,7 @@
 
 #include "core_bed.h"
 #include "table/vip_texts.h"
+#include "wire/obstacle_fields.h"
 
 static int setup(void **state)
 {
@@ -95,15 +96,15 @@ static void test_why_it_is_unheld(void **state)
     assert_string_equal(why, "its owner b has no suitable interface that is up");
     bed->table->nodes[1].links[0].no_ipv6 = false;
     bed->table->vips[vip] = before;
-    bed->table->vips[vip].conflict = (struct conflict){.kind = CONFLICT_TAKEN, .mac = {2, 4, 6, 8, 10, 12}};
+    bed->table->vips[vip].obstacles.conflict = (struct conflict){.kind = CONFLICT_TAKEN, .mac = {2, 4, 6, 8, 10, 12}};
     assert_int_equal(state_of(bed, vip), VIP_UNHELD);
     assert_string_equal(why, "address conflict: host 02:04:06:08:0a:0c has it, so b does not take it");
-    bed->table->vips[vip].conflict.kind = CONFLICT_YIELDED;
+    bed->table->vips[vip].obstacles.conflict.kind = CONFLICT_YIELDED;
     assert_int_equal(state_of(bed, vip), VIP_UNHELD);
     assert_string_equal(why, "address conflict: host 02:04:06:08:0a:0c announces it, so b released it");
-    bed->table->vips[vip].conflict.kind = CONFLICT_DEFENDED;
+    bed->table->vips[vip].obstacles.conflict.kind = CONFLICT_DEFENDED;
     assert_int_equal(state_of(bed, vip), VIP_HELD);
-    bed->table->vips[vip].conflict.kind = CONFLICT_NONE;
+    bed->table->vips[vip].obstacles.conflict.kind = CONFLICT_NONE;
     bed_at(bed, 401);
     assert_int_equal(state_of(bed, vip), VIP_UNHELD);
     assert_string_equal(why, "its owner b is unreachable");
@@ -161,8 +162,8 @@ static void test_the_longest_names_fit(void **state)
     (void)state_of(bed, vip);
     bed_move(bed, vip, 1);
     bed_applied(bed);
-    for (int k = 0; k < CONFLICT_KINDS_N; k++) {
-        bed->table->vips[vip].conflict.kind = (enum conflict_kind)k;
+    for (int k = 0; k < SINGLE_OBSTACLES_N; k++) {
+        bed->table->vips[vip].obstacles = SINGLE_OBSTACLES[k];
         (void)state_of(bed, vip);
         assert_true(strlen(why) < sizeof why - 1);
     }

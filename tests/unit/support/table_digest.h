@@ -12,6 +12,7 @@
 #include "table/service_text.h"
 #include "table/timing.h"
 #include "table/vip_texts.h"
+#include "wire/obstacle_fields.h"
 
 /* Field by field, so that neither padding nor the machine's byte order takes part. */
 static uint64_t digest_number(uint64_t hash, uint64_t value)
@@ -141,9 +142,13 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
                             (uint64_t)vip->settings.no_reset << 3);
     hash = digest_hooks(hash, table_vip_hooks(table, slot));
     hash = digest_number(hash, vip->settings.failback);
-    hash = digest_number(fnv64_update(hash, vip->conflict.mac, sizeof vip->conflict.mac), vip->conflict.kind);
-    hash = digest_number(digest_number(hash, vip->conflict.error), vip->refused);
-    hash = digest_number(hash, (uint64_t)vip->conflict.at_ms);
+    hash = digest_number(fnv64_update(hash, vip->obstacles.conflict.mac, MAC_SIZE), single_obstacle_get_kind(&vip->obstacles));
+    hash = digest_number(digest_number(hash, single_obstacle_get_error(&vip->obstacles)), vip->refused);
+    hash = digest_number(hash, (uint64_t)vip_get_obstacle_time_ms(vip));
+    if (table->format >= OBSTACLES_FORMAT) {
+        hash = digest_number(digest_number(hash, vip->obstacles.conflict.kind), vip->obstacles.refusal.kind);
+        hash = fnv64_update(digest_number(hash, vip->obstacles.provider), vip->refused_for, sizeof vip->refused_for);
+    }
     if (table->format < 2) {
         return hash;
     }

@@ -231,10 +231,9 @@ static void a_move_to_the_owner_keeps_prev(void **state)
     assert_int_equal(table.vips[0].settings.pinned, 1);
 }
 
-static enum outcome_code report_conflict(int node, uint64_t id, int vip, uint64_t moved, enum conflict_kind kind)
+static enum outcome_code report_obstacles(int node, uint64_t id, int vip, uint64_t moved, struct obstacles obstacles)
 {
-    const struct conflict_item item = {
-        .vip = (uint16_t)vip, .moved = moved, .kind = kind, .mac = {2, 0x66, 0, 0, 0, (uint8_t)kind}};
+    const struct conflict_item item = {.vip = (uint16_t)vip, .moved = moved, .obstacles = obstacles};
     struct command command = command_of(COMMAND_CONFLICT);
 
     command.conflict.node = (int8_t)node;
@@ -242,6 +241,18 @@ static enum outcome_code report_conflict(int node, uint64_t id, int vip, uint64_
     command.conflict.n_items = 1;
     command.conflict.items = &item;
     return apply(&command);
+}
+
+static enum outcome_code report_conflict(int node, uint64_t id, int vip, uint64_t moved, enum conflict_kind kind)
+{
+    return report_obstacles(node, id, vip, moved, (struct obstacles){.conflict = {.kind = kind, .mac = {2, 0x66, 0, 0, 0, (uint8_t)kind}}});
+}
+
+static enum outcome_code report_refusal(int node, bool is_long)
+{
+    struct obstacles obstacles = {.refusal = {.kind = REFUSAL_KERNEL, .is_long = is_long}};
+
+    return report_obstacles(node, table.nodes[node].id, 0, table.vips[0].moved, obstacles);
 }
 
 static void a_vip_from_nobody_is_fresh(void **state)
@@ -274,19 +285,19 @@ static void conflicts_begin_and_end(void **state)
     assert_void(report_conflict(0, id, VIPS_MAX, vip->moved, CONFLICT_TAKEN), OUTCOME_STALE);
     assert_void(report_conflict(0, id, 0, vip->moved, CONFLICT_NONE), OUTCOME_STALE);
     assert_int_equal(report_conflict(0, id, 0, vip->moved, CONFLICT_DEFENDED), OUTCOME_DONE);
-    assert_int_equal(vip->conflict.kind, CONFLICT_DEFENDED);
-    assert_int_equal(vip->conflict.mac[5], CONFLICT_DEFENDED);
+    assert_int_equal(vip->obstacles.conflict.kind, CONFLICT_DEFENDED);
+    assert_int_equal(vip->obstacles.conflict.mac[5], CONFLICT_DEFENDED);
     assert_int_equal(last_history()->kind, HISTORY_DEFENDED);
     assert_int_equal(last_history()->to, 0);
     assert_int_equal(last_history()->mac[1], 0x66);
     assert_void(report_conflict(0, id, 0, vip->moved, CONFLICT_DEFENDED), OUTCOME_STALE);
     assert_int_equal(report_conflict(0, id, 0, vip->moved, CONFLICT_NONE), OUTCOME_DONE);
-    assert_int_equal(vip->conflict.kind, CONFLICT_NONE);
+    assert_int_equal(vip->obstacles.conflict.kind, CONFLICT_NONE);
     assert_int_equal(last_history()->kind, HISTORY_CONFLICT_END);
     assert_true(table.changed == changed); /* nobody need plan anew for it */
     assert_int_equal(report_conflict(0, id, 0, vip->moved, CONFLICT_YIELDED), OUTCOME_DONE);
     assert_int_equal(move_vip(0, 1, REASON_MANUAL), OUTCOME_DONE);
-    assert_int_equal(vip->conflict.kind, CONFLICT_NONE);
+    assert_int_equal(vip->obstacles.conflict.kind, CONFLICT_NONE);
     assert_int_equal(last_history()->mac[1], 0);
 }
 
@@ -299,12 +310,12 @@ static void refusals_are_remembered(void **state)
     assert_int_equal(add("web", "10.0.0.50/24"), OUTCOME_DONE);
     for (int node = 0; node < 3; node++) {
         assert_int_equal(move_vip(0, node, REASON_HEALTH), OUTCOME_DONE);
-        assert_int_equal(report_conflict(node, table.nodes[node].id, 0, vip->moved, CONFLICT_REFUSED), OUTCOME_DONE);
+        assert_int_equal(report_refusal(node, false), OUTCOME_DONE);
         assert_int_equal(last_history()->kind, HISTORY_REFUSED);
         assert_true(table.changed == table.applied); /* there may be a better place */
         assert_true(vip->refused == (2ull << node) - 1);
     }
-    assert_int_equal(report_conflict(2, table.nodes[2].id, 0, vip->moved, CONFLICT_REFUSED_LONG), OUTCOME_DONE);
+    assert_int_equal(report_refusal(2, true), OUTCOME_DONE);
     assert_true(vip->refused == 4); /* the others are asked again */
     vip->refused = 7;
     command.vip_set.vip = 0;
@@ -318,7 +329,7 @@ static void refusals_are_remembered(void **state)
     assert_true(vip->refused == 6);
     assert_int_equal(report_conflict(2, table.nodes[2].id, 0, vip->moved, CONFLICT_NONE), OUTCOME_DONE);
     assert_true(vip->refused == 2);
-    assert_int_equal(vip->conflict.kind, CONFLICT_NONE);
+    assert_int_equal(vip->obstacles.refusal.kind, REFUSAL_NONE);
 }
 
 static void a_pin_lasts_as_long_as_the_node_can(void **state)

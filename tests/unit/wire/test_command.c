@@ -15,6 +15,7 @@
 #include "table/service_text.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
+#include "wire/obstacle_fields.h"
 
 static struct
 {
@@ -363,9 +364,8 @@ static struct command sample(enum command_type type)
         for (int i = 0; i < CONFLICTS_MAX; i++) {
             mem.items[i] = (struct conflict_item){.vip = (uint16_t)(VIPS_MAX - 1 - i),
                                                   .moved = UINT64_MAX - (uint64_t)i,
-                                                  .kind = (enum conflict_kind)(i % CONFLICT_KINDS_N),
-                                                  .mac = {0xff, 0xfe, 3, 4, 5, (uint8_t)i},
-                                                  .error = (uint16_t)(UINT16_MAX - i)};
+                                                  .obstacles = SINGLE_OBSTACLES[i % SINGLE_OBSTACLES_N]};
+            memset(mem.items[i].obstacles.conflict.mac, 0xff - i, MAC_SIZE);
         }
         break;
     case COMMAND_NODE_ADD:
@@ -741,7 +741,7 @@ static void out_of_range_is_not_encoded(void **state)
     mem.specs[2].address.len = 129;
     assert_int_equal(try_encode(&command), -EINVAL);
     command = sample(COMMAND_CONFLICT);
-    mem.items[1].kind = CONFLICT_KINDS_N;
+    mem.items[1].obstacles.conflict.kind = CONFLICT_KINDS_N;
     assert_int_equal(try_encode(&command), -EINVAL);
     command = sample(COMMAND_CONFLICT);
     command.conflict.n_items = CONFLICTS_MAX + 1;

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "wire/obstacle_fields.h"
 #include "wire/pack.h"
 #include "wire/report.h"
 
@@ -72,9 +73,11 @@ static void fill_conflicts(struct report *ret)
 
         item->vip = (uint16_t)(VIPS_MAX - 1 - i);
         item->moved = UINT64_MAX - (uint64_t)i;
-        item->kind = (enum conflict_kind)(i % CONFLICT_KINDS_N);
-        memset(item->mac, 0xff - i, sizeof item->mac);
-        item->error = (uint16_t)(UINT16_MAX - i);
+        item->obstacles.conflict.kind = (enum conflict_kind)(i % CONFLICT_KINDS_N);
+        memset(item->obstacles.conflict.mac, 0xff - i, MAC_SIZE);
+        item->obstacles.refusal.kind = (enum refusal_kind)(i % REFUSAL_KINDS_N);
+        item->obstacles.refusal.kernel_errno = (uint16_t)(KERNEL_ERRNO_MAX - i);
+        item->obstacles.provider = (enum provider_state)(i % PROVIDER_STATES_N);
     }
 }
 
@@ -285,7 +288,7 @@ static void test_limits(void **state)
         {"all conflicts", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX, VIPS_MAX - 1, CONFLICT_YIELDED}, 0},
         {"too many conflicts", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX + 1, 0, 1}, -EBADMSG},
         {"conflict of no VIP", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, VIPS_MAX, 1}, -EBADMSG},
-        {"no such outcome", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, CONFLICT_KINDS_N}, -EBADMSG},
+        {"no such outcome", {1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, SINGLE_OBSTACLES_N}, -EBADMSG},
         {"too long for IPv6", {1, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 129, 0, 0, 0}, -EBADMSG},
     };
 

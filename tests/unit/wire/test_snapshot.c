@@ -21,6 +21,7 @@
 #include "table/vip_texts.h"
 #include "table/history.h"
 #include "table_digest.h"
+#include "wire/obstacle_fields.h"
 #include "wire/snapshot.h"
 
 static struct table table, decoded;
@@ -277,10 +278,10 @@ static void random_conflict(struct command *command, int node)
     command->conflict.items = items;
     command->conflict.n_items = 3;
     for (int i = 0; i < 3; i++) {
-        items[i] = (struct conflict_item){.vip = (uint16_t)below(25), .kind = (enum conflict_kind)below(CONFLICT_KINDS_N)};
+        items[i] = (struct conflict_item){.vip = (uint16_t)below(25), .obstacles = SINGLE_OBSTACLES[below(SINGLE_OBSTACLES_N)]};
         items[i].moved = below(8) ? table.vips[items[i].vip].moved : below(100);
-        items[i].mac[0] = (uint8_t)below(256);
-        items[i].mac[5] = (uint8_t)below(256);
+        items[i].obstacles.conflict.mac[0] = (uint8_t)below(256);
+        items[i].obstacles.conflict.mac[5] = (uint8_t)below(256);
     }
 }
 
@@ -809,12 +810,11 @@ static void the_largest_table(void **state)
         vip->settings.no_probe = vip->settings.yield = vip->fresh = vip->settings.no_reset = true;
         table_set_vip_hooks(&table, i, table.groups[0].hooks);
         vip->settings.failback = OWN_FAILBACK_MAX;
-        vip->conflict.kind = CONFLICT_REFUSED_LONG;
-        vip->conflict.error = UINT16_MAX;
+        vip->obstacles.refusal = (struct refusal){.kind = REFUSAL_KERNEL, .is_long = true, .kernel_errno = KERNEL_ERRNO_MAX};
         vip->refused = vip->unreached = UINT64_MAX;
         vip->silence = SILENCE_LAST;
-        vip->conflict.at_ms = INT64_MIN;
-        memset(vip->conflict.mac, 0xff, MAC_SIZE);
+        vip->conflict_ms = vip->refusal_ms = vip->provider_ms = INT64_MIN;
+        memset(vip->obstacles.conflict.mac, 0xff, MAC_SIZE);
     }
     for (int i = 0; i < HISTORY_MAX; i++) {
         table.history[i] = (struct history){

@@ -1,0 +1,28 @@
+#ifndef VIPD_TABLE_REFUSAL_H
+#define VIPD_TABLE_REFUSAL_H
+
+/* Describes the kinds of refusal (table/obstacle.h), and records which nodes have refused a VIP and why. */
+
+#include "table/table.h"
+
+struct refusal_type
+{
+    bool withholds_address; /* The owner does not have the address while the refusal lasts. */
+    uint32_t since;         /* the first data format that remembers this kind for each node */
+    enum history_kind begin_event;
+    enum history_kind end_event;
+};
+
+/* This table has a row for each value of enum refusal_kind. */
+extern const struct refusal_type REFUSAL_TYPES[];
+
+/* Returns whether two refusals differ at most in their details. */
+bool refusals_equal(const struct refusal *a, const struct refusal *b);
+
+/* Returns the nodes that the VIP avoids because of a refusal of the given kind. */
+uint64_t vip_get_refusing_nodes(const struct vip *vip, enum refusal_kind kind);
+
+/* Records that `node` refuses the VIP or, with REFUSAL_NONE, accepts it. `format` is the table's. */
+void vip_set_refusal_of_node(struct vip *vip, int node, enum refusal_kind kind, uint32_t format);
+
+#endif
