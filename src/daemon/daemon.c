@@ -67,7 +67,7 @@ static void close_kernel(struct daemon *d)
     d->context.requester = NULL;
     attachment_close(modules->attachment);
     services_close(modules->services, has_addresses_left);
-    fence_map_close(modules->fence_map, has_addresses_left);
+    packet_fence_close(modules->fence, has_addresses_left);
 }
 
 static void close_all(void *ud)
@@ -154,7 +154,7 @@ static void on_hand_over(void *ud)
 static void on_restart(uv_signal_t *handle, int number)
 {
     struct daemon *d = handle->loop->data;
-    if (!fence_map_has_fence(d->modules.fence_map)) {
+    if (!packet_fence_exists(d->modules.fence)) {
         on_signal(handle, number);
         return;
     }
@@ -236,7 +236,7 @@ static int open_member(struct daemon *d)
     if (err != 0) {
         return err;
     }
-    if (!fence_map_is_unfenced_witness(modules->fence_map) && prober_open(modules->prober)) {
+    if (!packet_fence_is_unfenced_witness(modules->fence) && prober_open(modules->prober)) {
         links_expect_prober(modules->links);
     }
     services_begin(modules->services);

@@ -301,12 +301,6 @@ static void on_earlier_fence_incomplete(void *ud)
     kernel_abandon_earlier_fence(modules->kernel);
 }
 
-static const struct attachment_ops ATTACHMENT_OPS = {
-    .attached = on_fence_attached,
-    .coverage_changed = update_links,
-    .earlier_fence_incomplete = on_earlier_fence_incomplete,
-};
-
 static const struct host_ops HOST_OPS = {.rules_changed = on_host_rules_changed};
 static const struct bgp_ops BGP_OPS = {.sessions_changed = update_links};
 static const struct kernel_ops KERNEL_OPS = {.holdings_changed = update_service_states};
@@ -374,14 +368,19 @@ static void create_vip_modules(struct modules *modules)
 {
     const struct context *context = modules->context;
 
-    modules->fence_map = fence_map_new(context, modules->own_report);
-    modules->attachment =
-        attachment_new(context, modules->fence_map, modules->own_report, &ATTACHMENT_OPS, modules);
+    const struct fence_listener fence_listener = {.attached = on_fence_attached,
+                                                  .coverage_changed = update_links,
+                                                  .earlier_fence_incomplete = on_earlier_fence_incomplete,
+                                                  .ud = modules};
+    modules->attachment = attachment_new(context);
+    modules->fence = packet_fence_new(context, modules->own_report, modules->attachment, &fence_listener);
+    modules->fence_map = fence_map_new(context, modules->own_report, modules->fence);
     modules->host = host_new(context, modules->fence_map, &HOST_OPS, modules);
-    modules->adopt = adopt_new(context, modules->fence_map);
+    modules->adopt = adopt_new(context, modules->fence, modules->fence_map);
     modules->conflict = conflict_new(context, &CONFLICT_OPS, modules);
     modules->addresses = addresses_new(context,
                                        &(struct addresses_deps){.own_report = modules->own_report,
+                                                                .fence = modules->fence,
                                                                 .map = modules->fence_map,
                                                                 .adopt = modules->adopt,
                                                                 .conflict = modules->conflict},
@@ -397,7 +396,7 @@ static void create_vip_modules(struct modules *modules)
                 &BGP_OPS, modules);
     modules->links = links_new(context, &(struct links_deps){.own_report = modules->own_report,
                                                              .map = modules->fence_map,
-                                                             .attachment = modules->attachment,
+                                                             .fence = modules->fence,
                                                              .host = modules->host,
                                                              .conflict = modules->conflict,
                                                              .addresses = modules->addresses,
@@ -406,6 +405,7 @@ static void create_vip_modules(struct modules *modules)
     modules->kernel = kernel_new(context,
                                  &(struct kernel_deps){.own_report = modules->own_report,
                                                        .map = modules->fence_map,
+                                                       .fence = modules->fence,
                                                        .attachment = modules->attachment,
                                                        .host = modules->host,
                                                        .adopt = modules->adopt,
@@ -448,7 +448,7 @@ static void create_service_modules(struct modules *modules)
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
     modules->services = services_new(context, &(struct services_deps){.own_report = modules->own_report,
                                                                       .storage = modules->storage,
-                                                                      .fence_map = modules->fence_map,
+                                                                      .fence = modules->fence,
                                                                       .attachment = modules->attachment,
                                                                       .datapath = modules->datapath,
                                                                       .flows = modules->flows,
@@ -483,8 +483,7 @@ static void create_control_modules(struct modules *modules)
                                                      .keys = modules->keys,
                                                      .bootstrap = modules->bootstrap,
                                                      .datagrams = modules->datagrams,
-                                                     .fence_map = modules->fence_map,
-                                                     .attachment = modules->attachment,
+                                                     .fence = modules->fence,
                                                      .addresses = modules->addresses,
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,
@@ -562,6 +561,7 @@ void modules_free(struct modules *modules)
     host_free(modules->host);
     attachment_free(modules->attachment);
     fence_map_free(modules->fence_map);
+    packet_fence_free(modules->fence);
     channels_free(modules->channels);
     datagrams_free(modules->datagrams);
     join_free(modules->join);

@@ -84,6 +84,7 @@ struct modules
     struct join *join;
     struct datagrams *datagrams;
     struct channels *channels;
+    struct packet_fence *fence;
     struct fence_map *fence_map;
     struct attachment *attachment;
     struct host *host;

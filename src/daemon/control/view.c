@@ -118,35 +118,6 @@ static unsigned count(struct view_source *r)
     return LENGTH(counters);
 }
 
-static const char *fence_kind(const struct view_source *r)
-{
-    if (fence_map_fence(r->deps.fence_map)) {
-        return "kernel";
-    }
-    if (fence_map_nftables(r->deps.fence_map)) {
-        return "nftables";
-    }
-    return node_faults_include_packet_fence(&own_report_get(r->deps.own_report)->faults) ? "none" : "addresses";
-}
-
-/* Returns why the eBPF fence does not enforce the end of the lease everywhere, or NULL if it does. */
-static const char *fence_why(const struct view_source *r)
-{
-    const struct node_faults *faults = &own_report_get(r->deps.own_report)->faults;
-    const char *error = attachment_last_error(r->deps.attachment);
-
-    if (node_faults_include_packet_fence(faults)) {
-        return faults->fence;
-    }
-    if (fence_map_nftables(r->deps.fence_map)) {
-        return fence_map_explain_nftables(r->deps.fence_map);
-    }
-    if (!fence_map_fence(r->deps.fence_map)) {
-        return "the node configuration file sets 'fence: addresses'";
-    }
-    return error[0] != '\0' ? error : NULL;
-}
-
 /* Returns what a node without a table waits for, or "" if the node has a table. */
 static const char *describe_wait(struct view_source *r, const struct api_pair *pair)
 {
@@ -178,10 +149,10 @@ struct api_view view_make(struct view_source *r, bool local)
         .pair = pair,
         .id = r->context->self,
         .started_ms = r->context->started_ms,
-        .fence = fence_kind(r),
+        .fence = packet_fence_get_kind(r->deps.fence),
         .configured_fence = r->context->config->fence,
-        .fence_why = fence_why(r),
-        .fence_error = attachment_last_error(r->deps.attachment),
+        .fence_why = packet_fence_explain_kind(r->deps.fence),
+        .fence_error = packet_fence_get_last_error(r->deps.fence),
         .services_why = services_error[0] ? services_error : NULL,
         .names_interfaces = r->context->config->n_interfaces > 0,
         .listen = &r->context->config->listen,

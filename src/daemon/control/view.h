@@ -37,8 +37,7 @@ struct view_deps
     const struct keys *keys;
     const struct bootstrap *bootstrap;
     const struct datagrams *datagrams;
-    const struct fence_map *fence_map;
-    const struct attachment *attachment;
+    const struct packet_fence *fence;
     const struct addresses *addresses;
     struct vip_routes *routes;
     const struct kernel *kernel;

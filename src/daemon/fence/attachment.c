@@ -7,6 +7,7 @@
 
 #include "daemon/fence/attachment.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include <net/if.h>
@@ -73,10 +74,7 @@ struct earlier_fence_check
 struct attachment
 {
     const struct context *context;
-    const struct fence_map *map;
-    const struct own_report *own_report;
-    const struct attachment_ops *ops;
-    void *ud;
+    const struct fence_listener *listener;
     struct balance *balance;
     bool has_begun; /* Until then the fence of an earlier run stays in force, if there is one. */
     bool has_attached_fence; /* The first round has ended. */
@@ -258,7 +256,6 @@ static void prepare(struct attachment *attachment)
 {
     struct attachment_round *round = &attachment->round;
 
-    round->fence = fence_map_fence(attachment->map);
     round->balance = attachment->balance;
     round->begins = !attachment->has_attached_fence;
     round->links = attachment->links;
@@ -333,9 +330,9 @@ static void on_round(void *ud)
     attachment->again = false;
     attachment->has_attached_fence = true;
     if (is_first) {
-        attachment->ops->attached(attachment->ud);
+        attachment->listener->attached(attachment->listener->ud);
     } else if (changed) {
-        attachment->ops->coverage_changed(attachment->ud);
+        attachment->listener->coverage_changed(attachment->listener->ud);
     }
     if (again || is_first) {
         attachment_start_round(attachment, false);
@@ -351,7 +348,7 @@ void attachment_start_round(struct attachment *attachment, bool checks_others)
 {
     const struct context *context = attachment->context;
 
-    if (!fence_map_fence(attachment->map) || !attachment->has_begun || context_is_stopping(context)) {
+    if (!attachment->has_begun || context_is_stopping(context)) {
         return;
     }
     if (job_is_pending(&attachment->round.job)) {
@@ -375,25 +372,17 @@ void attachment_set_balance(struct attachment *attachment, struct balance *balan
     attachment->balance = balance;
 }
 
-void attachment_begin(struct attachment *attachment)
+void attachment_set_fence(struct attachment *attachment, struct fence *fence, const struct fence_listener *listener)
 {
-    struct nftables *nftables = fence_map_nftables(attachment->map);
-
-    attachment->has_begun = true;
-    if (fence_map_fence(attachment->map)) {
-        attachment_start_round(attachment, false);
-        return;
-    }
-    if (nftables) {
-        nftables_begin(nftables, attachment->ops->coverage_changed, attachment->ud);
-    }
-    attachment->has_attached_fence = true;
-    attachment->ops->attached(attachment->ud);
+    attachment->round.fence = fence;
+    attachment->listener = listener;
 }
 
-bool attachment_has_attached_fence(const struct attachment *attachment)
+void attachment_begin(struct attachment *attachment)
 {
-    return attachment->has_attached_fence;
+    assert(attachment->round.fence != NULL);
+    attachment->has_begun = true;
+    attachment_start_round(attachment, false);
 }
 
 static void on_earlier_fence_checked(void *ud)
@@ -401,7 +390,7 @@ static void on_earlier_fence_checked(void *ud)
     struct attachment *attachment = ud;
 
     if (!attachment->earlier_check.is_complete) {
-        attachment->ops->earlier_fence_incomplete(attachment->ud);
+        attachment->listener->earlier_fence_incomplete(attachment->listener->ud);
     } else if (attachment->earlier_check.must_repeat) {
         attachment_check_earlier_fence(attachment);
     }
@@ -414,12 +403,6 @@ void attachment_check_earlier_fence(struct attachment *attachment)
     if (attachment->has_begun || context_is_stopping(attachment->context)) {
         return;
     }
-    if (fence_map_nftables(attachment->map)) { /* Reading the tables of nftables does not take the rtnl lock. */
-        if (!fence_map_is_earlier_fence_on_all_links(attachment->map)) {
-            attachment->ops->earlier_fence_incomplete(attachment->ud);
-        }
-        return;
-    }
     check->must_repeat = job_is_pending(&check->job);
     if (!check->must_repeat) {
         worker_queue(attachment->context->workers[WORKER_FENCE], &check->job);
@@ -430,12 +413,6 @@ bool attachment_is_interface_fenced(const struct attachment *attachment, const c
 {
     const struct place *place = find_before(attachment->links, attachment->n_links, netlink_index(attachment->context->netlink, dev));
 
-    if (fence_map_nftables(attachment->map)) {
-        return nftables_is_interface_fenced(fence_map_nftables(attachment->map), dev);
-    }
-    if (!fence_map_fence(attachment->map)) {
-        return !node_faults_include_packet_fence(&own_report_get(attachment->own_report)->faults);
-    }
     if (!attachment->has_attached_fence) {
         return fence_check_link_type(dev) == 0;
     }
@@ -449,22 +426,14 @@ bool attachment_is_balancer_attached(const struct attachment *attachment)
 
 const char *attachment_last_error(const struct attachment *attachment)
 {
-    if (fence_map_nftables(attachment->map)) {
-        return nftables_last_error(fence_map_nftables(attachment->map));
-    }
     return attachment->last_error;
 }
 
-struct attachment *attachment_new(const struct context *context, const struct fence_map *map, const struct own_report *own_report,
-                                  const struct attachment_ops *ops, void *ud)
+struct attachment *attachment_new(const struct context *context)
 {
     struct attachment *attachment = daemon_alloc(sizeof *attachment);
 
     attachment->context = context;
-    attachment->map = map;
-    attachment->own_report = own_report;
-    attachment->ops = ops;
-    attachment->ud = ud;
     attachment->round.job = (struct job){.work = go_round, .data = &attachment->round, .done = on_round, .ud = attachment};
     attachment->earlier_check.job =
         (struct job){.work = run_earlier_fence_check, .data = &attachment->earlier_check, .done = on_earlier_fence_checked, .ud = attachment};

@@ -6,26 +6,15 @@
  * them attached.
  *
  * The fence goes on every interface, not only on those that carry VIPs, because Linux answers for an address
- * on all of them. One pass over the interfaces is called a round. The nftables fence needs no rounds, so
- * its part is left to nftables.h. Without a fence this module does nothing.
+ * on all of them. One pass over the interfaces is called a round. Without the eBPF fence this module does
+ * nothing.
  */
 
 #include "daemon/context.h"
-#include "daemon/fence/map.h"
-#include "daemon/own_report.h"
+#include "daemon/fence/backend.h"
 #include "io/balance/balance.h"
 
 struct attachment;
-
-struct attachment_ops
-{
-    /* The first pass over the interfaces has ended. */
-    void (*attached)(void *ud);
-    /* The set of interfaces on which the fence is in force has changed since then. */
-    void (*coverage_changed)(void *ud);
-    /* attachment_check_earlier_fence() has found an interface without a packet fence. */
-    void (*earlier_fence_incomplete)(void *ud);
-};
 
 /*
  * Takes over the eBPF programs of an earlier vipd process, whose descriptors systemd has kept. Call it
@@ -33,10 +22,12 @@ struct attachment_ops
  */
 void attachment_inherit(void);
 
-struct attachment *attachment_new(const struct context *context, const struct fence_map *map,
-                                  const struct own_report *own_report, const struct attachment_ops *ops,
-                                  void *ud);
+struct attachment *attachment_new(const struct context *context);
 void attachment_free(struct attachment *attachment);
+
+/* Sets the fence to attach. The call must precede attachment_begin() and attachment_check_earlier_fence(). */
+void attachment_set_fence(struct attachment *attachment, struct fence *fence,
+                          const struct fence_listener *listener);
 
 /* Ends a running pass over the interfaces early, unless it is the first one, and waits for the worker. The
  * eBPF programs stay attached. */
@@ -44,17 +35,13 @@ void attachment_close(struct attachment *attachment);
 
 /*
  * Starts the first pass over the interfaces, which replaces the packet fence of an earlier process, and then
- * calls ops->attached(). Without the eBPF fence, that call happens before this function returns. The fence's
- * map must already have the table's VIPs.
+ * calls listener->attached(). The fence's map must already have the table's VIPs.
  */
 void attachment_begin(struct attachment *attachment);
 
-/* Returns whether the first pass over the interfaces has ended. */
-bool attachment_has_attached_fence(const struct attachment *attachment);
-
 /*
  * Starts a check of whether an earlier process's packet fence is in force on every interface. If it is not,
- * ops->earlier_fence_incomplete() is called. After attachment_begin() this function does nothing.
+ * listener->earlier_fence_incomplete() is called.
  */
 void attachment_check_earlier_fence(struct attachment *attachment);
 
@@ -76,8 +63,7 @@ bool attachment_is_idle(const struct attachment *attachment);
 /*
  * Returns whether the last pass found the packet fence in force on the interface.
  *
- * With `fence: addresses` the result is always true. If the kernel has refused the fence, it is always
- * false. Until the first pass has ended, the result says only whether the eBPF fence supports the interface.
+ * Until the first pass has ended, the result says only whether the eBPF fence supports the interface.
  */
 bool attachment_is_interface_fenced(const struct attachment *attachment, const char *dev);
 

@@ -1,43 +1,26 @@
 /* The kernel fence's part of the node: which addresses it knows. (On which interfaces it is: attachment.c.)
  *
- * Happy path: fence_map_open() takes an earlier run's fence over as it is; once the table is known, its VIPs become the set.
+ * Happy path: packet_fence_open() takes an earlier run's fence over as it is; once the table is known, its VIPs become the set.
  * Failure modes: an address that is no VIP any more but still in the kernel stays in the set; a set that cannot be written
  * ends the daemon. */
 
 #include "daemon/fence/map.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "daemon/fence/vip_links.h"
 #include "daemon/timer.h"
-#include "io/balance/balance.h"
 #include "io/process/pages.h"
-#include "io/process/privilege.h"
 
 #define KNOWN_MS 100 /* after VIPs came: thousands of them have taken enough of the loop's time by then */
-
-/* The worker job that closes the eBPF fence. That takes the kernel's rtnl lock, even if the fence stays attached. */
-struct close_job
-{
-    struct job job;
-    struct fence *fence;
-    bool detaches;
-};
 
 struct fence_map
 {
     const struct context *context;
-    struct own_report *own_report;
-    struct fence *fence; /* NULL if this node has no eBPF fence */
-    struct nftables *nftables;
-    struct vip_links *vip_links; /* NULL on a witness, and without a fence */
-    char ebpf_error[NODE_FAULT_TEXT_SIZE]; /* why the kernel has refused the eBPF fence, or "" */
-    int fence_lock;      /* the descriptor of the namespace's lock, which a node without the eBPF fence takes itself */
-    bool fence_locked;
-    struct close_job close;
+    const struct own_report *own_report;
+    const struct packet_fence *fence;
+    struct vip_links *vip_links;
     struct timer known_timer;
     uint32_t n_vips6;
     uint32_t n_kept;
@@ -54,16 +37,6 @@ struct fence_map
     struct addr told[VIPS_MAX]; /* the argument of one call of the fence */
 };
 
-/* ---------------------------------------------------------------- the interfaces */
-
-bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map)
-{
-    if (fence_map_nftables(map)) {
-        return nft_fence_has_earlier(nftables_fence(map->nftables));
-    }
-    return fence_is_attached_everywhere();
-}
-
 /* ---------------------------------------------------------------- the set of VIPs that it knows */
 
 static void check(struct fence_map *map, int result)
@@ -75,11 +48,9 @@ static void check(struct fence_map *map, int result)
 
 static void write_here(struct fence_map *map, const struct addr *addrs, size_t n, enum fence_here here)
 {
-    if (map->fence) {
-        check(map, fence_vips_here(map->fence, addrs, n, here));
-    } else if (fence_map_nftables(map)) {
-        check(map, nft_fence_set_here(nftables_fence(map->nftables), addrs, n, here));
-    }
+    struct fence_backend *backend = packet_fence_get_backend(map->fence);
+
+    check(map, backend->ops->set_here(backend, addrs, n, here));
 }
 
 /* A link-local VIP whose interface does not exist gets a zone that matches no packet. */
@@ -139,9 +110,14 @@ static enum fence_here may_speak(const struct fence_map *map, int self, int slot
     return vip->settings.vmac ? FENCE_HERE_VMAC : FENCE_HERE;
 }
 
+static bool needs_vip_links(const struct fence_map *map)
+{
+    return packet_fence_exists(map->fence) && !map->context->config->witness;
+}
+
 static void update_vip_links(struct fence_map *map)
 {
-    if (map->vip_links) {
+    if (needs_vip_links(map)) {
         check(map, vip_links_update(map->vip_links, map->fenced, map->addresses_version));
     }
 }
@@ -149,7 +125,7 @@ static void update_vip_links(struct fence_map *map)
 void fence_map_poll_interfaces(struct fence_map *map)
 {
     update_vip_links(map);
-    if (map->vip_links) {
+    if (needs_vip_links(map)) {
         check(map, vip_links_poll_interfaces(map->vip_links));
     }
 }
@@ -189,10 +165,12 @@ static enum fence_kernel kernel_has(const struct fence_map *map, const struct ad
 
 static void tell_kernel_has(struct fence_map *map, int slot, enum fence_kernel state)
 {
-    if (map->fence && map->kernel_has[slot] != (int8_t)state && addr_equal(&map->fenced[slot], context_vip_addr(map->context, slot))) {
+    struct fence_backend *backend = packet_fence_get_backend(map->fence);
+
+    if (backend->ops->set_kernel_state && map->kernel_has[slot] != (int8_t)state && addr_equal(&map->fenced[slot], context_vip_addr(map->context, slot))) {
         map->kernel_has[slot] = (int8_t)state;
         const struct addr addr = fence_address(map, slot);
-        check(map, fence_vips_kernel(map->fence, &addr, 1, state));
+        check(map, backend->ops->set_kernel_state(backend, &addr, 1, state));
     }
 }
 
@@ -217,7 +195,9 @@ void fence_map_address_changed(struct fence_map *map, const struct addr *addr)
 /* Of VIPs that are new: as many at a time as there are. Until then they count as addresses that the kernel has. */
 static void look_at_kernel(struct fence_map *map)
 {
-    if (!map->fence) {
+    struct fence_backend *backend = packet_fence_get_backend(map->fence);
+
+    if (!backend->ops->set_kernel_state) {
         return;
     }
     for (int state = FENCE_KERNEL_HAS; state <= FENCE_KERNEL_EXPIRES; state++) {
@@ -229,7 +209,7 @@ static void look_at_kernel(struct fence_map *map)
             }
         }
         if (n > 0) {
-            check(map, fence_vips_kernel(map->fence, map->told, n, (enum fence_kernel)state));
+            check(map, backend->ops->set_kernel_state(backend, map->told, n, (enum fence_kernel)state));
             give_back_told(map, n);
         }
     }
@@ -280,11 +260,8 @@ static void write_set(struct fence_map *map)
     FOR_FIRST(stray, map->kept, map->n_kept) {
         map->told[n++] = addr_with_zone(stray, fence_zone(ifindex_of_zone(map, stray)));
     }
-    if (map->fence) {
-        check(map, fence_vips_replace(map->fence, map->told, n));
-    } else if (fence_map_nftables(map)) {
-        check(map, nft_fence_replace_vips(nftables_fence(map->nftables), map->told, n));
-    }
+    struct fence_backend *backend = packet_fence_get_backend(map->fence);
+    check(map, backend->ops->replace_vips(backend, map->told, n));
     give_back_told(map, n);
 }
 
@@ -359,35 +336,16 @@ bool fence_map_table_changed(struct fence_map *map)
     return added;
 }
 
-/* ---------------------------------------------------------------- the lease */
-
-void fence_map_set_lease(struct fence_map *map, time_ns end)
-{
-    if (map->fence) {
-        fence_set_lease(map->fence, end);
-    } else if (fence_map_nftables(map)) {
-        nftables_set_lease(map->nftables, end);
-    }
-}
-
-void fence_map_seal(struct fence_map *map)
-{
-    if (map->fence) {
-        fence_seal(map->fence);
-    } else if (fence_map_nftables(map) && nft_fence_seal(nftables_fence(map->nftables)) < 0) {
-        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error()); /* The gate still closes with the lease. */
-    }
-}
-
 /* ---------------------------------------------------------------- begin and end */
 
-struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report)
+struct fence_map *fence_map_new(const struct context *context, const struct own_report *own_report, const struct packet_fence *fence)
 {
     struct fence_map *map = daemon_alloc(sizeof *map);
 
     map->context = context;
     map->own_report = own_report;
-    map->nftables = nftables_new(context);
+    map->fence = fence;
+    map->vip_links = vip_links_new(context, own_report, fence);
     timer_init(&map->known_timer, context, map);
     return map;
 }
@@ -395,211 +353,5 @@ struct fence_map *fence_map_new(const struct context *context, struct own_report
 void fence_map_free(struct fence_map *map)
 {
     vip_links_free(map->vip_links);
-    nftables_free(map->nftables);
     free(map);
-}
-
-struct fence *fence_map_fence(const struct fence_map *map)
-{
-    return map->fence;
-}
-
-struct nftables *fence_map_nftables(const struct fence_map *map)
-{
-    return nftables_fence(map->nftables) ? map->nftables : NULL;
-}
-
-bool fence_map_has_fence(const struct fence_map *map)
-{
-    return map->fence || fence_map_nftables(map);
-}
-
-const char *fence_map_explain_nftables(const struct fence_map *map)
-{
-    return map->ebpf_error[0] != '\0' ? map->ebpf_error : "the node configuration file sets 'fence: nftables'";
-}
-
-bool fence_map_is_unfenced_witness(const struct fence_map *map)
-{
-    return map->context->config->witness && node_faults_include_packet_fence(&own_report_get(map->own_report)->faults);
-}
-
-bool fence_map_is_locked(const struct fence_map *map)
-{
-    return map->fence || map->fence_locked;
-}
-
-/* Returns whether an error means that this host cannot have a fence, so that another start would fail, too. */
-static bool is_refusal(int err)
-{
-    return err == -EOPNOTSUPP || err == -EPERM;
-}
-
-/* Takes the lock that keeps a second daemon out of the network namespace. Otherwise the eBPF fence has it. */
-static int lock_without_ebpf(struct fence_map *map)
-{
-    if (map->fence_locked) {
-        return 0;
-    }
-    int err = fence_lock(&map->fence_lock);
-    if (err < 0) {
-        return err;
-    }
-    map->fence_locked = true;
-    return 0;
-}
-
-static int open_ebpf(struct fence_map *map)
-{
-    int err = fence_open(&map->fence);
-
-    if (err < 0) {
-        TEXT_COPY(map->ebpf_error, fence_error());
-        return err;
-    }
-    return fence_vips_replace(map->fence, NULL, 0);
-}
-
-static int open_nftables(struct fence_map *map)
-{
-    int err = lock_without_ebpf(map);
-
-    if (err < 0) {
-        return err;
-    }
-    err = nftables_open(map->nftables);
-    if (err < 0) {
-        return err;
-    }
-    log_write(LOG_FENCE_NFTABLES, "why=\"%s\"", fence_map_explain_nftables(map));
-    return 0;
-}
-
-/* Opens the fence that the node's file asks for. Returns 0, or a negative errno that fence_error() describes. */
-static int open_configured_fence(struct fence_map *map)
-{
-    const struct config *config = map->context->config;
-    int err = 0;
-
-    switch (config->fence) {
-    case CONFIG_FENCE_AUTO:
-        err = open_ebpf(map);
-        if (is_refusal(err) && !config->witness) { /* A witness has no reason to change the host's firewall. */
-            err = open_nftables(map);
-        }
-        break;
-    case CONFIG_FENCE_KERNEL:
-        err = open_ebpf(map);
-        break;
-    case CONFIG_FENCE_NFTABLES:
-        err = open_nftables(map);
-        break;
-    case CONFIG_FENCE_ADDRESSES:
-        err = lock_without_ebpf(map);
-        if (err == 0) {
-            log_write(LOG_FENCE_WEAK, "node=%s", map->context->name);
-        }
-        break;
-    }
-    return err;
-}
-
-static const char *advise_on_error(const struct fence_map *map, int err)
-{
-    if (err == -EADDRINUSE) {
-        return "Stop that vipd first: a host can be only one node of one cluster";
-    }
-    if (!is_refusal(err)) {
-        return "Start vipd again when the host has enough memory and file descriptors";
-    }
-    if (map->context->config->fence == CONFIG_FENCE_KERNEL) {
-        return "Remove 'fence: kernel' from the node configuration file, so that vipd can fall back to nftables";
-    }
-    return "To run without a packet fence, set 'fence: addresses' in the node configuration file; a vipd that hangs can then keep a VIP for several seconds";
-}
-
-static int log_fatal_error(const struct fence_map *map, int err, const char *why)
-{
-    /* The advice is a part of `what`, because `vipctl init` and `vipctl join` show only that field. */
-    log_write(LOG_FATAL, "what=\"%s. %s\"", why, advise_on_error(map, err));
-    return is_refusal(err) ? -EOPNOTSUPP : err;
-}
-
-/* The fault makes the node report every interface as down, so that it never adds an address. */
-static int continue_without_fence(struct fence_map *map, const char *why)
-{
-    log_write(map->context->config->witness ? LOG_FENCE_WITNESS : LOG_FENCE_REFUSED, "why=\"%s\"", why);
-    own_report_set_fence_fault(map->own_report, why);
-
-    int err = lock_without_ebpf(map);
-    if (err < 0) {
-        return log_fatal_error(map, err, fence_error());
-    }
-    return 0;
-}
-
-int fence_map_open(struct fence_map *map, bool is_member)
-{
-    bool is_witness = map->context->config->witness;
-    char why[2 * NODE_FAULT_TEXT_SIZE];
-
-    if (is_witness && !privilege_has_network_capabilities()) {
-        return continue_without_fence(map, "vipd runs without CAP_NET_ADMIN or CAP_NET_RAW");
-    }
-    int err = open_configured_fence(map);
-    if (err == 0) {
-        if (fence_map_has_fence(map) && !is_witness) {
-            map->vip_links = vip_links_new(map->context, map->own_report, map->fence, nftables_fence(map->nftables));
-        }
-        return 0;
-    }
-    if (map->ebpf_error[0] != '\0' && map->fence_locked) { /* Both fences have failed. */
-        TEXT_PRINT(why, "%s; %s", map->ebpf_error, fence_error());
-    } else {
-        TEXT_COPY(why, fence_error());
-    }
-    /* A member stays, because the others may need its vote: an update of the kernel can reach most nodes in one night. A host
-     * that is about to become a member ends, so that the person who sets it up learns of the fault at once. */
-    if (is_refusal(err) && (is_member || is_witness)) {
-        return continue_without_fence(map, why);
-    }
-    return log_fatal_error(map, err, why);
-}
-
-void fence_map_remove_earlier_fence(struct fence_map *map)
-{
-    if (!privilege_has_network_capabilities()) {
-        return;
-    }
-    if (!fence_map_nftables(map)) {
-        nftables_delete_leftovers();
-    }
-    if (!map->fence && (balance_detach_all() < 0 || fence_remove_left() < 0)) {
-        log_write(LOG_NETLINK, "what=\"removing the packet fence of the previous vipd process\" error=\"%s\"", fence_error());
-    }
-}
-
-static void run_close_job(void *data)
-{
-    const struct close_job *job = data;
-
-    if (fence_close(job->fence, job->detaches) != 0) {
-        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
-    }
-}
-
-void fence_map_close(struct fence_map *map, bool has_addresses_left)
-{
-    vip_links_free(map->vip_links);
-    map->vip_links = NULL;
-    nftables_close(map->nftables, has_addresses_left);
-    if (map->fence_locked) {
-        (void)close(map->fence_lock);
-        map->fence_locked = false;
-    }
-    if (map->fence) {
-        map->close = (struct close_job){.job = {.work = run_close_job, .data = &map->close}, .fence = map->fence, .detaches = !has_addresses_left};
-        worker_queue(map->context->workers[WORKER_FENCE], &map->close.job);
-    }
-    map->fence = NULL;
 }

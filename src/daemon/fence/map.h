@@ -1,71 +1,18 @@
 #ifndef VIPD_DAEMON_FENCE_MAP_H
 #define VIPD_DAEMON_FENCE_MAP_H
 
-/* Loads the packet fence, and keeps its map of addresses equal to the table's VIPs (docs/safety.md, rule N5).
- *
- * The fence consists of eBPF programs or of nftables rules. With `fence: addresses` in the node's file, or if
- * the kernel refuses both, there is no fence, and the module only tracks the addresses. An error while the
- * map is written ends the daemon. */
+/* Keeps the packet fence's map of addresses equal to the table's VIPs (docs/safety.md, rule N5). Without a
+ * fence, the module only tracks the addresses. An error while the map is written ends the daemon. */
 
 #include "daemon/context.h"
-#include "daemon/fence/nftables.h"
+#include "daemon/fence/packet_fence.h"
 #include "daemon/own_report.h"
-#include "io/fence/fence.h"
 
 struct fence_map;
 
-struct fence_map *fence_map_new(const struct context *context, struct own_report *own_report);
+struct fence_map *fence_map_new(const struct context *context, const struct own_report *own_report,
+                                const struct packet_fence *fence);
 void fence_map_free(struct fence_map *map);
-
-/*
- * Loads the packet fence without attaching it, so the fence of an earlier process stays in force. If the
- * kernel refuses the fence, and the node is a witness or already a cluster member (`is_member`), the node
- * records the fault and goes on without a fence.
- *
- * Returns 0, or a negative errno that has been logged: -EOPNOTSUPP if the host refuses the fence.
- */
-NODISCARD int fence_map_open(struct fence_map *map, bool is_member);
-
-/* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. The eBPF
- * fence is closed by a job of WORKER_FENCE, which must end before fence_map_free(). */
-void fence_map_close(struct fence_map *map, bool has_addresses_left);
-
-/* Returns whether this node has a fence of either kind. */
-bool fence_map_has_fence(const struct fence_map *map);
-
-/* Returns the eBPF fence, which services need, or NULL if this node does not use it. */
-struct fence *fence_map_fence(const struct fence_map *map);
-
-/* Returns the nftables fence, or NULL if this node does not use it. */
-struct nftables *fence_map_nftables(const struct fence_map *map);
-
-/* Returns why a node with the nftables fence does not use eBPF. */
-const char *fence_map_explain_nftables(const struct fence_map *map);
-
-/* Returns whether this node is a witness without a fence. It then takes no part in the network of the VIPs,
- * and needs no capability. */
-bool fence_map_is_unfenced_witness(const struct fence_map *map);
-
-/* Sets the time of CLOCK_BOOTTIME at which the fence closes; 0 closes it at once. */
-void fence_map_set_lease(struct fence_map *map, time_ns end);
-
-/* Makes the packet fence block VIP traffic permanently, whatever lease is set later. It is called when the
- * daemon stops. */
-void fence_map_seal(struct fence_map *map);
-
-/* Returns whether this process has the lock that keeps other daemons out of the network namespace. */
-bool fence_map_is_locked(const struct fence_map *map);
-
-/* Returns whether an earlier process has left a fence of this process's kind on every interface that can have
- * one. With the eBPF fence, this function waits for the kernel's rtnl lock. */
-NODISCARD bool fence_map_is_earlier_fence_on_all_links(const struct fence_map *map);
-
-/*
- * Removes the packet fence of an earlier process if this process has no fence of that kind, because the old
- * fence would block this process's VIPs. The caller must first remove or adopt the earlier process's
- * addresses.
- */
-void fence_map_remove_earlier_fence(struct fence_map *map);
 
 /* Adds the addresses that an earlier process left in the kernel to the map, whether or not they are VIPs. */
 void fence_map_add_adopted(struct fence_map *map, const struct addr *addrs, uint32_t n);

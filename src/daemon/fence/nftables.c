@@ -2,10 +2,9 @@
 
 #include "daemon/fence/nftables.h"
 
-#include <stdlib.h>
-
 #include "daemon/timer.h"
 #include "io/fence/fence.h"
+#include "io/fence/nft_fence.h"
 #include "io/fence/nft_tables.h"
 #include "io/process/manager.h"
 
@@ -28,13 +27,13 @@ struct repair_job
 
 struct nftables
 {
+    struct fence_backend backend;
     const struct context *context;
     struct nft_fence *fence;
     bool has_begun;
     bool is_active;
     bool has_earlier_tables; /* An earlier process's tables remain, and would block the VIPs. */
-    void (*on_change)(void *ud);
-    void *ud;
+    const struct fence_listener *listener;
     struct timer check_timer;
     struct repair_job repair;
     char last_error[ERROR_SIZE];
@@ -94,7 +93,7 @@ static void on_fence_repair_finished(void *ud)
     }
     if (repair->deletes_earlier && repair->earlier_err == 0) {
         nftables->has_earlier_tables = false;
-        nftables->on_change(nftables->ud);
+        nftables->listener->coverage_changed(nftables->listener->ud);
     }
 }
 
@@ -124,13 +123,11 @@ static void on_check_timer(void *ud)
     start_repair_if_needed(nftables);
 }
 
-/* ------------------------------------------------------------ Activating the fence, and setting its lease */
+/* ------------------------------------------------------------ The functions of struct fence_ops */
 
-void nftables_begin(struct nftables *nftables, void (*on_change)(void *ud), void *ud)
+static void replace_earlier_fence(struct nftables *nftables)
 {
     nftables->has_begun = true;
-    nftables->on_change = on_change;
-    nftables->ud = ud;
     if (nft_fence_activate(nftables->fence) < 0) {
         context_fail(nftables->context, fence_error());
         return;
@@ -145,19 +142,34 @@ void nftables_begin(struct nftables *nftables, void (*on_change)(void *ud), void
     timer_repeat(&nftables->check_timer, on_check_timer, CHECK_INTERVAL_MS, CHECK_INTERVAL_MS);
 }
 
-void nftables_set_lease(struct nftables *nftables, time_ns end)
+static bool has_earlier_fence(const struct fence_backend *backend)
 {
-    if (nft_fence_set_lease(nftables->fence, end) < 0) {
-        context_fail(nftables->context, fence_error());
-        return;
-    }
-    if (nftables->last_error[0] == '\0') { /* After a failed repair, only the timer tries again. */
-        start_repair_if_needed(nftables);
+    const struct nftables *nftables = (const struct nftables *)backend;
+
+    return nft_fence_has_earlier(nftables->fence);
+}
+
+static void check_earlier_fence(struct fence_backend *backend)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    if (!has_earlier_fence(backend)) { /* Reading the tables does not take the rtnl lock. */
+        nftables->listener->earlier_fence_incomplete(nftables->listener->ud);
     }
 }
 
-bool nftables_is_interface_fenced(const struct nftables *nftables, const char *dev)
+static void attach_fence(struct fence_backend *backend)
 {
+    struct nftables *nftables = (struct nftables *)backend;
+
+    replace_earlier_fence(nftables);
+    nftables->listener->attached(nftables->listener->ud);
+}
+
+static bool covers_interface(const struct fence_backend *backend, const char *dev)
+{
+    const struct nftables *nftables = (const struct nftables *)backend;
+
     if (fence_check_link_type(dev) != 0) {
         return false;
     }
@@ -167,60 +179,109 @@ bool nftables_is_interface_fenced(const struct nftables *nftables, const char *d
     return nftables->is_active && !nftables->has_earlier_tables;
 }
 
-const char *nftables_last_error(const struct nftables *nftables)
+static const char *get_last_error(const struct fence_backend *backend)
 {
+    const struct nftables *nftables = (const struct nftables *)backend;
+
     return nftables->last_error;
 }
 
-struct nft_fence *nftables_fence(const struct nftables *nftables)
+static void set_lease(struct fence_backend *backend, time_ns end)
 {
-    return nftables->fence;
+    struct nftables *nftables = (struct nftables *)backend;
+
+    if (nft_fence_set_lease(nftables->fence, end) < 0) {
+        context_fail(nftables->context, fence_error());
+        return;
+    }
+    if (nftables->last_error[0] == '\0') { /* After a failed repair, only the timer tries again. */
+        start_repair_if_needed(nftables);
+    }
 }
 
-/* ---------------------------------------------------------------- Opening and closing the fence */
-
-struct nftables *nftables_new(const struct context *context)
+static void seal_fence(struct fence_backend *backend)
 {
-    struct nftables *nftables = daemon_alloc(sizeof *nftables);
+    struct nftables *nftables = (struct nftables *)backend;
 
-    nftables->context = context;
-    nftables->repair.job = (struct job){.work = run_fence_repair_job,
-                                        .data = &nftables->repair,
-                                        .done = on_fence_repair_finished,
-                                        .ud = nftables};
-    timer_init(&nftables->check_timer, context, nftables);
-    return nftables;
+    if (nft_fence_seal(nftables->fence) < 0) { /* The gate still closes with the lease. */
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
+    }
 }
 
-void nftables_free(struct nftables *nftables)
+static void close_fence(struct fence_backend *backend, bool has_addresses_left)
 {
-    free(nftables);
+    struct nftables *nftables = (struct nftables *)backend;
+
+    timer_stop(&nftables->check_timer);
+    worker_cancel(nftables->context->workers[WORKER_FENCE], &nftables->repair.job);
+    if (nft_fence_close(nftables->fence, !has_addresses_left) < 0) {
+        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
+    }
+    nftables->fence = NULL;
 }
 
-int nftables_open(struct nftables *nftables)
+static int replace_vips(struct fence_backend *backend, const struct addr *vips, size_t n)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    return nft_fence_replace_vips(nftables->fence, vips, n);
+}
+
+static int set_here(struct fence_backend *backend, const struct addr *vips, size_t n, enum fence_here here)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    return nft_fence_set_here(nftables->fence, vips, n, here);
+}
+
+static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
+                         const struct fence_vip_links *links, size_t n)
+{
+    struct nftables *nftables = (struct nftables *)backend;
+
+    return nft_fence_set_vip_links(nftables->fence, vips, links, n);
+}
+
+static const struct fence_ops NFTABLES_OPS = {
+    .name = "nftables",
+    .has_earlier = has_earlier_fence,
+    .check_earlier = check_earlier_fence,
+    .attach = attach_fence,
+    .covers_interface = covers_interface,
+    .get_last_error = get_last_error,
+    .set_lease = set_lease,
+    .seal = seal_fence,
+    .close = close_fence,
+    .replace_vips = replace_vips,
+    .set_here = set_here,
+    .set_vip_links = set_vip_links,
+};
+
+int nftables_backend_open(const struct context *context, const struct fence_listener *listener,
+                          struct fence_backend **ret)
 {
     const struct nft_fence_options options = {.inherited_fd = inherited_fd};
-    int err = nft_fence_open(&options, &nftables->fence);
+    struct nft_fence *fence;
+    int err = nft_fence_open(&options, &fence);
 
     if (err < 0) {
         return err;
     }
     /* While systemd has the socket, the tables survive `nft flush ruleset` even after this process's end. */
     if (inherited_fd < 0) {
-        manager_keep(KEPT_SOCKET_NAME, nft_fence_get_owner_fd(nftables->fence));
+        manager_keep(KEPT_SOCKET_NAME, nft_fence_get_owner_fd(fence));
     }
-    return 0;
-}
 
-void nftables_close(struct nftables *nftables, bool keeps_tables)
-{
-    if (nftables->fence == NULL) {
-        return;
-    }
-    timer_stop(&nftables->check_timer);
-    worker_cancel(nftables->context->workers[WORKER_FENCE], &nftables->repair.job);
-    if (nft_fence_close(nftables->fence, !keeps_tables) < 0) {
-        log_write(LOG_NETLINK, "what=fence error=\"%s\"", fence_error());
-    }
-    nftables->fence = NULL;
+    struct nftables *nftables = daemon_alloc(sizeof *nftables);
+    nftables->backend.ops = &NFTABLES_OPS;
+    nftables->listener = listener;
+    nftables->fence = fence;
+    nftables->context = context;
+    nftables->repair.job = (struct job){.work = run_fence_repair_job,
+                                        .data = &nftables->repair,
+                                        .done = on_fence_repair_finished,
+                                        .ud = nftables};
+    timer_init(&nftables->check_timer, context, nftables);
+    *ret = &nftables->backend;
+    return 0;
 }

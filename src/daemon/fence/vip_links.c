@@ -38,8 +38,7 @@ struct vip_links
 {
     const struct context *context;
     const struct own_report *own_report;
-    struct fence *ebpf;
-    struct nft_fence *nftables;
+    const struct packet_fence *fence;
 
     /* A search for the interfaces of all VIPs is slow, so it is repeated only if one of these has changed. */
     uint64_t host_hash;
@@ -88,18 +87,21 @@ static int write_link(struct vip_links *links, uint32_t ifindex, const struct fe
         return 0;
     }
     written->link = *link;
-    return fence_set_link(links->ebpf, ifindex, link);
+    struct fence_backend *backend = packet_fence_get_backend(links->fence);
+    return backend->ops->set_link(backend, ifindex, link);
 }
 
 static int delete_outdated_links(struct vip_links *links)
 {
+    struct fence_backend *backend = packet_fence_get_backend(links->fence);
+
     for (int i = links->n_written_links - 1; i >= 0; i--) {
         struct written_link *written = &links->written_links[i];
         if (written->is_current) {
             written->is_current = false;
             continue;
         }
-        int err = fence_delete_link(links->ebpf, written->ifindex);
+        int err = backend->ops->delete_link(backend, written->ifindex);
         if (err < 0) {
             return err;
         }
@@ -121,7 +123,7 @@ static bool is_interface_used(const struct vip_links *links, uint32_t ifindex)
 
 int vip_links_poll_interfaces(struct vip_links *links)
 {
-    if (links->ebpf == NULL) {
+    if (packet_fence_get_backend(links->fence)->ops->set_link == NULL) {
         return 0;
     }
     const struct mirror *mirror = netlink_mirror(links->context->netlink);
@@ -236,10 +238,8 @@ static int flush_batch(struct vip_links *links)
     if (n == 0) {
         return 0;
     }
-    if (links->ebpf != NULL) {
-        return fence_set_vip_links(links->ebpf, links->batched_addrs, links->batched_links, n);
-    }
-    return nft_fence_set_vip_links(links->nftables, links->batched_addrs, links->batched_links, n);
+    struct fence_backend *backend = packet_fence_get_backend(links->fence);
+    return backend->ops->set_vip_links(backend, links->batched_addrs, links->batched_links, n);
 }
 
 static int update_vip(struct vip_links *links, const struct own_links *own, int slot, bool has_host_changed)
@@ -325,15 +325,13 @@ int vip_links_update(struct vip_links *links, const struct addr *fenced, uint64_
 /* ------------------------------------------------------------------ Creating and freeing the module */
 
 struct vip_links *vip_links_new(const struct context *context, const struct own_report *own_report,
-                                struct fence *ebpf, struct nft_fence *nftables)
+                                const struct packet_fence *fence)
 {
     struct vip_links *links = daemon_alloc(sizeof *links);
 
-    assert((ebpf == NULL) != (nftables == NULL));
     links->context = context;
     links->own_report = own_report;
-    links->ebpf = ebpf;
-    links->nftables = nftables;
+    links->fence = fence;
     return links;
 }
 

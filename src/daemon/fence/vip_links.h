@@ -6,15 +6,13 @@
  * (docs/design/fence.md). Only the event loop uses this module. */
 
 #include "daemon/context.h"
+#include "daemon/fence/packet_fence.h"
 #include "daemon/own_report.h"
-#include "io/fence/fence.h"
-#include "io/fence/nft_fence.h"
 
 struct vip_links;
 
-/* Exactly one of the two fences is not NULL. */
 struct vip_links *vip_links_new(const struct context *context, const struct own_report *own_report,
-                                struct fence *ebpf, struct nft_fence *nftables);
+                                const struct packet_fence *fence);
 
 /* Frees the module, which may be NULL. */
 void vip_links_free(struct vip_links *links);

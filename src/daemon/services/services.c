@@ -157,7 +157,7 @@ static void run_ebpf_load_job(void *data)
 
 static void start_loading_programs(struct services *services)
 {
-    const struct fence *fence = fence_map_fence(services->deps.fence_map);
+    const struct fence *fence = packet_fence_get_ebpf(services->deps.fence);
 
     if (!fence) {
         datapath_set_loading_refused(services->deps.datapath, true);
@@ -167,7 +167,7 @@ static void start_loading_programs(struct services *services)
          */
         if (!node_faults_include_packet_fence(&own_report_get(services->deps.own_report)->faults)) {
             set_services_fault(
-                services, fence_map_nftables(services->deps.fence_map)
+                services, packet_fence_exists(services->deps.fence)
                               ? "services need eBPF, but this node's packet fence uses nftables"
                               : "services need the eBPF packet fence, which 'fence: addresses' disables");
         }
@@ -216,7 +216,7 @@ static struct balance *stop_using_programs(struct services *services)
 
 static void start_unloading_programs(struct services *services)
 {
-    const struct fence *fence = fence_map_fence(services->deps.fence_map);
+    const struct fence *fence = packet_fence_get_ebpf(services->deps.fence);
 
     services->unload.balance = stop_using_programs(services);
     if (fence) {
@@ -248,7 +248,7 @@ static bool try_unloading_programs(struct services *services)
         services->unload_at_ms = daemon_now_ms() + BALANCE_RESET_GRACE_S * 1000;
     }
     if ((are_programs_loaded(services) || !services->has_cleaned_up) &&
-        fence_map_fence(services->deps.fence_map)) {
+        packet_fence_get_ebpf(services->deps.fence)) {
         if (!attachment_is_idle(services->deps.attachment) || job_is_pending(&services->unload.job) ||
             daemon_now_ms() < services->unload_at_ms) {
             return false;
@@ -423,7 +423,7 @@ void services_begin(struct services *services)
     int err = store_get_u64(storage_store(services->deps.storage), HAD_SERVICES_STORE_KEY, &had_services);
 
     services->had_services = err == 0 && had_services != 0;
-    if (services->had_services && fence_map_fence(services->deps.fence_map)) {
+    if (services->had_services && packet_fence_get_ebpf(services->deps.fence)) {
         start_loading_programs(services);
     }
 }

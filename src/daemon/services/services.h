@@ -10,7 +10,7 @@
 #include "daemon/cluster/storage.h"
 #include "daemon/context.h"
 #include "daemon/fence/attachment.h"
-#include "daemon/fence/map.h"
+#include "daemon/fence/packet_fence.h"
 #include "daemon/own_report.h"
 #include "daemon/services/datapath.h"
 #include "daemon/services/flow_count.h"
@@ -24,7 +24,7 @@ struct services_deps
 {
     struct own_report *own_report;
     const struct storage *storage;
-    const struct fence_map *fence_map;
+    const struct packet_fence *fence;
     struct attachment *attachment;
     struct datapath *datapath;
     struct flows *flows;

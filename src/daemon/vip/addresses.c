@@ -113,7 +113,7 @@ static int prepare_interface(struct addresses *addresses, int slot, struct netli
     if (!link || !context->table->vips[slot].settings.vmac) {
         return 0;
     }
-    if (!fence_map_has_fence(addresses->deps.map)) {
+    if (!packet_fence_exists(addresses->deps.fence)) {
         return -EOPNOTSUPP; /* Without the packet fence the host would also answer with its own MAC address.
                              */
     }
@@ -244,7 +244,7 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
 {
     const struct table *table = addresses->context->table;
 
-    if (!fence_map_has_fence(addresses->deps.map)) {
+    if (!packet_fence_exists(addresses->deps.fence)) {
         return table->timing.promise_ms / 1000 + LIFETIME_MARGIN_S;
     }
     uint64_t n_ipv6 = fence_map_count_ipv6(addresses->deps.map);
@@ -259,7 +259,7 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
  * expired. */
 static uint32_t grant_lifetime_s(struct addresses *addresses)
 {
-    struct fence *fence = fence_map_fence(addresses->deps.map);
+    struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
     uint32_t lifetime_s = compute_lifetime_s(addresses);
 
     addresses->shortest_lifetime_s = MIN(lifetime_s, addresses->shortest_lifetime_s);

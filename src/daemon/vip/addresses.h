@@ -34,6 +34,7 @@ struct addresses_ops
 struct addresses_deps
 {
     struct own_report *own_report;
+    const struct packet_fence *fence;
     struct fence_map *map;
     struct adopt *adopt;
     struct conflict_detector *conflict;

@@ -19,6 +19,7 @@
 struct adopt
 {
     const struct context *context;
+    const struct packet_fence *fence;
     struct fence_map *map;
     struct addr *earlier; /* addresses that the run before this one left, sorted; NULL = none (any more) */
     uint32_t n_earlier;
@@ -28,11 +29,12 @@ struct adopt
     uint8_t forms[VIPS_MAX]; /* enum adopted_form, by VIP slot */
 };
 
-struct adopt *adopt_new(const struct context *context, struct fence_map *map)
+struct adopt *adopt_new(const struct context *context, const struct packet_fence *fence, struct fence_map *map)
 {
     struct adopt *adopt = daemon_alloc(sizeof *adopt);
 
     adopt->context = context;
+    adopt->fence = fence;
     adopt->map = map;
     timer_init(&adopt->adopt_timer, context, adopt);
     return adopt;
@@ -150,7 +152,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
 {
     uint32_t n = 0;
 
-    if (fence_map_has_fence(adopt->map) && is_member) {
+    if (packet_fence_exists(adopt->fence) && is_member) {
         adopt->earlier = calloc(VIPS_MAX, sizeof *adopt->earlier);
     }
     FOR_ADDRESSES(at, netlink_mirror(adopt->context->netlink)) { /* on whatever interface: the host answers for it on all of them */
@@ -162,7 +164,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
         }
         n++;
     }
-    if (n == 0 || n > VIPS_MAX || !fence_map_is_earlier_fence_on_all_links(adopt->map)) {
+    if (n == 0 || n > VIPS_MAX || !packet_fence_has_earlier(adopt->fence)) {
         return remove_all(adopt);
     }
     /* This run's fence knows them from the start, VIPs of its table or not: it may take the earlier one's place while the table

@@ -19,7 +19,8 @@ enum adopted_form
     ADOPTED_FORM_PREFIX_LENGTH_KEPT,
 };
 
-struct adopt *adopt_new(const struct context *context, struct fence_map *map);
+struct adopt *adopt_new(const struct context *context, const struct packet_fence *fence,
+                        struct fence_map *map);
 void adopt_free(struct adopt *adopt);
 
 /*

@@ -68,7 +68,7 @@ void kernel_replace_earlier_fence(struct kernel *kernel)
     kernel->keeps_earlier_fence = false;
     timer_stop(&kernel->replace_timer);
     kernel->ops->holdings_changed(kernel->ud); /* The programs of services must know the VIPs before they are attached. */
-    attachment_begin(kernel->deps.attachment);
+    packet_fence_attach(kernel->deps.fence);
 }
 
 void kernel_fence_attached(struct kernel *kernel)
@@ -92,7 +92,7 @@ void kernel_abandon_earlier_fence(struct kernel *kernel)
 static void check_earlier_fence_if_used(struct kernel *kernel)
 {
     if (kernel->keeps_earlier_fence || adopt_count_earlier_addresses(kernel->deps.adopt) > 0) {
-        attachment_check_earlier_fence(kernel->deps.attachment);
+        packet_fence_check_earlier(kernel->deps.fence);
     }
 }
 
@@ -104,7 +104,7 @@ static void on_replace_timer(void *ud)
 void kernel_set_lease(struct kernel *kernel, time_ns end)
 {
     limit_waits_for_kernel(kernel); /* The timing may have changed. */
-    fence_map_set_lease(kernel->deps.map, end);
+    packet_fence_set_lease(kernel->deps.fence, end);
     kernel_replace_earlier_fence(kernel); /* The fence has its lease before it is attached, so no packet is dropped. */
 }
 
@@ -405,10 +405,10 @@ void kernel_caught_up(struct kernel *kernel)
         kernel->voters_index_at_catch_up = kernel->context->table->voters_index;
         timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
     } else {
-        attachment_begin(kernel->deps.attachment);
+        packet_fence_attach(kernel->deps.fence);
     }
     addresses_renew_soon(kernel->deps.addresses); /* The fence must learn the lifetime that the table's size gives to addresses. */
-    if (!attachment_has_attached_fence(kernel->deps.attachment)) {
+    if (!packet_fence_is_attached(kernel->deps.fence)) {
         links_update(kernel->deps.links); /* Otherwise kernel_fence_attached() has built the first report. */
     }
 }
@@ -477,7 +477,7 @@ int kernel_open(struct kernel *kernel, bool is_member)
         return err;
     }
     timer_repeat(&kernel->fence_timer, on_check, CHECK_MS, CHECK_MS);
-    err = fence_map_open(kernel->deps.map, is_member);
+    err = packet_fence_open(kernel->deps.fence, is_member);
     if (err != 0) {
         return err;
     }
@@ -485,9 +485,9 @@ int kernel_open(struct kernel *kernel, bool is_member)
     if (err != 0) {
         return err;
     }
-    fence_map_remove_earlier_fence(kernel->deps.map);
+    packet_fence_remove_earlier(kernel->deps.fence);
     limit_waits_for_kernel(kernel);
-    if (fence_map_is_unfenced_witness(kernel->deps.map)) {
+    if (packet_fence_is_unfenced_witness(kernel->deps.fence)) {
         return 0;
     }
     return log_error(LOG_FATAL, "opening packet sockets", open_packet_sockets(kernel));
@@ -520,13 +520,13 @@ void kernel_release_all_vips(struct kernel *kernel)
         kernel->left_behind = true; /* all stays as it is, until the lease's end, for the run that comes next */
         return;
     }
-    if (!fence_map_is_locked(kernel->deps.map)) {
+    if (!packet_fence_is_locked(kernel->deps.fence)) {
         return; /* it never had the fence here: what there is belongs to another daemon, or is behind an earlier run's */
     }
     kernel->ops->holdings_changed(kernel->ud); /* nothing is sent on any more */
     /* Until the loop is done, the core may go on asking, with a lease that still runs: for what comes next nothing is added and
      * the gate stays shut, or an address would be there when the fence is taken away. */
-    fence_map_seal(kernel->deps.map);
+    packet_fence_seal(kernel->deps.fence);
     netlink_seal(kernel->context->netlink);
     kernel->left_behind = netlink_flush_marked(kernel->context->netlink, NULL, NULL) < 0 || !remove_unmarked(kernel);
     if (kernel->left_behind) {

@@ -39,6 +39,7 @@ struct kernel_ops
 struct kernel_deps
 {
     const struct own_report *own_report;
+    struct packet_fence *fence;
     struct fence_map *map;
     struct attachment *attachment;
     struct host *host;

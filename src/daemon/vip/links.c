@@ -72,7 +72,7 @@ static bool has_subnet_moved(const struct links *links, const struct report *rep
     FOR_FIRST(link, report->links, report->n_links) {
         const struct link *previous = find_previous_link(links, link->name);
         bool had_subnet = previous && link_carries(previous, &subnet->addr);
-        if (link->up && attachment_is_interface_fenced(links->deps.attachment, link->name) &&
+        if (link->up && packet_fence_covers_interface(links->deps.fence, link->name) &&
             link_carries(link, &subnet->addr) && !had_subnet) {
             return true;
         }
@@ -354,7 +354,7 @@ static void apply_fence_and_probe_state(struct links *links, struct link *link)
 {
     const struct link *previous = find_previous_link(links, link->name);
 
-    link->up = link->up && attachment_is_interface_fenced(links->deps.attachment, link->name);
+    link->up = link->up && packet_fence_covers_interface(links->deps.fence, link->name);
     /* What the prober has found is valid only as long as the interface stays up. */
     bool has_stayed_up = previous && previous->up && link->up;
     link->answered = !links->has_prober || (has_stayed_up && previous->answered);
@@ -416,7 +416,7 @@ static void publish_report(struct links *links, const struct report *report)
         report->n_links != previous->n_links ||
         memcmp(report->links, previous->links, report->n_links * sizeof report->links[0]) != 0;
 
-    own_report_replace(links->deps.own_report, report, attachment_has_attached_fence(links->deps.attachment));
+    own_report_replace(links->deps.own_report, report, packet_fence_is_attached(links->deps.fence));
     if (!is_cluster_link_down(links->context, report)) {
         links->cluster_link_down_ms = 0;
     } else if (links->cluster_link_down_ms == 0) {

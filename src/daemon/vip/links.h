@@ -11,7 +11,6 @@
 
 #include "daemon/bgp/bgp.h"
 #include "daemon/context.h"
-#include "daemon/fence/attachment.h"
 #include "daemon/fence/map.h"
 #include "daemon/own_report.h"
 #include "daemon/vip/addresses.h"
@@ -26,7 +25,7 @@ struct links_deps
 {
     struct own_report *own_report;
     struct fence_map *map;
-    const struct attachment *attachment;
+    const struct packet_fence *fence;
     struct host *host;
     struct conflict_detector *conflict;
     struct addresses *addresses;
