@@ -106,7 +106,7 @@ void own_report_clear_kernel_error(struct own_report *own, const struct addr *vi
 
 void own_report_set_fence_fault(struct own_report *own, const char *reason)
 {
-    (void)node_fault_set(own->report.faults.fence, reason); /* No report has been posted yet. */
+    (void)node_fault_set(own->report.faults.fence, reason); /* The caller posts the report. */
 }
 
 void own_report_set_services_fault(struct own_report *own, const char *reason)

@@ -49,8 +49,8 @@ void own_report_add_kernel_error(struct own_report *own, const struct addr *vip,
 void own_report_clear_kernel_error(struct own_report *own, const struct addr *vip, bool is_about_address);
 
 /*
- * Records why the kernel refused the packet fence. Call it during startup, before the first report is
- * posted.
+ * Records why the packet fence does not work, or "" if it does. After the startup, the caller must have the
+ * report rebuilt, because the fault makes every interface count as down.
  */
 void own_report_set_fence_fault(struct own_report *own, const char *reason);
 

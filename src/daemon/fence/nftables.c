@@ -2,6 +2,8 @@
 
 #include "daemon/fence/nftables.h"
 
+#include <errno.h>
+
 #include "daemon/timer.h"
 #include "io/fence/fence.h"
 #include "io/fence/nft_fence.h"
@@ -29,12 +31,14 @@ struct nftables
 {
     struct fence_backend backend;
     const struct context *context;
+    struct own_report *own_report;
     struct nft_fence *fence;
     bool has_begun;
     bool is_active;
     bool has_earlier_tables; /* An earlier process's tables remain, and would block the VIPs. */
     const struct fence_listener *listener;
     struct timer check_timer;
+    struct timer report_timer;
     struct repair_job repair;
     char last_error[ERROR_SIZE];
 };
@@ -63,6 +67,47 @@ static void set_last_error(struct nftables *nftables, const char *error)
     TEXT_COPY(nftables->last_error, error);
 }
 
+/* -------------------------------------------------------- Reporting a fence that cannot be changed */
+
+static void on_report_timer(void *ud)
+{
+    const struct nftables *nftables = ud;
+
+    nftables->listener->coverage_changed(nftables->listener->ud);
+}
+
+/* Sets the node's fault, or clears it if `why` is "". The listener is called later, because it changes the
+ * fence itself. */
+static void set_fault(struct nftables *nftables, const char *why)
+{
+    own_report_set_fence_fault(nftables->own_report, why);
+    timer_start(&nftables->report_timer, on_report_timer, 0);
+}
+
+/* Turns an error that has suspended the fence into a fault of the node, and then returns 0. Otherwise returns
+ * `err`. A timeout stays an error, because each further attempt would block the event loop again. */
+static int tolerate_suspension(struct nftables *nftables, int err)
+{
+    if (err == 0 || err == -ETIMEDOUT || !nft_fence_is_suspended(nftables->fence)) {
+        return err;
+    }
+    if (!node_faults_include_packet_fence(&own_report_get(nftables->own_report)->faults)) {
+        log_write(LOG_FENCE_LINK, "dev=lo why=\"%s\"", fence_error());
+        set_fault(nftables, fence_error());
+    }
+    return 0;
+}
+
+/* Handles the result of writing the lease. The daemon ends if the fence cannot enforce that lease. */
+static void handle_lease_result(struct nftables *nftables, int err)
+{
+    if (tolerate_suspension(nftables, err) < 0) {
+        context_fail(nftables->context, fence_error());
+    } else if (nft_fence_outlasts_lease(nftables->fence)) {
+        context_fail(nftables->context, "cannot shorten the lease of the nftables packet fence; is lo down?");
+    }
+}
+
 /* -------------------------------------------------------- Repairing the fence's tables on a worker thread */
 
 static void run_fence_repair_job(void *data)
@@ -87,9 +132,8 @@ static void on_fence_repair_finished(void *ud)
     const struct repair_job *repair = &nftables->repair;
 
     set_last_error(nftables, repair->error);
-    if (repair->recreates_spare && repair->spare_err == 0 && nft_fence_activate(nftables->fence) < 0) {
-        context_fail(nftables->context, fence_error());
-        return;
+    if (repair->recreates_spare && repair->spare_err == 0 && !nft_fence_is_suspended(nftables->fence)) {
+        handle_lease_result(nftables, nft_fence_activate(nftables->fence));
     }
     if (repair->deletes_earlier && repair->earlier_err == 0) {
         nftables->has_earlier_tables = false;
@@ -101,7 +145,8 @@ static void start_repair_if_needed(struct nftables *nftables)
 {
     struct repair_job *repair = &nftables->repair;
 
-    if (job_is_pending(&repair->job) || context_is_stopping(nftables->context)) {
+    if (job_is_pending(&repair->job) || nft_fence_is_suspended(nftables->fence) ||
+        context_is_stopping(nftables->context)) {
         return;
     }
     repair->fence = nftables->fence;
@@ -116,9 +161,14 @@ static void on_check_timer(void *ud)
 {
     struct nftables *nftables = ud;
 
-    if (nft_fence_refresh_lease(nftables->fence) < 0) {
-        context_fail(nftables->context, fence_error());
-        return;
+    if (!nft_fence_is_suspended(nftables->fence)) {
+        handle_lease_result(nftables, nft_fence_refresh_lease(nftables->fence));
+    } else {
+        int err = nft_fence_resume(nftables->fence);
+        handle_lease_result(nftables, err);
+        if (err == 0) {
+            set_fault(nftables, "");
+        }
     }
     start_repair_if_needed(nftables);
 }
@@ -190,10 +240,7 @@ static void set_lease(struct fence_backend *backend, time_ns end)
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    if (nft_fence_set_lease(nftables->fence, end) < 0) {
-        context_fail(nftables->context, fence_error());
-        return;
-    }
+    handle_lease_result(nftables, nft_fence_set_lease(nftables->fence, end));
     if (nftables->last_error[0] == '\0') { /* After a failed repair, only the timer tries again. */
         start_repair_if_needed(nftables);
     }
@@ -212,6 +259,7 @@ static void close_fence(struct fence_backend *backend, bool has_addresses_left)
 {
     struct nftables *nftables = (struct nftables *)backend;
 
+    timer_stop(&nftables->report_timer);
     timer_stop(&nftables->check_timer);
     worker_cancel(nftables->context->workers[WORKER_FENCE], &nftables->repair.job);
     if (nft_fence_close(nftables->fence, !has_addresses_left) < 0) {
@@ -224,14 +272,14 @@ static int replace_vips(struct fence_backend *backend, const struct addr *vips, 
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    return nft_fence_replace_vips(nftables->fence, vips, n);
+    return tolerate_suspension(nftables, nft_fence_replace_vips(nftables->fence, vips, n));
 }
 
 static int set_here(struct fence_backend *backend, const struct addr *vips, size_t n, enum fence_here here)
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    return nft_fence_set_here(nftables->fence, vips, n, here);
+    return tolerate_suspension(nftables, nft_fence_set_here(nftables->fence, vips, n, here));
 }
 
 static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
@@ -239,7 +287,7 @@ static int set_vip_links(struct fence_backend *backend, const struct addr *vips,
 {
     struct nftables *nftables = (struct nftables *)backend;
 
-    return nft_fence_set_vip_links(nftables->fence, vips, links, n);
+    return tolerate_suspension(nftables, nft_fence_set_vip_links(nftables->fence, vips, links, n));
 }
 
 static const struct fence_ops NFTABLES_OPS = {
@@ -257,8 +305,8 @@ static const struct fence_ops NFTABLES_OPS = {
     .set_vip_links = set_vip_links,
 };
 
-int nftables_backend_open(const struct context *context, const struct fence_listener *listener,
-                          struct fence_backend **ret)
+int nftables_backend_open(const struct context *context, struct own_report *own_report,
+                          const struct fence_listener *listener, struct fence_backend **ret)
 {
     const struct nft_fence_options options = {.inherited_fd = inherited_fd};
     struct nft_fence *fence;
@@ -277,10 +325,12 @@ int nftables_backend_open(const struct context *context, const struct fence_list
     nftables->listener = listener;
     nftables->fence = fence;
     nftables->context = context;
+    nftables->own_report = own_report;
     nftables->repair.job = (struct job){.work = run_fence_repair_job,
                                         .data = &nftables->repair,
                                         .done = on_fence_repair_finished,
                                         .ud = nftables};
+    timer_init(&nftables->report_timer, context, nftables);
     timer_init(&nftables->check_timer, context, nftables);
     *ret = &nftables->backend;
     return 0;

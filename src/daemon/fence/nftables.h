@@ -5,11 +5,12 @@
  * Runs the nftables variant of the packet fence. This module activates the fence, checks it every second, and
  * has a worker thread make the repairs that need an nftables transaction.
  *
- * If the fence stops executing commands, the daemon exits. The fence then blocks VIP traffic when the lease
- * expires.
+ * While commands cannot be sent to the fence, the node reports a fault: it votes, but holds no VIP. The fence
+ * then blocks VIP traffic when its last lease expires.
  */
 
 #include "daemon/fence/backend.h"
+#include "daemon/own_report.h"
 
 /* Takes over the socket that owns the tables of an earlier process, if systemd has kept it. Call this before
  * any other process is started. */
@@ -17,8 +18,8 @@ void nftables_inherit(void);
 
 /* Creates the fence, which is not in force yet. Returns 0, or the error of nft_fence_open(). The caller
  * closes the backend, and frees it with free(). */
-NODISCARD int nftables_backend_open(const struct context *context, const struct fence_listener *listener,
-                                    struct fence_backend **ret);
+NODISCARD int nftables_backend_open(const struct context *context, struct own_report *own_report,
+                                    const struct fence_listener *listener, struct fence_backend **ret);
 
 /* Deletes the tables of earlier processes, for a node that does not use this fence. An error is logged. */
 void nftables_delete_leftovers(void);

@@ -167,7 +167,7 @@ static int open_nftables(struct packet_fence *fence)
     if (err < 0) {
         return err;
     }
-    err = nftables_backend_open(fence->context, &fence->own_listener, &fence->opened);
+    err = nftables_backend_open(fence->context, fence->own_report, &fence->own_listener, &fence->opened);
     if (err < 0) {
         return err;
     }

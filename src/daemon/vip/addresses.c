@@ -110,6 +110,9 @@ static int prepare_interface(struct addresses *addresses, int slot, struct netli
     uint8_t mac[MAC_SIZE];
 
     *ret = make_address_request(addresses, slot, link, mac);
+    if (packet_fence_has_fault(addresses->deps.fence)) {
+        return -ENETDOWN; /* The fence may lack this VIP, and the core may not know of the fault yet. */
+    }
     if (!link || !context->table->vips[slot].settings.vmac) {
         return 0;
     }

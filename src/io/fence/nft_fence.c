@@ -7,6 +7,7 @@
 
 #include "io/fence/nft_fence.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -26,6 +27,16 @@ struct fenced_vip
     struct addr addr;
     uint8_t here; /* enum fence_here */
     struct fence_vip_links links;
+};
+
+/* A change of one VIP. `added` and `deleted` have a bit for each set that it enters or leaves. */
+struct vip_change
+{
+    struct addr addr;
+    uint64_t added;
+    uint64_t deleted;
+    struct fence_vip_links old_links;
+    struct fence_vip_links new_links;
 };
 
 /* Records which time slices of the lease, of one slice size, the nftables tables contain. */
@@ -48,7 +59,15 @@ struct nft_fence
     struct slice_record slices[NFT_SLICE_SIZES_N];
     struct fenced_vip *vips; /* sorted by address */
     size_t n_vips;
+
+    uint64_t sent_lease_end_ns; /* The tables pass no packet after this time. */
+    bool is_suspended;
+    /* While the fence is suspended, these changes would delete everything that its sets may contain. */
+    struct vip_change *leftovers;
+    size_t n_leftovers;
 };
+
+static int suspend_on_error(struct nft_fence *fence, int err, const struct vip_change *changes, size_t n);
 
 static int describe_command_error(int err)
 {
@@ -233,10 +252,15 @@ static int write_lease(struct nft_fence *fence, bool waits)
             return err;
         }
     }
-    if (!is_open) {
-        return 0;
+    if (is_open) {
+        fence->sent_lease_end_ns = MAX(fence->sent_lease_end_ns, fence->lease_end_ns);
+        int err = extend_lease(fence, wall_ns, remaining_ns, waits);
+        if (err < 0) {
+            return err;
+        }
     }
-    return extend_lease(fence, wall_ns, remaining_ns, waits);
+    fence->sent_lease_end_ns = fence->lease_end_ns;
+    return 0;
 }
 
 int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns)
@@ -244,21 +268,34 @@ int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns)
     uint64_t previous_end_ns = fence->lease_end_ns;
 
     fence->lease_end_ns = fence->is_sealed ? 0 : end_ns;
-    if (!fence->is_active) {
+    if (!fence->is_active || fence->is_suspended) {
         return 0;
     }
-    return describe_command_error(write_lease(fence, fence->lease_end_ns < previous_end_ns));
+    int err = write_lease(fence, fence->lease_end_ns < previous_end_ns);
+    return suspend_on_error(fence, describe_command_error(err), NULL, 0);
+}
+
+bool nft_fence_outlasts_lease(const struct nft_fence *fence)
+{
+    return fence->sent_lease_end_ns > fence->lease_end_ns &&
+           fence->sent_lease_end_ns > clock_ns(CLOCK_BOOTTIME);
+}
+
+static int send_empty_command(const struct nft_fence *fence)
+{
+    const struct nft_command nothing = {.operation = NFT_OPERATION_NONE};
+
+    return describe_command_error(nft_channel_execute_command(fence->channel, &nothing, 0));
 }
 
 int nft_fence_refresh_lease(struct nft_fence *fence)
 {
-    const struct nft_command nothing = {.operation = NFT_OPERATION_NONE};
+    assert(!fence->is_suspended);
     int err = nft_fence_set_lease(fence, fence->lease_end_ns);
-
     if (err < 0) {
         return err;
     }
-    return describe_command_error(nft_channel_execute_command(fence->channel, &nothing, 0));
+    return suspend_on_error(fence, send_empty_command(fence), NULL, 0);
 }
 
 int nft_fence_seal(struct nft_fence *fence)
@@ -321,16 +358,6 @@ static struct fenced_vip *find_vip(struct fenced_vip *sorted, size_t n, const st
     }
     return bsearch(&key, sorted, n, sizeof *sorted, compare_vips);
 }
-
-/* A change of one VIP. `added` and `deleted` have a bit for each set that it enters or leaves. */
-struct vip_change
-{
-    struct addr addr;
-    uint64_t added;
-    uint64_t deleted;
-    struct fence_vip_links old_links;
-    struct fence_vip_links new_links;
-};
 
 /* Returns the sets that a VIP enters and leaves. `before` is NULL for a new VIP, and `after` is NULL for one
  * that is removed. */
@@ -416,11 +443,8 @@ static int write_link_changes(const struct nft_fence *fence, uint8_t family, con
     return flush_key_writer(&adder);
 }
 
-static int write_vip_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
+static int send_vip_changes(const struct nft_fence *fence, const struct vip_change *changes, size_t n)
 {
-    if (!fence->is_active) {
-        return 0;
-    }
     FOR_ALL(set, VIP_SETS) {
         int err = write_changes_of_set(fence, NFT_OPERATION_DELETE, *set, changes, n);
         if (err < 0) {
@@ -436,6 +460,14 @@ static int write_vip_changes(const struct nft_fence *fence, const struct vip_cha
         return describe_command_error(err);
     }
     return describe_command_error(write_link_changes(fence, 6, changes, n));
+}
+
+static int write_vip_changes(struct nft_fence *fence, const struct vip_change *changes, size_t n)
+{
+    if (!fence->is_active || fence->is_suspended) {
+        return 0;
+    }
+    return suspend_on_error(fence, send_vip_changes(fence, changes, n), changes, n);
 }
 
 int nft_fence_replace_vips(struct nft_fence *fence, const struct addr *vips, size_t n)
@@ -520,7 +552,7 @@ int nft_fence_set_vip_links(struct nft_fence *fence, const struct addr *vips,
     return write_vip_changes(fence, changes, n);
 }
 
-int nft_fence_activate(struct nft_fence *fence)
+static int fill_tables(struct nft_fence *fence)
 {
     AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, fence->n_vips);
 
@@ -533,19 +565,99 @@ int nft_fence_activate(struct nft_fence *fence)
     FOR_ALL(record, fence->slices) {
         record->confirmed_end = 0;
     }
-    fence->is_active = true;
-    nft_channel_mark_spare_tables_in_sync(fence->channel);
 
     /* The lease comes first, so that no packet of a VIP is dropped. */
     int err = write_lease(fence, true);
     if (err < 0) {
         return describe_command_error(err);
     }
-    err = write_vip_changes(fence, changes, fence->n_vips);
+    err = send_vip_changes(fence, changes, fence->n_vips);
     if (err < 0) {
         return err;
     }
     return describe_command_error(write_timer_or_ready_element(fence, NFT_OPERATION_ADD, NFT_SET_READY));
+}
+
+int nft_fence_activate(struct nft_fence *fence)
+{
+    assert(!fence->is_suspended);
+    fence->is_active = true;
+    nft_channel_mark_spare_tables_in_sync(fence->channel);
+    return suspend_on_error(fence, fill_tables(fence), NULL, 0);
+}
+
+/* ------------------------------------------------------ Suspending the fence while commands cannot be sent
+ */
+
+/* Suspends the fence if `err` says that a command could not be sent. The tables may have executed any part of
+ * `changes`. Returns `err`, or -ENOMEM. */
+static int suspend_on_error(struct nft_fence *fence, int err, const struct vip_change *changes, size_t n)
+{
+    if (err == 0 || err == -ETIMEDOUT) {
+        return err;
+    }
+    assert(!fence->is_suspended);
+    fence->leftovers = HEAP_NEW(struct vip_change, n + fence->n_vips);
+    if (fence->leftovers == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    for (size_t i = 0; i < n; i++) {
+        fence->leftovers[i] = (struct vip_change){
+            .addr = changes[i].addr, .deleted = changes[i].deleted, .old_links = changes[i].old_links};
+    }
+    for (size_t i = 0; i < fence->n_vips; i++) {
+        fence->leftovers[n + i] = compute_set_changes_of_vip(&fence->vips[i].addr, &fence->vips[i], NULL);
+    }
+    fence->n_leftovers = n + fence->n_vips;
+    fence->is_suspended = true;
+    return err;
+}
+
+bool nft_fence_is_suspended(const struct nft_fence *fence)
+{
+    return fence->is_suspended;
+}
+
+/* Deletes those elements of the sets that have become outdated during the suspension. */
+static int delete_leftovers(const struct nft_fence *fence)
+{
+    AUTO_FREE struct vip_change *changes = HEAP_NEW(struct vip_change, fence->n_leftovers);
+
+    if (changes == NULL) {
+        return describe_command_error(-ENOMEM);
+    }
+    memcpy(changes, fence->leftovers, fence->n_leftovers * sizeof *changes);
+    FOR_FIRST(change, changes, fence->n_leftovers) {
+        const struct fenced_vip *vip = find_vip(fence->vips, fence->n_vips, &change->addr);
+        if (vip == NULL) {
+            continue;
+        }
+        change->deleted &= ~find_sets_of_vip(vip);
+        FOR_ALL(ifindex, change->old_links.ifindexes) {
+            if (has_interface(&vip->links, *ifindex)) {
+                *ifindex = 0;
+            }
+        }
+    }
+    return send_vip_changes(fence, changes, fence->n_leftovers);
+}
+
+int nft_fence_resume(struct nft_fence *fence)
+{
+    assert(fence->is_suspended);
+    int err = send_empty_command(fence);
+    if (err < 0) {
+        return err;
+    }
+    /* The lease comes later, so that the host never answers for a VIP that has moved meanwhile. */
+    err = delete_leftovers(fence);
+    if (err < 0) {
+        return err;
+    }
+    free(fence->leftovers);
+    fence->leftovers = NULL;
+    fence->is_suspended = false;
+    return suspend_on_error(fence, fill_tables(fence), NULL, 0);
 }
 
 /* -------------------------------------------------------------- Creating and deleting the nftables tables */
@@ -744,6 +856,7 @@ int nft_fence_close(struct nft_fence *fence, bool deletes_tables)
     }
     nft_channel_close(fence->channel);
     nlsock_close(&fence->owner);
+    free(fence->leftovers);
     free(fence->vips);
     free(fence);
     return err;

@@ -75,6 +75,17 @@ NODISCARD int nft_fence_set_lease(struct nft_fence *fence, uint64_t end_ns);
  * hold at most four minutes of a lease. */
 NODISCARD int nft_fence_refresh_lease(struct nft_fence *fence);
 
+/* Returns whether a command could not be sent, as happens while `lo` is down. The tables then keep their last
+ * lease, and the setters only record what they are given. nft_fence_activate() and nft_fence_refresh_lease()
+ * must not be called until nft_fence_resume() has succeeded. */
+bool nft_fence_is_suspended(const struct nft_fence *fence);
+
+/* Tries to end the suspension, and brings the tables up to date. */
+NODISCARD int nft_fence_resume(struct nft_fence *fence);
+
+/* Returns whether the tables may pass packets after the lease's end, because shortening it has failed. */
+bool nft_fence_outlasts_lease(const struct nft_fence *fence);
+
 /* Makes the fence drop all traffic of VIPs for good. Later leases are ignored. */
 NODISCARD int nft_fence_seal(struct nft_fence *fence);
 

@@ -174,10 +174,32 @@ def test_the_service_manager_keeps_the_tables_through_a_death_and_a_flush(tmp_pa
                 wait_answered_by(owner, witness, vips)
 
 
-def test_a_node_whose_fence_stops_working_ends_and_then_only_votes():
+def test_a_node_only_votes_while_lo_is_down_and_then_updates_its_fence():
     with cluster_with_owner() as (cluster, owner, vips, witness):
+        deleted, added = cluster.vip4(1), cluster.vip4(2)
+        cluster.add_vip(deleted, "--nodes", "b")
         owner.link("down", "lo")
-        assert owner.process.wait(PATIENCE_S) == 1
+        wait_warning(cluster["a"], "node b", "needs the interface lo")
+        for vip in vips:
+            cluster.wait_served(witness, vip, but=["b"])
+        owner.vipctl("vip", "delete", deleted)
+        cluster.add_vip(added)
+        assert owner.vipctl("status")["fence"] == "none"
+
+        def has_current_vips():
+            words = owner.exec("nft", "list", "ruleset").stdout.replace(",", " ").split()
+            return added.partition("/")[0] in words and deleted.partition("/")[0] not in words
+
+        owner.link("up", "lo")
+        wait_until(has_current_vips, WAIT_S, "the fence has the current VIPs")
+        wait_until(lambda: not any("needs the interface lo" in str(node.vipctl("status")) for node in cluster), WAIT_S, "no fault")
+        wait_answered_by(owner, witness, vips)
+
+
+def test_a_node_that_starts_while_lo_is_down_only_votes():
+    with cluster_with_owner() as (cluster, owner, vips, witness):
+        owner.kill()
+        owner.link("down", "lo")
         owner.start()
         wait_warning(cluster["a"], "node b", "needs the interface lo")
         for vip in vips:

@@ -654,6 +654,28 @@ static void test_commands_work_when_the_kernel_delivers_them_later(void **state)
     assert_int_equal(sched_setaffinity(0, sizeof all, &all), 0);
 }
 
+static void test_suspended_fence_gets_a_shorter_lease_when_it_resumes(void **state)
+{
+    open_fence(true);
+    grant_long_lease();
+    assert_int_equal(bed_run("ip link set lo down"), 0);
+    assert_true(nft_fence_refresh_lease(fence) < 0);
+    assert_true(nft_fence_is_suspended(fence));
+    assert_false(nft_fence_outlasts_lease(fence));
+    assert_done(nft_fence_set_lease(fence, 0));
+    assert_true(nft_fence_outlasts_lease(fence));
+    assert_true(nft_fence_resume(fence) < 0);
+
+    assert_int_equal(bed_run("ip link set lo up"), 0);
+    if (nft_fence_resume(fence) < 0) { /* The packet socket reports the past error once. */
+        assert_done(nft_fence_resume(fence));
+    }
+    assert_false(nft_fence_outlasts_lease(fence));
+    assert_int_equal(probe_vips(), 0);
+    grant_long_lease();
+    assert_all_probes_get_replies(true);
+}
+
 static void test_host_without_a_loopback_interface_is_refused(void **state)
 {
     const struct nft_fence_options options = {.inherited_fd = -1};
@@ -713,6 +735,7 @@ int main(void)
         BED_TEST(test_unfilled_tables_do_not_count_as_earlier_fence),
         BED_TEST(test_only_tables_of_the_fence_are_deleted),
         BED_TEST(test_commands_work_when_the_kernel_delivers_them_later),
+        BED_TEST(test_suspended_fence_gets_a_shorter_lease_when_it_resumes),
         BED_TEST(test_host_without_a_loopback_interface_is_refused),
         BED_TEST(test_process_with_another_wall_clock_fails_the_self_test),
     };
