@@ -54,7 +54,7 @@ struct host
     struct source_routes_job source_job;
     struct job remove_source_routes_job;
     struct timer source_timer;
-    uv_poll_t source_poll;
+    struct lasting_poll source_poll;
     int logged_source_result;
 
     char linkdown_devs[LINKS_MAX][DEV_SIZE]; /* the interfaces on which vipd has set LINKDOWN_SYSCTL */
@@ -271,10 +271,6 @@ static void on_route_monitor_readable(uv_poll_t *poll, int status, int events)
     if (link_local_poll_route_changes(host->source_job.monitor)) {
         host_schedule_source_update(host);
     }
-    /* libuv stops a handle whose socket has an error, such as an overrun. Reading has cleared that error. */
-    if (status < 0) {
-        (void)log_error(LOG_NETLINK, "routes", uv_poll_start(poll, UV_READABLE, on_route_monitor_readable));
-    }
 }
 
 /* ------------------------------------------------- Predicting how the kernel would handle a VIP's packets */
@@ -403,12 +399,13 @@ int host_open(struct host *host)
     if (err < 0) {
         return err;
     }
-    err = uv_poll_init(host->context->loop, &host->source_poll, nl_socket_get_fd(host->source_job.monitor));
+    err = uv_poll_init(host->context->loop, &host->source_poll.handle,
+                       nl_socket_get_fd(host->source_job.monitor));
     if (err < 0) {
         return err;
     }
-    host->source_poll.data = host;
-    return uv_poll_start(&host->source_poll, UV_READABLE, on_route_monitor_readable);
+    host->source_poll.handle.data = host;
+    return handles_start_lasting_poll(&host->source_poll, on_route_monitor_readable);
 }
 
 static void run_remove_source_routes_job(void *data)
@@ -430,7 +427,7 @@ void host_close(struct host *host, bool keeps_routes)
         worker_queue(host->context->workers[WORKER_KERNEL], &host->remove_source_routes_job);
     }
     if (uv_is_active((uv_handle_t *)&host->source_poll)) {
-        uv_poll_stop(&host->source_poll);
+        uv_poll_stop(&host->source_poll.handle);
     }
     nlsock_close(&host->source_job.monitor);
 }

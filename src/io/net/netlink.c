@@ -394,16 +394,13 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     struct netlink *nl = poll->data;
 
     (void)read_journal(nl, READS_PER_TURN); /* a failed dump is retried by the timer */
-    if (status < 0 && !nl->late) {          /* an overrun raises EPOLLERR, and libuv stops a handle for that; the error is gone with the read */
-        (void)uv_poll_start(poll, UV_READABLE, on_readable);
-    }
     deliver(nl);
 }
 
 void netlink_pause(struct netlink *nl, void (*late)(void *ud, void *arg, int result))
 {
     nl->late = true;
-    (void)uv_poll_stop(&nl->poll);
+    (void)uv_poll_stop(&nl->poll.handle);
     requester_set_late_callback(nl->config.requester, late, nl);
 }
 
@@ -411,7 +408,7 @@ void netlink_resume(struct netlink *nl)
 {
     nl->late = false;
     if (!nl->handles.closed) {
-        (void)uv_poll_start(&nl->poll, UV_READABLE, on_readable);
+        (void)handles_start_lasting_poll(&nl->poll, on_readable);
     }
     (void)!netlink_sync(nl); /* a failed dump is retried by the timer */
 }
@@ -454,12 +451,12 @@ static int open_sockets(struct netlink *nl)
         return err;
     }
     /* libnl owns the descriptor, so handles_add_poll() must not take it over. */
-    err = uv_poll_init(nl->handles.loop, &nl->poll, nl_socket_get_fd(nl->monitor.sock));
+    err = uv_poll_init(nl->handles.loop, &nl->poll.handle, nl_socket_get_fd(nl->monitor.sock));
     if (err < 0) {
         return err;
     }
     handles_add(nl, &nl->poll);
-    return uv_poll_start(&nl->poll, UV_READABLE, on_readable);
+    return handles_start_lasting_poll(&nl->poll, on_readable);
 }
 
 int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config, const struct netlink_ops *ops, void *ud)

@@ -36,7 +36,7 @@ struct link_summary
 struct netlink
 {
     struct handles handles;
-    uv_poll_t poll;
+    struct lasting_poll poll;
     uv_timer_t timer; /* delivers what operations have queued; retries a failed dump */
     struct netlink_config config;
     char interfaces[LINKS_MAX][DEV_SIZE];

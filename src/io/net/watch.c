@@ -52,7 +52,7 @@ struct watched_link
 struct port
 {
     struct port *next;
-    uv_poll_t poll;
+    struct lasting_poll poll;
     struct job closing;
     struct watch *watch; /* which it holds */
     int fd, ifindex; /* The index is ANY_IFINDEX for an unbound socket. */
@@ -272,9 +272,6 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     struct port *port = poll->data;
     uint8_t frame[FRAME_SIZE];
 
-    if (status < 0) {
-        (void)uv_poll_start(poll, UV_READABLE, on_readable); /* libuv stops a handle whose socket had an error */
-    }
     for (int i = 0; i < FRAMES_PER_TURN && !uv_is_closing((uv_handle_t *)poll); i++) {
         struct sockaddr_ll from = {0};
         socklen_t from_len = sizeof from;
@@ -315,9 +312,9 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
     if (!port) {
         return -ENOMEM;
     }
-    *port = (struct port){.next = watch->ports, .watch = watch, .fd = fd, .ifindex = ifindex, .protocol = protocol, .poll.data = port};
+    *port = (struct port){.next = watch->ports, .watch = watch, .fd = fd, .ifindex = ifindex, .protocol = protocol, .poll.handle.data = port};
     TEXT_COPY(port->name, name);
-    err = uv_poll_init(watch->handles.loop, &port->poll, fd);
+    err = uv_poll_init(watch->handles.loop, &port->poll.handle, fd);
     if (err < 0) {
         free(port);
         return err;
@@ -325,7 +322,7 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
     fd = -1;
     watch->ports = port;
     handles_add_ref(watch);
-    return uv_poll_start(&port->poll, UV_READABLE, on_readable);
+    return handles_start_lasting_poll(&port->poll, on_readable);
 }
 
 /* Returns whether the port belongs to the interface, which is named "*" and has ANY_IFINDEX for unbound ones. */

@@ -23,7 +23,7 @@
 struct datagram
 {
     struct handles handles;
-    uv_poll_t poll;
+    struct lasting_poll poll;
     struct endpoint at;
     datagram_received *received;
     void *ud;
@@ -112,9 +112,6 @@ static void readable(uv_poll_t *poll, int status, int events)
         n = receive_batch(datagram);
         total += n;
     } while (n == BATCH && total < READS_MAX && !datagram->handles.closed);
-    if (status < 0 && !datagram->handles.closed && uv_poll_start(poll, UV_READABLE, readable) < 0) {
-        abort(); /* libuv stops at an error; starting again fails only for a closed handle */
-    }
 }
 
 /* --------------------------------------------------------------------------------------------------------- sending */
@@ -191,7 +188,7 @@ int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *w
 static int open_socket(struct datagram *datagram, const struct endpoint *at)
 {
     int fd = sockaddr_bound(at, SOCK_DGRAM);
-    int err = handles_add_poll(datagram, &datagram->poll, fd, readable);
+    int err = handles_add_lasting_poll(datagram, &datagram->poll, fd, readable);
 
     if (err < 0) {
         return err;

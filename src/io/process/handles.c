@@ -61,6 +61,28 @@ int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable
     return uv_poll_start(poll, UV_READABLE, on_readable);
 }
 
+static void on_lasting_poll_event(uv_poll_t *handle, int status, int events)
+{
+    const struct lasting_poll *poll = (struct lasting_poll *)handle;
+
+    if (status < 0 && uv_poll_start(handle, UV_READABLE, on_lasting_poll_event) < 0) {
+        abort(); /* Starting fails only if another handle polls the same descriptor. */
+    }
+    poll->on_readable(handle, status, events);
+}
+
+int handles_start_lasting_poll(struct lasting_poll *poll, uv_poll_cb on_readable)
+{
+    poll->on_readable = on_readable;
+    return uv_poll_start(&poll->handle, UV_READABLE, on_lasting_poll_event);
+}
+
+int handles_add_lasting_poll(void *self, struct lasting_poll *poll, int fd, uv_poll_cb on_readable)
+{
+    poll->on_readable = on_readable;
+    return handles_add_poll(self, &poll->handle, fd, on_lasting_poll_event);
+}
+
 int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd)
 {
     const struct handles *handles = self;

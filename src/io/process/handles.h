@@ -54,6 +54,21 @@ NODISCARD int handles_adopt_fd(void *self, int fd);
  * failure. Returns 0 or -errno. `fd` may itself be a -errno, which is then returned. */
 NODISCARD int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
 
+/* A poll handle for a socket that stays usable after an error, such as the overrun of a netlink socket. libuv
+ * stops an ordinary poll handle at the first error. */
+struct lasting_poll
+{
+    uv_poll_t handle;
+    uv_poll_cb on_readable;
+};
+
+/* Starts a lasting poll whose handle is initialised. on_readable() is also called for an error, which it must
+ * clear by reading from the socket. It may stop or close the handle. Returns 0 or -errno. */
+int handles_start_lasting_poll(struct lasting_poll *poll, uv_poll_cb on_readable);
+
+/* Registers and starts a lasting poll, as handles_add_poll() does for an ordinary one. */
+NODISCARD int handles_add_lasting_poll(void *self, struct lasting_poll *poll, int fd, uv_poll_cb on_readable);
+
 /* Registers a pipe handle for the descriptor `fd`, which the caller no longer owns, even after a failure.
  * Returns 0 or -errno. */
 NODISCARD int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd);
