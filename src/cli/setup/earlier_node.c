@@ -10,26 +10,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/data_files.h"
 #include "base/heap.h"
-
-#define JOIN_DIRECTORY "joining"
-#define BGP_DIRECTORY "bgp"
 
 /* The data directory belongs to the user vipd, so root follows no symbolic link in it. */
 #define SUBDIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
-/* This table lists everything with a fixed name that vipd creates in its data directory, in the order of
- * deletion. The database is deleted before its write-ahead log, because without the log it would open with an
- * older state. */
-static const struct earlier_file DATA_FILES[] = {
-    {"vipd.db", false},    {"vipd.db-wal", false}, {"vipd.db-shm", false},
-    {"alive", false},      {"credential", false},  {"voters", false},
-    {BGP_DIRECTORY, true}, {JOIN_DIRECTORY, true}, {"lock", false},
-};
 _Static_assert(LENGTH(DATA_FILES) + 2 <= EARLIER_NODE_FILES_MAX, "the configuration and the key need room");
 
 /* The files that `vipd --join` creates. */
-static const char *const JOIN_FILES[] = {"credential", "voters"};
+static const char *const JOIN_FILES[] = {DATA_FILE_CREDENTIAL, DATA_FILE_VOTERS};
 
 static int report_daemon_is_running(struct cli *cli, const struct host *host)
 {
@@ -58,7 +48,7 @@ static int lock_data_directory(struct cli *cli, struct earlier_node *node)
 
     node->data_fd = open(data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (node->data_fd >= 0) {
-        node->lock_fd = openat(node->data_fd, "lock", O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        node->lock_fd = openat(node->data_fd, DATA_FILE_LOCK, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     }
     if (node->lock_fd < 0 && errno == ENOENT) {
         return 0;
@@ -105,14 +95,14 @@ int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, s
     add_file_to_list_if_present(ret, &(struct earlier_file){.name = host->config});
     add_file_to_list_if_present(ret, &(struct earlier_file){.name = host->key_file});
     FOR_ALL(file, DATA_FILES) {
-        add_file_to_list_if_present(ret, file);
+        add_file_to_list_if_present(ret, &(struct earlier_file){file->name, file->is_directory});
     }
     return 0;
 }
 
 static int is_saved_document(const struct dirent *entry)
 {
-    return fnmatch("split-brain-+([0-9]).yaml", entry->d_name, FNM_EXTMATCH) == 0;
+    return fnmatch(DATA_FILE_SPLIT_BRAIN("+([0-9])"), entry->d_name, FNM_EXTMATCH) == 0;
 }
 
 void earlier_node_list_saved_documents(struct earlier_node *node)
@@ -168,7 +158,7 @@ static int delete_file(struct cli *cli, const struct earlier_node *node, const s
     static const char *const STOP_BIRD_ARGV[] = {"systemctl", "stop", "vipd-bgp.service", NULL};
     char path[PATH_MAX];
 
-    if (node->host->uses_systemd && streq(file->name, BGP_DIRECTORY)) {
+    if (node->host->uses_systemd && streq(file->name, DATA_DIRECTORY_BGP)) {
         /* BIRD is stopped, because it would keep the old cluster's BGP sessions. An error is ignored: BIRD's
          * unit may not be installed. */
         (void)host_run_program(STOP_BIRD_ARGV, NULL, NULL, 0);
@@ -202,10 +192,10 @@ static int make_join_directory(const struct earlier_node *node)
     struct stat data;
 
     /* A directory from an earlier attempt is used again, because a member may know the credential in it. */
-    if (mkdirat(node->data_fd, JOIN_DIRECTORY, 0700) < 0 && errno != EEXIST) {
+    if (mkdirat(node->data_fd, DATA_DIRECTORY_JOIN, 0700) < 0 && errno != EEXIST) {
         return -1;
     }
-    AUTO_CLOSE int fd = openat(node->data_fd, JOIN_DIRECTORY, SUBDIRECTORY_FLAGS);
+    AUTO_CLOSE int fd = openat(node->data_fd, DATA_DIRECTORY_JOIN, SUBDIRECTORY_FLAGS);
     if (fd < 0 || fstat(node->data_fd, &data) < 0) {
         return -1;
     }
@@ -218,7 +208,7 @@ int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node 
         text_format(ret, PATH_MAX, "%s", node->host->data); /* `vipd --join` creates the data directory. */
         return 0;
     }
-    text_format(ret, PATH_MAX, "%s/" JOIN_DIRECTORY, node->host->data);
+    text_format(ret, PATH_MAX, "%s/" DATA_DIRECTORY_JOIN, node->host->data);
     if (make_join_directory(node) < 0) {
         return complain(cli, ERROR_FILE_ERROR, NULL, "%s cannot be created: %s", ret, strerror(errno));
     }
@@ -228,7 +218,7 @@ int earlier_node_make_join_directory(struct cli *cli, const struct earlier_node 
 /* Moves the new node's files into the data directory. Returns 0, or -1 with errno set. */
 static int move_join_files(const struct earlier_node *node)
 {
-    AUTO_CLOSE int fd = openat(node->data_fd, JOIN_DIRECTORY, SUBDIRECTORY_FLAGS);
+    AUTO_CLOSE int fd = openat(node->data_fd, DATA_DIRECTORY_JOIN, SUBDIRECTORY_FLAGS);
     if (fd < 0) {
         return -1;
     }
@@ -237,7 +227,7 @@ static int move_join_files(const struct earlier_node *node)
             return -1;
         }
     }
-    if (unlinkat(node->data_fd, JOIN_DIRECTORY, AT_REMOVEDIR) < 0) {
+    if (unlinkat(node->data_fd, DATA_DIRECTORY_JOIN, AT_REMOVEDIR) < 0) {
         return -1;
     }
     return fsync(node->data_fd);
@@ -246,7 +236,7 @@ static int move_join_files(const struct earlier_node *node)
 int earlier_node_replace_files(struct cli *cli, const struct earlier_node *node)
 {
     FOR_FIRST(file, node->files, node->n_files) {
-        if (streq(file->name, JOIN_DIRECTORY)) {
+        if (streq(file->name, DATA_DIRECTORY_JOIN)) {
             continue;
         }
         int err = delete_file(cli, node, file);

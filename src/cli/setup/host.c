@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/check_output.h"
+#include "base/data_files.h"
 #include "cli/setup/host.h"
 
 #define DEFAULT_CONFIG_PATH "/etc/vipd/vipd.yaml"
@@ -180,7 +181,8 @@ bool host_find_installed_file(const struct host *host, const char *name, char re
  * (`vipd --join --data`) leaves "credential" and "voters" behind, and a new file system has "lost+found". */
 static bool is_node_data_file(const char *name)
 {
-    static const char *const HARMLESS_NAMES[] = {".", "..", "credential", "voters", "joining", "lost+found"};
+    static const char *const HARMLESS_NAMES[] = {
+        ".", "..", DATA_FILE_CREDENTIAL, DATA_FILE_VOTERS, DATA_DIRECTORY_JOIN, "lost+found"};
 
     FOR_ALL(harmless, HARMLESS_NAMES) {
         if (streq(name, *harmless)) {

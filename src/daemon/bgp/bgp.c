@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/data_files.h"
 #include "daemon/timer.h"
 #include "daemon/bgp/bfd_guard.h"
 #include "daemon/bgp/bgp_file.h"
@@ -542,7 +543,8 @@ int bgp_open(struct bgp *bgp)
 {
     const struct context *context = bgp->context;
 
-    if (TEXT_PRINT(bgp->bird.path, "%s/bgp/bird.ctl", context->config->data) >= BIRD_PATH_SIZE) {
+    if (TEXT_PRINT(bgp->bird.path, "%s/" DATA_DIRECTORY_BGP "/bird.ctl", context->config->data) >=
+        BIRD_PATH_SIZE) {
         return -ENAMETOOLONG;
     }
     bgp_file_open(&bgp->file, context);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/big_endian.h"
+#include "base/data_files.h"
 #include "base/file.h"
 #include "base/fnv.h"
 #include "io/bgp/bird_include.h"
@@ -262,7 +263,7 @@ void bgp_file_open(struct bgp_file *file, const struct context *context)
 {
     char text[SETTINGS_TEXT_SIZE] = "";
 
-    TEXT_PRINT(file->path, "%.1023s/bgp/bird.conf", context->config->data);
+    TEXT_PRINT(file->path, "%.1023s/" DATA_DIRECTORY_BGP "/bird.conf", context->config->data);
     file->exists = access(file->path, F_OK) == 0;
     if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {
         file->has_bfd = bird_file_has_bfd(text);

@@ -8,11 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/data_files.h"
 #include "base/heap.h"
 #include "io/store/store.h"
 
-#define CREDENTIAL_FILE "credential"
-#define VOTERS_FILE "voters"
 #define EXIT_STORE_IN_USE 3
 
 /* Builds the path of a file in the data directory. The string is valid until the enclosing block ends. */
@@ -95,7 +94,7 @@ static int load_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVATE_
     if (mkdir(dir, 0700) < 0 && errno != EEXIST) {
         return -errno;
     }
-    int err = read_small_file(DATA_PATH(dir, CREDENTIAL_FILE), key_pair, CREDENTIAL_PRIVATE_MAX, &len);
+    int err = read_small_file(DATA_PATH(dir, DATA_FILE_CREDENTIAL), key_pair, CREDENTIAL_PRIVATE_MAX, &len);
     if (err != 0) {
         return err;
     }
@@ -115,7 +114,7 @@ static int create_credential(const char *dir, uint8_t key_pair[CREDENTIAL_PRIVAT
     if (err != 0) {
         return err;
     }
-    err = replace_private_file(dir, CREDENTIAL_FILE, key_pair, len);
+    err = replace_private_file(dir, DATA_FILE_CREDENTIAL, key_pair, len);
     if (err != 0) {
         return err;
     }
@@ -140,7 +139,7 @@ int credential_file_open(const char *dir, struct credential **ret)
 
 int credential_file_write_voters(const char *dir, const struct member_credential voters[VOTERS_MAX])
 {
-    return replace_private_file(dir, VOTERS_FILE, voters, VOTERS_MAX * sizeof *voters);
+    return replace_private_file(dir, DATA_FILE_VOTERS, voters, VOTERS_MAX * sizeof *voters);
 }
 
 int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
@@ -149,12 +148,12 @@ int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], s
     size_t voters_size = VOTERS_MAX * sizeof *ret_voters;
     size_t len = 0;
 
-    int err = read_small_file(DATA_PATH(dir, VOTERS_FILE), ret_voters, voters_size, &len);
+    int err = read_small_file(DATA_PATH(dir, DATA_FILE_VOTERS), ret_voters, voters_size, &len);
     if (err != 0 || len != voters_size) {
         /* A node that joins without an invitation has no file with the voters' keys. */
         memset(ret_voters, 0, voters_size);
     }
-    return read_small_file(DATA_PATH(dir, CREDENTIAL_FILE), ret, CREDENTIAL_PRIVATE_MAX, ret_len);
+    return read_small_file(DATA_PATH(dir, DATA_FILE_CREDENTIAL), ret, CREDENTIAL_PRIVATE_MAX, ret_len);
 }
 
 void credential_file_remove(const char *dir)
@@ -163,8 +162,8 @@ void credential_file_remove(const char *dir)
      * Errors are ignored, because the files are never read again once the key pair is in the node's
      * database.
      */
-    unlink(DATA_PATH(dir, VOTERS_FILE));
-    unlink(DATA_PATH(dir, CREDENTIAL_FILE));
+    unlink(DATA_PATH(dir, DATA_FILE_VOTERS));
+    unlink(DATA_PATH(dir, DATA_FILE_CREDENTIAL));
 }
 
 /*
@@ -180,7 +179,7 @@ static int read_stored_credential(const struct config *config, struct credential
     struct store *store = NULL;
     size_t len = 0;
 
-    if (access(DATA_PATH(config->data, "vipd.db"), F_OK) < 0) {
+    if (access(DATA_PATH(config->data, DATA_FILE_DATABASE), F_OK) < 0) {
         return STORE_ABSENT;
     }
     int err = store_open(&options, &store, ret_error);

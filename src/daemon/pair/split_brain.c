@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "api/document/document.h"
+#include "base/data_files.h"
 #include "base/file.h"
 
 #define FILE_NAME_SIZE 64
@@ -45,7 +46,7 @@ void split_brain_discard_takeover_and_stop(const struct context *context, struct
     uint64_t takeover_index = context->table->takeover.index;
     char name[FILE_NAME_SIZE];
 
-    TEXT_PRINT(name, "split-brain-%jd.yaml", daemon_wall_ms() / 1000);
+    TEXT_PRINT(name, DATA_FILE_SPLIT_BRAIN("%jd"), daemon_wall_ms() / 1000);
     int err = save_document(context->table, directory, name);
     if (err != 0) {
         log_write(LOG_FATAL,

@@ -1,4 +1,5 @@
 #include "base/buffer.h"
+#include "base/data_files.h"
 #include "base/heap.h"
 #include "io/store/dir.h"
 
@@ -53,7 +54,7 @@ static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
 /* A directory that was made by hand, or came from a backup, may let others in: who can open SQLite's files can lock them, and so end the daemon. */
 static int close_to_others(const char *path, char text[STORE_TEXT_SIZE])
 {
-    static const char *const files[] = {"", "/vipd.db", "/vipd.db-wal", "/vipd.db-shm", "/lock"};
+    static const char *const files[] = {"", "/" DATA_FILE_DATABASE, "/" DATA_FILE_WAL, "/" DATA_FILE_WAL_INDEX, "/" DATA_FILE_LOCK};
     char file[PATH_MAX];
 
     for (size_t i = 0; i < LENGTH(files); i++) {
@@ -117,7 +118,7 @@ int store_dir_lock(const char *path, int *ret_fd, char text[STORE_TEXT_SIZE])
     if (r < 0) {
         return r;
     }
-    int fd = open(FORMAT_TEMP("%s/lock", path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = open(FORMAT_TEMP("%s/" DATA_FILE_LOCK, path), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0) {
         r = -errno;
         snprintf(text, STORE_TEXT_SIZE, "the lock file in the data directory %.400s cannot be opened: %s", path,
@@ -333,7 +334,7 @@ void store_dir_room(const char *path, uint64_t *ret_free, uint64_t *ret_all)
 
 static const char *trace(const char *path, char buf[PATH_MAX])
 {
-    return text_format(buf, PATH_MAX, "%.*s/alive", PATH_MAX - 8, path);
+    return text_format(buf, PATH_MAX, "%.*s/" DATA_FILE_ALIVE, PATH_MAX - 8, path);
 }
 
 void store_dir_touch(const char *path)

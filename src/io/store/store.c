@@ -8,6 +8,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/data_files.h"
 #include "io/process/lock.h"
 #include "io/store/dir.h"
 
@@ -213,8 +214,8 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
 {
     char file[PATH_MAX], wal[PATH_MAX];
 
-    if (TEXT_PRINT(file, "%s/vipd.db", store->path) >= (int)sizeof file ||
-        TEXT_PRINT(wal, "%s/vipd.db-wal", store->path) >= (int)sizeof wal) {
+    if (TEXT_PRINT(file, "%s/" DATA_FILE_DATABASE, store->path) >= (int)sizeof file ||
+        TEXT_PRINT(wal, "%s/" DATA_FILE_WAL, store->path) >= (int)sizeof wal) {
         return store_refuse(store, -ENAMETOOLONG, text);
     }
     int r = store_dir_check_wal(wal);
