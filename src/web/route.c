@@ -81,7 +81,7 @@ static bool match_path_pattern(const char *pattern, const char *path, struct rou
     return true;
 }
 
-bool route_find(const char *path, struct route *ret)
+bool web_route_find(const char *path, struct route *ret)
 {
     FOR_ALL(entry, API_PATHS) {
         struct route route = {.command = entry->command, .options = entry->options};

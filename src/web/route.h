@@ -36,7 +36,7 @@ struct route
 
 /* Finds the route for a URL path whose percent-escapes are already decoded. Returns false if the path is
  * unknown. */
-bool route_find(const char *path, struct route *ret);
+bool web_route_find(const char *path, struct route *ret);
 
 /* Adds the query parameter NAME=VALUE to a route. Returns false if the route does not accept the parameter,
  * if the value is too long, or if there are too many parameters. */

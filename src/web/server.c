@@ -294,7 +294,7 @@ static enum MHD_Result dispatch_api_request(struct http_server *server, struct h
     if (streq(path, "/api") || streq(path, "/api/")) {
         return send_api_path_list(request->connection);
     }
-    if (!route_find(path, &route)) {
+    if (!web_route_find(path, &route)) {
         return send_error_response(request->connection, &UNKNOWN_PATH);
     }
     (void)MHD_get_connection_values(request->connection, MHD_GET_ARGUMENT_KIND, on_query_parameter, &parser);
@@ -642,8 +642,8 @@ int server_run(const struct server_resources *resources)
     if (server.streams == NULL) {
         return -ENOMEM;
     }
-    /* route_find() cannot fail, because /api/status is a built-in path. */
-    (void)route_find("/api/status", &server.status_route);
+    /* web_route_find() cannot fail, because /api/status is a built-in path. */
+    (void)web_route_find("/api/status", &server.status_route);
     int err = response_cache_open(resources->settings->socket, broadcast_status_to_event_streams, &server,
                                   &server.cache);
     if (err < 0) {

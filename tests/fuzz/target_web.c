@@ -22,7 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         memcpy(text, data, size);
     }
     text[size] = '\0';
-    if (route_find(text, &route)) {
+    if (web_route_find(text, &route)) {
         FUZZ_CHECK(route.command != NULL && route.n_args <= ROUTE_ARGS_MAX && strncmp(text, "/api/", 5) == 0);
         same = route;
         FUZZ_CHECK(route_equal(&route, &same));

@@ -97,23 +97,23 @@ static void test_api_paths_map_to_commands(void **state)
     struct route route, other;
     (void)state;
 
-    assert_true(route_find("/api/vips", &route));
+    assert_true(web_route_find("/api/vips", &route));
     assert_string_equal(route.command, "vip list");
     assert_true(route_add_query_parameter(&route, "state", "held"));
     assert_false(route_add_query_parameter(&route, "stat", "held"));
     assert_false(route_add_query_parameter(&route, "state group", "held"));
     assert_false(route_add_query_parameter(&route, "", "held"));
-    assert_true(route_find("/api/vips", &other));
+    assert_true(web_route_find("/api/vips", &other));
     assert_false(route_equal(&route, &other));
     assert_true(route_add_query_parameter(&other, "state", "held"));
     assert_true(route_equal(&route, &other));
-    assert_true(route_find("/api/metrics", &route));
+    assert_true(web_route_find("/api/metrics", &route));
     other = (struct route){.command = "metrics", .options = ROUTE_PLAIN_TEXT};
     assert_false(route_equal(&route, &other)); /* /api/metrics is JSON, and /metrics is Prometheus text. */
-    assert_true(route_find("/api/explain/vip/10.0.0.1/24", &route)); /* A name may contain a slash. */
+    assert_true(web_route_find("/api/explain/vip/10.0.0.1/24", &route)); /* A name may contain a slash. */
     assert_string_equal(route.args[0], "vip");
     assert_string_equal(route.args[1], "10.0.0.1/24");
-    assert_true(route_find("/api/nodes/--force", &route)); /* A name is never read as an option. */
+    assert_true(web_route_find("/api/nodes/--force", &route)); /* A name is never read as an option. */
     assert_string_equal(route.args[0], "--force");
     static const char *const none[] = {"",
                                        "/",
@@ -129,7 +129,7 @@ static void test_api_paths_map_to_commands(void **state)
                                        "/api/statusx",
                                        "api/status"};
     for (size_t i = 0; i < LENGTH(none); i++) {
-        assert_false(route_find(none[i], &route));
+        assert_false(web_route_find(none[i], &route));
     }
 }
 
