@@ -39,7 +39,8 @@ enum worker_role
     WORKER_DOCUMENTS, /* parses the YAML documents of administrators */
     WORKER_PREVIEWS,  /* parses the YAML documents of read-only users */
     WORKER_RESETS,    /* resets the TCP connections of VIPs that move away */
-    WORKER_TABLES,    /* scans the flow tables of services; the only one without real-time priority */
+    WORKER_TABLES,    /* scans the flow tables of services; it and the next lack real-time priority */
+    WORKER_BGP,       /* writes BIRD's files, and scans sockets and route exceptions for routed VIPs */
     WORKERS_N,
 };
 

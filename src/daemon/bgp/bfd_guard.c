@@ -2,12 +2,11 @@
 
 #include "daemon/bgp/bfd_guard.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#define BFD_PORT 3784 /* RFC 5881 */
-#define SOCKET_LINE_SIZE 256
+#include "io/net/udp_sockets.h"
+
+#define BFD_PORT 3784          /* RFC 5881 */
 #define CHECK_INTERVAL_MS 5000 /* time between checks of the BFD port while nothing changes */
 
 /* BFD that is already configured is turned off only after this many consecutive checks have found an extra
@@ -15,62 +14,94 @@
  * last queried. */
 #define SUSPICIONS_MAX 3
 
-/* Counts the sockets with the BFD port in a file whose lines begin like "  12: 00000000:0EC8 ...". */
-static int count_sockets_in_file(const char *path)
+struct count_job
 {
-    FILE *file = fopen(path, "re");
-    char line[SOCKET_LINE_SIZE];
-    int n = 0;
+    struct job job;
+    int n_sockets; /* the larger of the numbers of IPv4 and IPv6 sockets with the BFD port */
+};
 
-    if (!file) {
-        return 0; /* The kernel lacks the address family. */
-    }
-    while (fgets(line, sizeof line, file)) {
-        const char *after_number = strchr(line, ':');
-        const char *port = after_number ? strchr(after_number + 1, ':') : NULL;
-        if (port && strtoul(port + 1, NULL, 16) == BFD_PORT) {
-            n++;
-        }
-    }
-    (void)fclose(file); /* An error is harmless, as the file was only read. */
-    return n;
+struct bfd_guard
+{
+    const struct context *context;
+    void (*on_first_result)(void *ud);
+    void *ud;
+    struct count_job count;
+    bool was_in_file;  /* BIRD's file had BFD when the check began. */
+    int n_own_sockets; /* the sockets that vipd's BIRD had then */
+
+    bool has_result;
+    bool is_port_taken;
+    unsigned n_suspicions; /* consecutive checks that have found another daemon's socket */
+    uint64_t next_check_ms;
+};
+
+static void run_count_job(void *data)
+{
+    struct count_job *count = data;
+    int n_ipv4 = udp_sockets_count(AF_INET, BFD_PORT);
+    int n_ipv6 = udp_sockets_count(AF_INET6, BFD_PORT);
+
+    count->n_sockets = MAX(n_ipv4, n_ipv6);
 }
 
-/* Returns the larger of the numbers of IPv4 and IPv6 sockets with the BFD port. Runs on the requester's
- * thread. */
-static int count_bfd_sockets(void *unused)
+static void on_sockets_counted(void *ud)
 {
-    int n_ipv4 = count_sockets_in_file("/proc/net/udp");
-    int n_ipv6 = count_sockets_in_file("/proc/net/udp6");
+    struct bfd_guard *guard = ud;
+    bool has_other_socket = guard->count.n_sockets > guard->n_own_sockets;
+    bool is_first = !guard->has_result;
 
-    return MAX(n_ipv4, n_ipv6);
+    guard->has_result = true;
+    if (has_other_socket && guard->was_in_file && guard->n_suspicions + 1 < SUSPICIONS_MAX) {
+        guard->n_suspicions++;
+    } else {
+        guard->is_port_taken = has_other_socket;
+        guard->n_suspicions = 0;
+        guard->next_check_ms = daemon_now_ms() + CHECK_INTERVAL_MS;
+    }
+    if (is_first && !context_is_closed(guard->context)) {
+        guard->on_first_result(guard->ud);
+    }
 }
 
-void bfd_guard_poll_port_use(struct bfd_guard *guard, const struct context *context, bool is_in_file,
-                             bool is_running)
+bool bfd_guard_poll_port_use(struct bfd_guard *guard, bool is_in_file, bool is_running)
 {
-    uint64_t now_ms = daemon_now_ms();
-    char unused = 0;
+    if (!guard->context->table->settings.bgp_bfd) {
+        guard->has_result = false;
+        guard->is_port_taken = false;
+        guard->n_suspicions = 0;
+        guard->next_check_ms = 0;
+        return false;
+    }
+    if (!guard->has_result) {
+        guard->is_port_taken = !is_in_file; /* BIRD's BFD setting stays until the check has ended. */
+    }
+    if (job_is_pending(&guard->count.job) || daemon_now_ms() < guard->next_check_ms) {
+        return false;
+    }
+    guard->was_in_file = is_in_file;
+    guard->n_own_sockets = is_running ? 1 : 0;
+    worker_queue(guard->context->workers[WORKER_BGP], &guard->count.job);
+    return !guard->has_result;
+}
 
-    if (!context->table->settings.bgp_bfd) {
-        *guard = (struct bfd_guard){.is_port_taken = false};
-        return;
-    }
-    if (now_ms < guard->next_check_ms) {
-        return;
-    }
-    int n_sockets = requester_run_request(context->requester, count_bfd_sockets, &unused, sizeof unused);
-    if (n_sockets < 0) {
-        guard->is_port_taken = !is_in_file; /* BIRD's BFD setting stays until a check succeeds. */
-        return;
-    }
-    int n_own_sockets = is_running ? 1 : 0;
-    if (n_sockets <= n_own_sockets) {
-        *guard = (struct bfd_guard){.next_check_ms = now_ms + CHECK_INTERVAL_MS};
-        return;
-    }
-    guard->n_suspicions++;
-    if (!is_in_file || guard->n_suspicions >= SUSPICIONS_MAX) {
-        *guard = (struct bfd_guard){.is_port_taken = true, .next_check_ms = now_ms + CHECK_INTERVAL_MS};
-    }
+bool bfd_guard_is_port_taken(const struct bfd_guard *guard)
+{
+    return guard->is_port_taken;
+}
+
+struct bfd_guard *bfd_guard_new(const struct context *context, void (*on_first_result)(void *ud), void *ud)
+{
+    struct bfd_guard *guard = daemon_alloc(sizeof *guard);
+
+    guard->context = context;
+    guard->on_first_result = on_first_result;
+    guard->ud = ud;
+    guard->count.job =
+        (struct job){.work = run_count_job, .data = &guard->count, .done = on_sockets_counted, .ud = guard};
+    return guard;
+}
+
+void bfd_guard_free(struct bfd_guard *guard)
+{
+    free(guard);
 }

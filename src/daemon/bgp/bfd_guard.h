@@ -8,18 +8,19 @@
 
 #include "daemon/context.h"
 
-/* The result of the checks whether another daemon uses the BFD port. The caller initialises the struct with
- * zeros. */
-struct bfd_guard
-{
-    bool is_port_taken;    /* vipd's BIRD must not run BFD. */
-    unsigned n_suspicions; /* consecutive checks that have found another daemon's socket */
-    uint64_t next_check_ms;
-};
+struct bfd_guard;
 
-/* Updates `is_port_taken`. `is_in_file` is whether BIRD's file has BFD, and `is_running` whether BIRD ran BFD
- * when it was last queried. The event loop calls this function before it generates the file. */
-void bfd_guard_poll_port_use(struct bfd_guard *guard, const struct context *context, bool is_in_file,
-                             bool is_running);
+/* The event loop calls on_first_result() when the first check after enabling BFD has ended. */
+struct bfd_guard *bfd_guard_new(const struct context *context, void (*on_first_result)(void *ud), void *ud);
+
+/* Frees the guard, after the workers have stopped. */
+void bfd_guard_free(struct bfd_guard *guard);
+
+/* Has a worker check the port, if that is due. `is_in_file` is whether BIRD's file has BFD, and `is_running`
+ * whether BIRD ran BFD when it was last queried. Returns whether this call has started the first check. */
+bool bfd_guard_poll_port_use(struct bfd_guard *guard, bool is_in_file, bool is_running);
+
+/* Returns whether vipd's BIRD must not run BFD. */
+bool bfd_guard_is_port_taken(const struct bfd_guard *guard);
 
 #endif

@@ -46,8 +46,8 @@ struct bgp
     struct timer poll_timer;
     struct bgp_neighbors wanted;
     struct bgp_file file;
-    struct redirects redirects;
-    struct bfd_guard bfd_guard;
+    struct redirects *redirects;
+    struct bfd_guard *bfd_guard;
     bool was_leased;
     time_ns next_reconcile;
 
@@ -188,7 +188,7 @@ static void describe_lasting_fault(struct bgp *bgp, unsigned index, struct neigh
     if (lacks_routes) {
         session->details.fault = NEIGHBOR_FAULT_ROUTES_MISSING;
         TEXT_PRINT(session->why, "BIRD announces only %u of %u routes", details->n_routes, n_wanted);
-    } else if (bgp->bfd_guard.is_port_taken) {
+    } else if (bfd_guard_is_port_taken(bgp->bfd_guard)) {
         session->details.fault = NEIGHBOR_FAULT_BFD_PORT_IN_USE;
         TEXT_COPY(session->why, "BFD is off, because another daemon uses its UDP port");
     } else {
@@ -342,13 +342,28 @@ static void reconcile_routes_if_due(struct bgp *bgp)
 
 static void leave_bfd_to_other_daemon(struct bgp *bgp)
 {
-    bfd_guard_poll_port_use(&bgp->bfd_guard, bgp->context, bgp->file.has_bfd, bgp->bird_runs_bfd);
-    if (!bgp->bfd_guard.is_port_taken) {
+    if (!bfd_guard_is_port_taken(bgp->bfd_guard)) {
         return;
     }
     FOR_FIRST(neighbor, bgp->wanted.list, bgp->wanted.n) {
         neighbor->session.bfd = false;
     }
+}
+
+static void query_bird(struct bgp *bgp)
+{
+    /* During a write, BIRD would read the previous file. */
+    bool reloads = bgp->must_reload && !bgp_file_is_busy(&bgp->file);
+
+    if (reloads) {
+        bgp->must_reload = false;
+        bgp->reloaded_ms = daemon_now_ms();
+    }
+
+    /* BIRD may be busy with thousands of routes, and its sessions survive that for the hold time. */
+    bgp->bird.reply_timeout_ms =
+        bgp->file.has_bfd ? REPLY_TIMEOUT_WITH_BFD_MS : bgp_file_get_hold_ms(bgp->context);
+    bird_query_sessions(&bgp->bird, reloads);
 }
 
 /* Writes BIRD's file with the first `n_sessions` wanted neighbors, and queries BIRD. */
@@ -357,8 +372,10 @@ static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
     uint64_t now_ms = daemon_now_ms();
 
     if (bgp_file_update(&bgp->file, bgp->context, bgp->wanted.list, n_sessions)) {
-        bgp->must_reload = true;
-        bgp->reconfigured_ms = now_ms;
+        if (bgp->file.logged_error == 0) { /* A repeated attempt gives new sessions no further time. */
+            bgp->reconfigured_ms = now_ms;
+        }
+        return; /* The query follows the write. If the disk hangs, the next poll makes it. */
     }
     /* A BIRD that rejects its file at the start exits. */
     bool has_include = bgp->context->config->bgp.include[0] != '\0';
@@ -368,18 +385,7 @@ static void configure_and_query_bird(struct bgp *bgp, unsigned n_sessions)
         bgp->must_reload = true;
     }
 
-    /* A write that exceeded the requester's timeout is still running, so BIRD would read the previous file.
-     */
-    bool reloads = bgp->must_reload && !requester_has_overdue_request(bgp->context->requester);
-    if (reloads) {
-        bgp->must_reload = false;
-        bgp->reloaded_ms = now_ms;
-    }
-
-    /* BIRD may be busy with thousands of routes, and its sessions survive that for the hold time. */
-    bgp->bird.reply_timeout_ms =
-        bgp->file.has_bfd ? REPLY_TIMEOUT_WITH_BFD_MS : bgp_file_get_hold_ms(bgp->context);
-    bird_query_sessions(&bgp->bird, reloads);
+    query_bird(bgp);
 }
 
 /* Ends the sessions of a BIRD that vipd has configured earlier. Returns whether nothing is left to do. */
@@ -388,9 +394,8 @@ static bool remove_bird_sessions(struct bgp *bgp)
     if (!bgp->file.exists) {
         return true;
     }
-    uint64_t previous_hash = bgp->file.text_hash;
     configure_and_query_bird(bgp, 0);
-    return previous_hash != 0 && previous_hash == bgp->file.text_hash && !bgp->must_reload;
+    return bgp->file.text_hash != 0 && !bgp_file_is_busy(&bgp->file) && !bgp->must_reload;
 }
 
 static void disable_bgp(struct bgp *bgp)
@@ -420,14 +425,38 @@ static void poll_sessions(void *ud)
     }
     bgp_neighbors_update(&bgp->wanted, context, bgp->deps.host, own_report_get(bgp->deps.own_report));
     reconcile_routes_if_due(bgp);
-    redirects_poll(&bgp->redirects, context);
+    redirects_poll(bgp->redirects);
     if (context->config->bgp.uses_host_daemon) {
         (void)remove_bird_sessions(bgp); /* Polling continues whatever the result is. */
         update_sessions(bgp, NULL);
-    } else {
-        leave_bfd_to_other_daemon(bgp);
-        configure_and_query_bird(bgp, bgp->wanted.n);
+        return;
     }
+    if (bfd_guard_poll_port_use(bgp->bfd_guard, bgp->file.has_bfd, bgp->bird_runs_bfd)) {
+        return; /* The result causes another poll, so that BIRD is reconfigured only once. */
+    }
+    leave_bfd_to_other_daemon(bgp);
+    configure_and_query_bird(bgp, bgp->wanted.n);
+}
+
+static void schedule_poll_now(void *ud)
+{
+    struct bgp *bgp = ud;
+
+    timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
+}
+
+static void on_file_job_done(void *ud, bool has_changed)
+{
+    struct bgp *bgp = ud;
+
+    if (has_changed) {
+        bgp->must_reload = true;
+        bgp->reconfigured_ms = daemon_now_ms();
+        if (bgp->file.revision != bgp->context->table->revision) {
+            schedule_poll_now(bgp);
+        }
+    }
+    query_bird(bgp);
 }
 
 void bgp_table_changed(struct bgp *bgp)
@@ -440,7 +469,7 @@ void bgp_table_changed(struct bgp *bgp)
     /* A new VIP's communities should be in BIRD's file before its route is in the kernel. */
     bool is_file_outdated = bgp->file.exists && bgp->file.revision != context->table->revision;
     if (is_file_outdated || !timer_is_active(&bgp->poll_timer)) {
-        timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
+        schedule_poll_now(bgp);
     }
     vip_routes_reconcile(bgp->deps.routes);
 }
@@ -530,12 +559,16 @@ struct bgp *bgp_new(const struct context *context, const struct bgp_deps *deps, 
     bgp->ops = ops;
     bgp->ud = ud;
     bgp->bird = (struct bird){.loop = context->loop, .on_status = on_bird_status, .ud = bgp};
+    bgp->bfd_guard = bfd_guard_new(context, schedule_poll_now, bgp);
+    bgp->redirects = redirects_new(context);
     timer_init(&bgp->poll_timer, context, bgp);
     return bgp;
 }
 
 void bgp_free(struct bgp *bgp)
 {
+    redirects_free(bgp->redirects);
+    bfd_guard_free(bgp->bfd_guard);
     free(bgp);
 }
 
@@ -547,15 +580,16 @@ int bgp_open(struct bgp *bgp)
         BIRD_PATH_SIZE) {
         return -ENAMETOOLONG;
     }
-    bgp_file_open(&bgp->file, context);
+    bgp_file_open(&bgp->file, context, on_file_job_done, bgp);
     bgp->bird_runs_bfd = bgp->file.has_bfd;
     if (bgp->file.exists) {
-        timer_repeat(&bgp->poll_timer, poll_sessions, 0, POLL_INTERVAL_MS);
+        schedule_poll_now(bgp);
     }
     return 0;
 }
 
 void bgp_close(struct bgp *bgp)
 {
+    bgp_file_close(&bgp->file, bgp->context);
     bird_close(&bgp->bird);
 }

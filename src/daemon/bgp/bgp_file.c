@@ -2,6 +2,7 @@
 
 #include "daemon/bgp/bgp_file.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -29,39 +30,48 @@
  */
 #define BFD_LINGER_MS 2000
 
-/* The argument of write_file() and copy_included_files(). */
-struct write_request
+/* What a version of the file was generated from; struct bgp_file describes the members. */
+struct file_version
 {
+    bool has_bfd;
+    uint64_t settings_hash;
+    uint64_t text_hash;
+    uint64_t revision;
+};
+
+/* The job that writes the file, or that only copies the included files if `text` is empty. */
+struct bgp_file_job
+{
+    struct job job;
+    struct file_version version;
+    int err; /* the result */
     char path[PATH_MAX];
     char include[PATH_MAX]; /* the user's file of session options, or "" */
     char text[];
 };
 
-/* Runs on the requester's thread. Returns 0 or a negative errno. */
-static int copy_included_files(void *arg)
+/* Runs on the worker's thread. Returns 0 or a negative errno. */
+static int copy_included_files(const struct bgp_file_job *job)
 {
-    const struct write_request *request = arg;
-
-    if (request->include[0] == '\0') {
+    if (job->include[0] == '\0') {
         return 0;
     }
-    return bird_include_copy(request->include, dirname(FORMAT_TEMP("%s", request->path)));
+    return bird_include_copy(job->include, dirname(FORMAT_TEMP("%s", job->path)));
 }
 
-/* Replaces the file atomically. Runs on the requester's thread. Returns 0 or a negative errno. */
-static int write_file(void *arg)
+/* Replaces the file atomically. Runs on the worker's thread. Returns 0 or a negative errno. */
+static int write_file(const struct bgp_file_job *job)
 {
-    const struct write_request *request = arg;
     char folder[PATH_MAX];
     char new_path[PATH_MAX + sizeof ".new"];
-    size_t size = strlen(request->text);
+    size_t size = strlen(job->text);
 
-    TEXT_PRINT(folder, "%.*s", (int)(strrchr(request->path, '/') - request->path), request->path);
-    TEXT_PRINT(new_path, "%s.new", request->path);
+    TEXT_PRINT(folder, "%.*s", (int)(strrchr(job->path, '/') - job->path), job->path);
+    TEXT_PRINT(new_path, "%s.new", job->path);
     if (mkdir(folder, 0700) < 0 && errno != EEXIST) {
         return -errno;
     }
-    int err = copy_included_files(arg);
+    int err = copy_included_files(job);
     if (err < 0) {
         return err;
     }
@@ -69,10 +79,10 @@ static int write_file(void *arg)
     if (fd < 0) {
         return -errno;
     }
-    if (write(fd, request->text, size) != (ssize_t)size) {
+    if (write(fd, job->text, size) != (ssize_t)size) {
         return -EIO;
     }
-    if (rename(new_path, request->path) < 0) {
+    if (rename(new_path, job->path) < 0) {
         return -errno;
     }
     return 0;
@@ -173,34 +183,74 @@ static uint64_t hash_settings(const struct bird_config *config)
     return fnv64_update(FNV64_OFFSET_BASIS, text, buffer.used);
 }
 
-/* Generates the file, and writes it unless its hash is *text_hash, which is updated. Returns 0 or a negative
- * errno. */
-static int write_config_if_changed(const char *path, const struct context *context,
-                                   const struct bird_config *config, uint64_t *text_hash)
+static void run_write_job(void *data)
+{
+    struct bgp_file_job *job = data;
+
+    if (job->text[0] == '\0') {
+        job->err = copy_included_files(job);
+    } else {
+        job->err = write_file(job);
+    }
+}
+
+static void record_written_version(struct bgp_file *file, const struct file_version *version)
+{
+    file->exists = true;
+    file->has_bfd = version->has_bfd;
+    file->settings_hash = version->settings_hash;
+    file->text_hash = version->text_hash;
+    file->revision = version->revision;
+    file->logged_error = 0;
+}
+
+static void on_write_job_done(void *ud)
+{
+    struct bgp_file *file = ud;
+    AUTO_FREE struct bgp_file_job *job = file->job;
+    bool has_changed = job->err == 0 && job->text[0] != '\0';
+
+    file->job = NULL;
+    if (has_changed) {
+        record_written_version(file, &job->version);
+    } else if (job->err != file->logged_error) {
+        file->logged_error = log_error(LOG_NETLINK, "writing BIRD's configuration file", job->err);
+    }
+    file->on_job_done(file->ud, has_changed);
+}
+
+/* Queues a job, which the file then owns. */
+static void queue_job(struct bgp_file *file, const struct context *context, struct bgp_file_job *job)
+{
+    assert(!bgp_file_is_busy(file));
+    TEXT_COPY(job->path, file->path);
+    TEXT_COPY(job->include, context->config->bgp.include);
+    job->job = (struct job){.work = run_write_job, .data = job, .done = on_write_job_done, .ud = file};
+    file->job = job;
+    worker_queue(context->workers[WORKER_BGP], &job->job);
+}
+
+/* Returns a new job with the text of the file, or NULL if memory runs out. */
+static struct bgp_file_job *make_write_job(const struct bird_config *config)
 {
     char nothing[1];
     struct buffer counter = buffer_from_array(nothing, sizeof nothing);
 
     bird_format_config(config, &counter);
-    size_t request_size = sizeof(struct write_request) + counter.lost + 1;
-    AUTO_FREE struct write_request *request = calloc(1, request_size);
-    if (!request) {
-        return -ENOMEM;
+    struct bgp_file_job *job = calloc(1, sizeof *job + counter.lost + 1);
+    if (!job) {
+        return NULL;
     }
-    struct buffer text = buffer_from_array(request->text, counter.lost + 1);
+    struct buffer text = buffer_from_array(job->text, counter.lost + 1);
     bird_format_config(config, &text);
-    uint64_t hash = fnv64_update(FNV64_OFFSET_BASIS, text.bytes, text.used);
-    if (hash == *text_hash) {
-        return 0;
-    }
-    TEXT_COPY(request->path, path);
-    TEXT_COPY(request->include, context->config->bgp.include);
-    int err = requester_run_request(context->requester, write_file, request, request_size);
-    if (err != 0 && err != REQUESTER_LATE) {
-        return err;
-    }
-    *text_hash = hash;
-    return 0;
+    job->version.text_hash = fnv64_update(FNV64_OFFSET_BASIS, text.bytes, text.used);
+    job->version.has_bfd = bird_config_uses_bfd(config);
+    return job;
+}
+
+bool bgp_file_is_busy(const struct bgp_file *file)
+{
+    return file->job != NULL;
 }
 
 bool bgp_file_update(struct bgp_file *file, const struct context *context,
@@ -220,8 +270,9 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
     config.keeps_bfd_protocol = now_ms < file->keeps_bfd_until_ms;
 
     uint64_t settings_hash = hash_settings(&config);
-    uint64_t previous_hash = file->text_hash;
-
+    if (bgp_file_is_busy(file)) {
+        return false;
+    }
     if (settings_hash == file->settings_hash && table->revision == file->revision) {
         return false;
     }
@@ -231,38 +282,48 @@ bool bgp_file_update(struct bgp_file *file, const struct context *context,
     }
     config.vips = vips;
     config.n_vips = list_vips_with_communities(table, vips);
-    int err = write_config_if_changed(file->path, context, &config, &file->text_hash);
-    if (err != 0) {
-        if (err != REQUESTER_BUSY && err != file->logged_error) {
-            file->logged_error = log_error(LOG_NETLINK, "writing BIRD's configuration file", err);
-        }
+    struct bgp_file_job *job = make_write_job(&config);
+    if (!job) {
         return false;
     }
-    file->exists = true;
-    file->has_bfd = bird_config_uses_bfd(&config);
-    file->settings_hash = settings_hash;
-    file->revision = table->revision;
-    file->logged_error = 0;
-    return file->text_hash != previous_hash;
+    job->version.settings_hash = settings_hash;
+    job->version.revision = table->revision;
+    if (job->version.text_hash == file->text_hash) {
+        record_written_version(file, &job->version);
+        free(job);
+        return false;
+    }
+    queue_job(file, context, job);
+    return true;
 }
 
-void bgp_file_refresh_included_files(const struct bgp_file *file, const struct context *context)
+void bgp_file_refresh_included_files(struct bgp_file *file, const struct context *context)
 {
-    struct write_request request;
-
-    if (context->config->bgp.include[0] == '\0') {
+    if (context->config->bgp.include[0] == '\0' || bgp_file_is_busy(file)) {
         return;
     }
-    TEXT_COPY(request.path, file->path);
-    TEXT_COPY(request.include, context->config->bgp.include);
-    /* After an error BIRD's fault remains, so the caller tries again. */
-    (void)!requester_run_request(context->requester, copy_included_files, &request, sizeof request);
+    struct bgp_file_job *job = calloc(1, sizeof *job + 1);
+    if (job) { /* Otherwise BIRD's fault remains, so the caller tries again. */
+        queue_job(file, context, job);
+    }
 }
 
-void bgp_file_open(struct bgp_file *file, const struct context *context)
+void bgp_file_close(struct bgp_file *file, const struct context *context)
+{
+    if (bgp_file_is_busy(file)) {
+        worker_cancel(context->workers[WORKER_BGP], &file->job->job);
+        free(file->job);
+        file->job = NULL;
+    }
+}
+
+void bgp_file_open(struct bgp_file *file, const struct context *context,
+                   void (*on_job_done)(void *ud, bool has_changed), void *ud)
 {
     char text[SETTINGS_TEXT_SIZE] = "";
 
+    file->on_job_done = on_job_done;
+    file->ud = ud;
     TEXT_PRINT(file->path, "%.1023s/" DATA_DIRECTORY_BGP "/bird.conf", context->config->data);
     file->exists = access(file->path, F_OK) == 0;
     if (file_read(file->path, text, sizeof text - 1) > 0 && !context->config->bgp.uses_host_daemon) {

@@ -8,17 +8,15 @@
 
 #include "daemon/context.h"
 
-/* The struct begins zeroed. */
-struct redirects
-{
-    uint64_t last_move_index; /* the log index of the latest move of a routed VIP */
-    uint64_t watch_until_ms;
-    bool has_warned;
-    int logged_error;
-};
+struct redirects;
 
-/* Removes the kernel's redirects for routed VIPs, if one has moved lately. The event loop calls this function
- * about twice a second. */
-void redirects_poll(struct redirects *redirects, const struct context *context);
+struct redirects *redirects_new(const struct context *context);
+
+/* Frees the module, after the workers have stopped. */
+void redirects_free(struct redirects *redirects);
+
+/* Has a worker remove the kernel's redirects for routed VIPs, if one has moved lately. The event loop calls
+ * this function about twice a second. */
+void redirects_poll(struct redirects *redirects);
 
 #endif

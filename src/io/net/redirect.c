@@ -51,7 +51,7 @@ static int read_redirects_of_family(uint8_t family, struct redirect_list *list)
     return nlsock_dump_family(request, ROUTE_DUMP_MESSAGES_MAX, collect_redirect, list);
 }
 
-int redirect_read_all(void *list)
+int redirect_read_all(struct redirect_list *list)
 {
     int err = read_redirects_of_family(AF_INET, list);
     if (err < 0) {
@@ -95,12 +95,11 @@ static int delete_ipv6_exception(const struct redirect *redirect)
     return err == -ESRCH ? 0 : err;
 }
 
-int redirect_delete_from_kernel(void *list)
+int redirect_delete_from_kernel(const struct redirect_list *list)
 {
-    const struct redirect_list *redirects = list;
     bool has_ipv4 = false;
 
-    FOR_FIRST(redirect, redirects->items, redirects->n) {
+    FOR_FIRST(redirect, list->items, list->n) {
         if (redirect->destination.family == 4) {
             has_ipv4 = true;
             continue;

@@ -2,7 +2,7 @@
 #define VIPD_IO_NET_REDIRECT_H
 
 /* Lists and removes the next hops that the kernel has learnt from ICMP redirects. The functions block until
- * the kernel has replied, and have the signature of a callback of requester_run_request(). */
+ * the kernel has replied, so only a worker may call them. */
 
 #include "base/addr.h"
 
@@ -23,11 +23,11 @@ struct redirect_list
     struct redirect items[REDIRECTS_MAX];
 };
 
-/* Stores the kernel's redirects in `list`, a struct redirect_list, as many as fit. Returns 0 or -errno. */
-NODISCARD int redirect_read_all(void *list);
+/* Stores the kernel's redirects in `list`, as many as fit. Returns 0 or -errno. */
+NODISCARD int redirect_read_all(struct redirect_list *list);
 
-/* Removes the redirects in `list`, a struct redirect_list. IPv4 cannot remove a single one, so the kernel
+/* Removes the redirects in `list`. IPv4 cannot remove a single one, so the kernel
  * forgets all its IPv4 redirects and path MTUs, as after `ip route flush cache`. Returns 0 or -errno. */
-NODISCARD int redirect_delete_from_kernel(void *list);
+NODISCARD int redirect_delete_from_kernel(const struct redirect_list *list);
 
 #endif

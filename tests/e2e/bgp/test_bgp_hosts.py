@@ -1,7 +1,10 @@
 """Tests that routed VIPs do no harm to the host and its clients, are not given up for nothing, and are reported as they are."""
 
+import os
 import re
 import signal
+import subprocess
+import sys
 import time
 
 import pytest
@@ -211,6 +214,49 @@ def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
     wait_until(lambda: network["a"].vipctl_raw("doctor").returncode == 0, 30, "doctor is content")
     assert "from the included file" in run("birdc", "-s", network["c"].data / "bgp" / "bird.ctl", "show", "protocols", "all").stdout
     network.any().vipctl("settings", "set", "bgp.communities=none")
+
+
+def test_write_of_birds_file_that_hangs_delays_no_vip_and_is_repeated_after_its_failure(network):
+    a = network["a"]
+    config, fifo = a.data / "bgp" / "bird.conf", a.data / "bgp" / "bird.conf.new"
+    os.mkfifo(fifo)  # Opening it for writing waits for a reader.
+    try:
+        a.vipctl("settings", "set", "bgp.communities=4711:4712")
+        wait_until(lambda: "4712" in (network["b"].data / "bgp" / "bird.conf").read_text(), 30, "the nodes write their files")
+        a.vipctl("vip", "add", network.vip4(0), "--nodes", "a", "--wait")
+    finally:
+        moved = fifo.rename(a.folder / "fifo")  # The daemon's own rename() will fail.
+        reader = os.open(moved, os.O_RDONLY | os.O_NONBLOCK)
+    wait_until(lambda: "4712" in config.read_text(), 30, "the write is repeated")
+    os.close(reader)
+    a.vipctl("settings", "set", "bgp.communities=none")
+
+
+def test_search_for_the_bfd_port_does_not_read_all_udp_sockets(network):
+    """The bytes that the daemon reads stand for its processor time, which would depend on the machine."""
+    a = network["a"]
+    n_sockets, line_bytes = 15000, 128
+    program = (
+        f"import resource, socket, sys; resource.setrlimit(resource.RLIMIT_NOFILE, (16000, 16000)); sockets = []\n"
+        f"for port in range(10000, 10000 + {n_sockets}):\n"
+        "    sockets.append(socket.socket(type=socket.SOCK_DGRAM)); sockets[-1].bind(('127.0.0.1', port))\n"
+        "print(flush=True); sys.stdin.read()"
+    )
+
+    def count_read_bytes():
+        with open(f"/proc/{a.pid}/io", encoding="ascii") as file:
+            return int(file.readline().removeprefix("rchar:"))
+
+    command = ["ip", "netns", "exec", a.netns, sys.executable, "-c", program]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as resolver:
+        assert resolver.stdout.readline()
+        before = count_read_bytes()
+        a.vipctl("settings", "set", "bgp.bfd=on")
+        try:
+            wait_until(lambda: "protocol bfd" in (a.data / "bgp" / "bird.conf").read_text(), 30, "BFD is configured")
+            assert count_read_bytes() - before < n_sockets * line_bytes
+        finally:
+            a.vipctl("settings", "set", "bgp.bfd=off")
 
 
 def test_routes_that_bird_does_not_announce_are_reported(network):
