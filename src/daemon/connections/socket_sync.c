@@ -1,9 +1,11 @@
 #include "daemon/connections/socket_sync.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "daemon/connections/socket_table.h"
+#include "daemon/connections/sync_sessions.h"
 #include "daemon/timer.h"
 
 /* The datagrams are paced, because the receiver reads its heartbeats from the same socket. */
@@ -24,53 +26,24 @@ enum socket_session_state
 struct socket_send_session
 {
     enum socket_session_state state;
-    uint32_t id;
-    uint32_t n_sent;     /* datagrams sent in this session */
     uint32_t n_unsent;   /* the number of bits that are set in the node's `is_unsent` */
     uint32_t next_index; /* where the search for unsent entries continues */
-};
-
-/* The session in which another node sends its socket table, the list of TCP connections on its VIPs, to this
- * node. */
-struct socket_receive_session
-{
-    uint32_t id;
-    uint32_t n_received; /* datagrams received in this session */
 };
 
 struct socket_sync
 {
     const struct context *context;
     const struct members *members;
-    struct datagrams *datagrams;
+    struct sync_sessions *sessions;
     struct tickles *tickles;
     struct socket_table *table;
     struct timer timer;
     uint64_t receivers; /* the nodes whose session is confirmed or unconfirmed */
     int last_served_node;
     struct socket_send_session sending[NODES_MAX];
-    struct socket_receive_session receiving[NODES_MAX];
     /* a bit for each node and each entry of the socket table */
     uint64_t is_unsent[NODES_MAX][CONNECTIONS_MAX / 64];
 };
-
-static void send_received_count_query_or_reply(struct socket_sync *sync, int node, struct flows_mark mark)
-{
-    uint8_t bytes[FLOWS_MARK_SIZE];
-
-    mark.subject = FLOWS_OF_SOCKETS;
-    size_t len = flows_encode_mark(&mark, sync->context->table->cluster_id, bytes);
-    datagrams_send_flows(sync->datagrams, node, bytes, len);
-}
-
-/* Asks the node how many datagrams of the session it has received. */
-static void send_received_count_query(struct socket_sync *sync, int node)
-{
-    const struct socket_send_session *session = &sync->sending[node];
-
-    send_received_count_query_or_reply(sync, node,
-                                       (struct flows_mark){.copy = session->id, .sent = session->n_sent});
-}
 
 static void mark_entry_unsent(struct socket_sync *sync, int node, uint32_t index)
 {
@@ -118,6 +91,7 @@ static void send_updates(struct socket_sync *sync, int node)
     size_t n_encoded;
     uint32_t index = session->next_index;
 
+    assert(session->n_unsent > 0);
     FOR_FIRST(update, updates, n_updates) {
         index = find_unsent_index(sync->is_unsent[node], index);
         *update = make_socket_entry_update(sync, index);
@@ -130,8 +104,7 @@ static void send_updates(struct socket_sync *sync, int node)
         session->next_index = update->port + 1u;
     }
     session->n_unsent -= (uint32_t)n_encoded;
-    session->n_sent++;
-    datagrams_send_flows(sync->datagrams, node, bytes, len);
+    sync_sessions_send(sync->sessions, node, bytes, len);
 }
 
 static void run_send_tick(void *ud)
@@ -151,7 +124,7 @@ static void run_send_tick(void *ud)
             n_datagrams++;
         }
         if (session->n_unsent == 0) {
-            send_received_count_query(sync, node);
+            sync_sessions_query(sync->sessions, node);
         }
     }
     FOR_BITS(node, sync->receivers) {
@@ -166,8 +139,8 @@ static void run_send_tick(void *ud)
 
 static void begin_session(struct socket_sync *sync, int node)
 {
-    sync->sending[node] =
-        (struct socket_send_session){.state = SESSION_UNCONFIRMED, .id = (uint32_t)daemon_random() | 1};
+    sync->sending[node] = (struct socket_send_session){.state = SESSION_UNCONFIRMED};
+    sync_sessions_begin(sync->sessions, node);
     sync->receivers |= UINT64_C(1) << node;
     memset(sync->is_unsent[node], 0, sizeof sync->is_unsent[node]);
     for (uint32_t index = 0; index < socket_table_get_end_index(sync->table); index++) {
@@ -175,7 +148,7 @@ static void begin_session(struct socket_sync *sync, int node)
             mark_entry_unsent(sync, node, index);
         }
     }
-    send_received_count_query(sync, node); /* A new session id makes the node clear its copy. */
+    sync_sessions_query(sync->sessions, node); /* A new session id makes the node clear its copy. */
 }
 
 static void mark_session_broken(struct socket_sync *sync, int node)
@@ -206,7 +179,7 @@ static void maintain_session(struct socket_sync *sync, int node)
         break;
     case SESSION_UNCONFIRMED:
         if (sync->sending[node].n_unsent == 0) {
-            send_received_count_query(sync, node); /* The last query or its reply was lost. */
+            sync_sessions_query(sync->sessions, node); /* The last query or its reply was lost. */
         }
         break;
     case SESSION_CONFIRMED:
@@ -246,57 +219,43 @@ void socket_sync_on_peer_connected(struct socket_sync *sync, uint64_t id)
 
 /* ---------------------------------------------------------------- Received datagrams */
 
-static void answer_received_count_query(struct socket_sync *sync, int node, const struct flows_mark *query)
+static void answer_received_count_query(void *ud, int node, const struct flows_mark *query)
 {
-    struct socket_receive_session *session = &sync->receiving[node];
+    struct socket_sync *sync = ud;
 
-    if (session->id != query->copy) {
-        *session = (struct socket_receive_session){.id = query->copy};
+    if (sync_sessions_answer(sync->sessions, node, query, false)) {
         tickles_forget_node(sync->tickles, node);
     }
-    send_received_count_query_or_reply(
-        sync, node,
-        (struct flows_mark){
-            .answer = true, .copy = query->copy, .sent = query->sent, .got = session->n_received});
 }
 
-static void handle_query_answer(struct socket_sync *sync, int node, const struct flows_mark *answer)
+static void handle_query_answer(void *ud, int node, uint32_t n_sent, bool has_lost_any)
 {
+    struct socket_sync *sync = ud;
     struct socket_send_session *session = &sync->sending[node];
 
-    if (session->state != SESSION_UNCONFIRMED || answer->copy != session->id) {
+    if (session->state != SESSION_UNCONFIRMED) {
         return;
     }
-    if ((int32_t)(answer->got - answer->sent) < 0) {
+    if (has_lost_any) {
         mark_session_broken(sync, node);
-    } else if (answer->sent == session->n_sent && session->n_unsent == 0) {
+    } else if (n_sent == sync_sessions_count_sent(sync->sessions, node) && session->n_unsent == 0) {
         session->state = SESSION_CONFIRMED;
     }
 }
 
+static bool store_updates(void *ud, int node, struct flow_copy *updates, size_t n)
+{
+    struct socket_sync *sync = ud;
+
+    return tickles_store_connection_updates(sync->tickles, node, updates, n) == 0;
+}
+
 void socket_sync_receive(struct socket_sync *sync, int node, const void *bytes, size_t len)
 {
-    uint64_t cluster_id = sync->context->table->cluster_id;
-    struct flow_copy updates[FLOWS_MAX];
-    struct flows_mark mark;
-    size_t n_updates;
+    static const struct sync_sessions_ops OPS = {
+        .queried = answer_received_count_query, .answered = handle_query_answer, .store = store_updates};
 
-    if (flows_decode_mark(bytes, len, cluster_id, &mark) == 0) {
-        if (mark.answer) {
-            handle_query_answer(sync, node, &mark);
-        } else {
-            answer_received_count_query(sync, node, &mark);
-        }
-        return;
-    }
-    if (flows_decode(bytes, len, cluster_id, updates, &n_updates) < 0) {
-        sync->context->counters->malformed++;
-        return;
-    }
-    /* A datagram that cannot be stored counts as lost, so the sender repeats it. */
-    if (tickles_store_connection_updates(sync->tickles, node, updates, n_updates) == 0) {
-        sync->receiving[node].n_received++;
-    }
+    sync_sessions_receive(sync->sessions, node, bytes, len, &OPS, sync);
 }
 
 /* ---------------------------------------------------------------- Start and stop */
@@ -311,7 +270,7 @@ struct socket_sync *socket_sync_new(const struct context *context, const struct 
 
     sync->context = context;
     sync->members = members;
-    sync->datagrams = datagrams;
+    sync->sessions = sync_sessions_new(context, datagrams, FLOWS_OF_SOCKETS);
     sync->tickles = tickles;
     sync->table = socket_table_new(context, &TABLE_OPS, sync);
     timer_init(&sync->timer, context, sync);
@@ -331,5 +290,6 @@ void socket_sync_close(struct socket_sync *sync)
 void socket_sync_free(struct socket_sync *sync)
 {
     socket_table_free(sync->table);
+    sync_sessions_free(sync->sessions);
     free(sync);
 }

@@ -24,7 +24,6 @@
 /* The session in which this node sends its flows to one standby node. */
 struct send_session
 {
-    uint32_t id;             /* 0 if there is no session */
     uint32_t n_acknowledged; /* datagrams that the node has either read or missed */
     uint32_t n_confirmed;    /* The node has received all datagrams up to this one. */
     bool is_accepted;        /* The node has answered a query of this session. */
@@ -32,13 +31,6 @@ struct send_session
     bool is_confirmed;       /* The node has confirmed the full copy and everything since. */
     uint64_t started_ms;
     uint64_t queried_ms;
-};
-
-/* The session in which another node sends its flows to this one. */
-struct receive_session
-{
-    uint32_t id;
-    uint32_t started_s;
 };
 
 /* A VIP whose release waits until the next owner has its flows, or until its connections have been reset. */
@@ -71,7 +63,8 @@ struct flow_sync
     struct flow_sync_deps deps;
     struct timer timer;
     struct send_session sending[NODES_MAX];
-    struct receive_session receiving[NODES_MAX];
+    uint32_t receive_start_s[NODES_MAX]; /* when each node's session to this one began */
+    struct sync_sessions *sessions;
 
     struct copy_job copy;
     uint64_t copy_receivers; /* the slots of the nodes that are being sent the full copy */
@@ -83,7 +76,7 @@ struct flow_sync
 
 static uint32_t count_sent_datagrams(const struct flow_sync *sync, int node)
 {
-    return flows_get_sent_datagram_count(sync->deps.flows, node);
+    return sync_sessions_count_sent(sync->sessions, node);
 }
 
 /* ---------------------------------------------------------------- Sending a full copy of the flow table */
@@ -191,34 +184,24 @@ static void advance_bulk_flow_sync(struct flow_sync *sync)
 
 /* ------------------------------------------------------- Sessions with the nodes that may take over a VIP */
 
-static void send_received_count_query_or_reply(struct flow_sync *sync, int node,
-                                               const struct flows_mark *mark)
-{
-    uint8_t bytes[FLOWS_MARK_SIZE];
-    size_t len = flows_encode_mark(mark, sync->context->table->cluster_id, bytes);
-
-    datagrams_send_flows(sync->deps.datagrams, node, bytes, len);
-}
-
 /* Asks the node how many datagrams of the session it has received. */
 static void send_received_count_query(struct flow_sync *sync, int node)
 {
     sync->sending[node].queried_ms = daemon_now_ms();
-    send_received_count_query_or_reply(
-        sync, node,
-        &(struct flows_mark){.copy = sync->sending[node].id, .sent = count_sent_datagrams(sync, node)});
+    sync_sessions_query(sync->sessions, node);
 }
 
 static void begin_session(struct flow_sync *sync, int node)
 {
-    sync->sending[node] =
-        (struct send_session){.id = (uint32_t)daemon_random() | 1, .started_ms = daemon_now_ms()};
-    flows_reset_sent_datagram_count(sync->deps.flows, node);
+    sync->sending[node] = (struct send_session){.started_ms = daemon_now_ms()};
+    sync_sessions_begin(sync->sessions, node);
 }
 
-static void invalidate_session(struct send_session *session)
+static void invalidate_session(struct flow_sync *sync, int node)
 {
-    session->id = 0;
+    struct send_session *session = &sync->sending[node];
+
+    sync_sessions_end(sync->sessions, node);
     session->is_accepted = false;
     session->has_full_copy = false;
     session->is_confirmed = false;
@@ -227,7 +210,7 @@ static void invalidate_session(struct send_session *session)
 /* Ends the session, and takes the node out of a running full copy. */
 static void drop_standby_node(struct flow_sync *sync, int node)
 {
-    invalidate_session(&sync->sending[node]);
+    invalidate_session(sync, node);
     sync->copy_receivers &= ~(UINT64_C(1) << node);
 }
 
@@ -253,7 +236,7 @@ static bool maintain_session(struct flow_sync *sync, int node)
         drop_standby_node(sync, node);
         return false;
     }
-    if (session->id == 0) {
+    if (!sync_sessions_is_sending(sync->sessions, node)) {
         begin_session(sync, node);
     }
     bool is_waiting = !session->is_accepted || (session->has_full_copy && !session->is_confirmed) ||
@@ -266,7 +249,7 @@ static bool maintain_session(struct flow_sync *sync, int node)
 
 uint32_t flow_sync_get_receive_start_s(const struct flow_sync *sync, int node)
 {
-    return sync->receiving[node].started_s;
+    return sync->receive_start_s[node];
 }
 
 /* -------------------------------------------- Delaying a VIP's release until the next owner has its flows */
@@ -373,36 +356,27 @@ void flow_sync_delay_vip_release(struct flow_sync *sync, const struct action *ac
 
 /* ---------------------------------------------------------------- Received datagrams */
 
-static void answer_received_count_query(struct flow_sync *sync, int node, const struct flows_mark *query)
+static void answer_received_count_query(void *ud, int node, const struct flows_mark *query)
 {
-    struct receive_session *session = &sync->receiving[node];
+    struct flow_sync *sync = ud;
     bool is_refused = datapath_is_loading_refused(sync->deps.datapath);
 
     if (!is_refused && (!datapath_get_load_balancer(sync->deps.datapath) || !sync->context->caught_up)) {
         return; /* This node cannot store flows yet. The query will be repeated. */
     }
-    if (session->id != query->copy) {
-        session->id = query->copy;
-        session->started_s = (uint32_t)(daemon_now_ms() / 1000);
-        flows_reset_received_datagram_count(sync->deps.flows, node);
-    }
     /*
      * A node that cannot run services confirms all datagrams, because sending them again would not help it.
      */
-    uint32_t n_received =
-        is_refused ? query->sent : flows_get_received_datagram_count(sync->deps.flows, node);
-    send_received_count_query_or_reply(
-        sync, node,
-        &(struct flows_mark){.answer = true, .copy = query->copy, .sent = query->sent, .got = n_received});
+    if (sync_sessions_answer(sync->sessions, node, query, is_refused)) {
+        sync->receive_start_s[node] = (uint32_t)(daemon_now_ms() / 1000);
+    }
 }
 
-static void handle_query_answer(struct flow_sync *sync, int node, const struct flows_mark *answer)
+static void handle_query_answer(void *ud, int node, uint32_t n_sent, bool has_lost_any)
 {
+    struct flow_sync *sync = ud;
     struct send_session *session = &sync->sending[node];
 
-    if (session->id == 0 || answer->copy != session->id) {
-        return;
-    }
     if (!session->is_accepted) {
         /*
          * The receiver counts datagrams only from the session's first query on, so this node's count
@@ -410,15 +384,15 @@ static void handle_query_answer(struct flow_sync *sync, int node, const struct f
          */
         session->is_accepted = true;
         session->n_acknowledged = 0;
-        flows_reset_sent_datagram_count(sync->deps.flows, node);
+        sync_sessions_reset_sent_count(sync->sessions, node);
         flow_sync_schedule_tick_now(sync);
         return;
     }
-    if ((int32_t)(answer->sent - session->n_acknowledged) > 0 &&
-        (int32_t)(count_sent_datagrams(sync, node) - answer->sent) >= 0) {
-        session->n_acknowledged = answer->sent;
+    if ((int32_t)(n_sent - session->n_acknowledged) > 0 &&
+        (int32_t)(count_sent_datagrams(sync, node) - n_sent) >= 0) {
+        session->n_acknowledged = n_sent;
     }
-    if (answer->got < answer->sent) {
+    if (has_lost_any) {
         /*
          * No new session begins during a full copy to this node, because it would mistake the rest of that
          * copy for a complete one.
@@ -430,29 +404,24 @@ static void handle_query_answer(struct flow_sync *sync, int node, const struct f
         }
     } else if (session->has_full_copy) {
         session->is_confirmed = true;
-        session->n_confirmed = answer->sent;
+        session->n_confirmed = n_sent;
         resume_ready_or_expired_vip_releases(sync);
     }
 }
 
+static bool store_updates(void *ud, int node, struct flow_copy *updates, size_t n)
+{
+    struct flow_sync *sync = ud;
+
+    return flows_receive(sync->deps.flows, node, updates, n);
+}
+
 void flow_sync_receive(struct flow_sync *sync, int node, const void *bytes, size_t len)
 {
-    uint64_t cluster_id = sync->context->table->cluster_id;
-    struct flow_copy flows[FLOWS_MAX];
-    struct flows_mark mark;
-    size_t n_flows;
+    static const struct sync_sessions_ops OPS = {
+        .queried = answer_received_count_query, .answered = handle_query_answer, .store = store_updates};
 
-    if (flows_decode_mark(bytes, len, cluster_id, &mark) == 0) {
-        if (mark.answer) {
-            handle_query_answer(sync, node, &mark);
-        } else {
-            answer_received_count_query(sync, node, &mark);
-        }
-    } else if (flows_decode(bytes, len, cluster_id, flows, &n_flows) == 0) {
-        flows_receive(sync->deps.flows, node, flows, n_flows);
-    } else {
-        sync->context->counters->malformed++;
-    }
+    sync_sessions_receive(sync->sessions, node, bytes, len, &OPS, sync);
 }
 
 /* ---------------------------------------------------------------- The timer that sends flows and queries */
@@ -478,8 +447,8 @@ static bool maintain_all_sessions(struct flow_sync *sync)
     bool is_waiting = false;
 
     if (standby_nodes == 0 || !forwards_any_vip(sync->deps.datapath)) {
-        FOR_ALL(session, sync->sending) {
-            invalidate_session(session); /* The next forwarder sends its own full copy. */
+        for (int node = 0; node < NODES_MAX; node++) {
+            invalidate_session(sync, node); /* The next forwarder sends its own full copy. */
         }
         return false;
     }
@@ -542,7 +511,8 @@ void flow_sync_stop(struct flow_sync *sync)
     sync->n_releases = 0;
     finish_bulk_flow_sync(sync);
     memset(sync->sending, 0, sizeof sync->sending);
-    memset(sync->receiving, 0, sizeof sync->receiving);
+    memset(sync->receive_start_s, 0, sizeof sync->receive_start_s);
+    sync_sessions_clear(sync->sessions);
 }
 
 struct flow_sync *flow_sync_new(const struct context *context, const struct flow_sync_deps *deps)
@@ -551,6 +521,7 @@ struct flow_sync *flow_sync_new(const struct context *context, const struct flow
 
     sync->context = context;
     sync->deps = *deps;
+    sync->sessions = flows_get_sessions(deps->flows);
     sync->copy.job = (struct job){.work = run_flow_export_job, .data = &sync->copy};
     timer_init(&sync->timer, context, sync);
     return sync;

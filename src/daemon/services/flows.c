@@ -7,10 +7,8 @@
 struct flows
 {
     const struct context *context;
-    struct datagrams *datagrams;
+    struct sync_sessions *sessions;
     struct datapath *datapath;
-    uint32_t n_sent[NODES_MAX];
-    uint32_t n_received[NODES_MAX];
     size_t n_batched;
     struct flow_copy batch[FLOWS_MAX];
 };
@@ -20,34 +18,20 @@ struct flows *flows_new(const struct context *context, struct datagrams *datagra
     struct flows *flows = daemon_alloc(sizeof *flows);
 
     flows->context = context;
-    flows->datagrams = datagrams;
+    flows->sessions = sync_sessions_new(context, datagrams, FLOWS_OF_SERVICES);
     flows->datapath = datapath;
     return flows;
 }
 
 void flows_free(struct flows *flows)
 {
+    sync_sessions_free(flows->sessions);
     free(flows);
 }
 
-uint32_t flows_get_sent_datagram_count(const struct flows *flows, int node)
+struct sync_sessions *flows_get_sessions(const struct flows *flows)
 {
-    return flows->n_sent[node];
-}
-
-uint32_t flows_get_received_datagram_count(const struct flows *flows, int node)
-{
-    return flows->n_received[node];
-}
-
-void flows_reset_sent_datagram_count(struct flows *flows, int node)
-{
-    flows->n_sent[node] = 0;
-}
-
-void flows_reset_received_datagram_count(struct flows *flows, int node)
-{
-    flows->n_received[node] = 0;
+    return flows->sessions;
 }
 
 size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flow_copy *list, size_t n)
@@ -57,8 +41,7 @@ size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flo
     size_t len = flows_encode(list, n, flows->context->table->cluster_id, bytes, &n_encoded);
 
     FOR_BITS(node, nodes) {
-        datagrams_send_flows(flows->datagrams, node, bytes, len);
-        flows->n_sent[node]++;
+        sync_sessions_send(flows->sessions, node, bytes, len);
     }
     return n_encoded;
 }
@@ -122,7 +105,7 @@ void flows_end_and_notify_standby_nodes(struct flows *flows, struct flow_copy *l
     send_to_standby_nodes(flows, list, n);
 }
 
-void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n)
+bool flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n)
 {
     struct balance *balance = datapath_get_load_balancer(flows->datapath);
     struct flow_copy ended[FLOWS_MAX];
@@ -130,10 +113,7 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
     size_t n_ended = 0;
 
     if (!balance) {
-        return;
-    }
-    if (flows->context->caught_up) {
-        flows->n_received[node]++;
+        return false;
     }
     FOR_FIRST(flow, list, n) {
         const struct served_vip *vip = datapath_find_vip(flows->datapath, &flow->vip.addr);
@@ -150,4 +130,5 @@ void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t
     if (n_ended > 0) {
         flows_end_and_notify_standby_nodes(flows, ended, n_ended);
     }
+    return flows->context->caught_up;
 }

@@ -5,6 +5,7 @@
  * send. Datagrams may be lost; services/flow_sync.h finds that out from this module's counters. */
 
 #include "daemon/cluster/datagrams.h"
+#include "daemon/connections/sync_sessions.h"
 #include "daemon/context.h"
 #include "daemon/services/datapath.h"
 #include "wire/flows.h"
@@ -36,19 +37,11 @@ size_t flows_send_datagram(struct flows *flows, uint64_t nodes, const struct flo
 /* Ends flows in the kernel, and tells the standby nodes. The list is overwritten. */
 void flows_end_and_notify_standby_nodes(struct flows *flows, struct flow_copy *list, size_t n);
 
-/* Stores the flows of one datagram from the node in that slot. The list is overwritten. */
-void flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n);
+/* Stores the flows of one datagram from the node in that slot. The list is overwritten. Returns false if
+ * this node was not ready for them. */
+bool flows_receive(struct flows *flows, int node, struct flow_copy *list, size_t n);
 
-/* Returns the number of datagrams sent to the node since flows_reset_sent_datagram_count(). */
-uint32_t flows_get_sent_datagram_count(const struct flows *flows, int node);
-
-/* Returns the number of datagrams received from the node since flows_reset_received_datagram_count(). */
-uint32_t flows_get_received_datagram_count(const struct flows *flows, int node);
-
-/* Sets the count of datagrams sent to the node to 0. */
-void flows_reset_sent_datagram_count(struct flows *flows, int node);
-
-/* Sets the count of datagrams received from the node to 0. */
-void flows_reset_received_datagram_count(struct flows *flows, int node);
+/* Returns the sessions that count this module's datagrams. The module still owns them. */
+struct sync_sessions *flows_get_sessions(const struct flows *flows);
 
 #endif
