@@ -8,6 +8,8 @@
 #include "io/peers/datagram.h"
 
 #include <errno.h>
+#include <linux/pkt_sched.h>
+#include <netinet/ip.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -185,6 +187,19 @@ int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *w
 
 /* ------------------------------------------------------------------------------------------------- beginning and end */
 
+/* Marks the datagrams as network control (RFC 4594), so that they pass bulk traffic in the queues of this host and of switches.
+ * Errors are ignored, because unmarked datagrams work, too. */
+static void mark_as_network_control(int fd, uint8_t family)
+{
+    if (family == 4) {
+        (void)!socket_set(fd, IPPROTO_IP, IP_TOS, IPTOS_CLASS_CS6);
+    } else {
+        (void)!socket_set(fd, IPPROTO_IPV6, IPV6_TCLASS, IPTOS_CLASS_CS6);
+    }
+    /* This is the highest priority that needs no capability. It is set last, because IP_TOS overwrites it. */
+    (void)!socket_set(fd, SOL_SOCKET, SO_PRIORITY, TC_PRIO_INTERACTIVE);
+}
+
 static int open_socket(struct datagram *datagram, const struct endpoint *at)
 {
     int fd = sockaddr_bound(at, SOCK_DGRAM);
@@ -193,6 +208,7 @@ static int open_socket(struct datagram *datagram, const struct endpoint *at)
     if (err < 0) {
         return err;
     }
+    mark_as_network_control(fd, at->addr.family);
     socket_room(fd, SO_RCVBUF, RECEIVE_BUFFER);
     err = socket_set(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
     if (err < 0) {
