@@ -88,9 +88,9 @@ static void write_owner(int fd)
     char text[16];
     int len = TEXT_PRINT(text, "%d\n", getpid());
 
-    /* To show, never to decide: the lock is the kernel's. */
-    if (ftruncate(fd, 0) == 0) {
-        (void)!pwrite(fd, text, (size_t)len, 0);
+    /* To show, never to decide: the lock is the kernel's. The file is never emptied, because a full disk would not give its block back. */
+    if (pwrite(fd, text, (size_t)len, 0) == len) {
+        (void)!ftruncate(fd, len);
     }
 }
 

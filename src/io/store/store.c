@@ -8,11 +8,13 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/data_files.h"
 #include "io/process/lock.h"
 #include "io/store/dir.h"
 
 #define VERSION 1
+#define WAL_INDEX_ROOM_BYTES ((size_t)1 << 20)
 #define LOG_SIZE ((size_t)9 << 20) /* bytes that it is kept at, more than FORCE_FRAMES take */
 
 static const char *const texts[SQL_N] = {
@@ -228,7 +230,10 @@ static int open_database(struct store *store, char text[STORE_TEXT_SIZE])
     if (access(wal, F_OK) == 0 && access(file, F_OK) != 0) {
         return store_damaged(store, text, "vipd.db is missing, but its write-ahead log exists");
     }
-    r = sql_open(&store->sql, file, pragmas);
+    /* SQLite truncates the file with the log's index at each start, and a full disk does not give those blocks back. In exclusive mode the
+     * index is in memory instead, but no other program can read the database. */
+    const char *locking_mode = store_dir_has_room(store->path, WAL_INDEX_ROOM_BYTES) ? "NORMAL" : "EXCLUSIVE";
+    r = sql_open(&store->sql, file, FORMAT_TEMP("PRAGMA locking_mode=%s; %s", locking_mode, pragmas));
     if (r < 0) {
         return store_refuse(store, r, text);
     }

@@ -121,6 +121,27 @@ def test_a_program_that_a_disk_keeps_does_not_keep_the_daemon():
         assert node.terminate() == 0
 
 
+def test_a_node_restarts_on_a_full_disk():
+    with Cluster(1, profile=CALM) as made:
+        (node,) = made
+        made.small_disk(node, 64 << 10)
+        made.start().wait_formed()
+        made.add_vip(made.vip4(0))
+        node.kill()
+        # SQLite empties this file at a start. On ext4 its blocks then go to root's reserve, for which the filler stands.
+        (node.data / "vipd.db-shm").write_bytes(b"")
+        with open(node.data / "filler", "wb", buffering=0) as file, contextlib.suppress(OSError):
+            while True:
+                file.write(bytes(1 << 12))
+        made.start().wait_formed()
+        made.add_vip(made.vip4(1))
+
+        node.kill()
+        (node.data / "filler").unlink()
+        made.start().wait_formed()
+        assert len(node.rows("vip", "list")) == 2
+
+
 def test_a_full_disk_is_named():
     """With its log made, a node goes on when others take the rest, and everybody is warned; once there is no room for the table, or for the
     log, it ends, and says for what, as the next start does."""
