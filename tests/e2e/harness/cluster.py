@@ -432,9 +432,11 @@ class Cluster:
         for mounted in self.mounts:
             run("umount", "-l", mounted, check=False)
         self.mounts = []
+        races = [node.log_text().partition("WARNING: ThreadSanitizer")[2] for node in self.nodes]
         shutil.rmtree(self.folder, ignore_errors=True)
         if self in Cluster.live:
             Cluster.live.remove(self)
+        assert not any(races), "ThreadSanitizer" + max(races, key=len)
 
     @classmethod
     def close_all(cls):
