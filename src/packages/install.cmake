@@ -64,6 +64,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd.service ${CMAKE_CURRENT_BI
   ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd-units.service src/units/vipd-units.socket
   src/io/bgp/vipd-bgp.service src/io/bgp/vipd-bgp.path DESTINATION lib/systemd/system)
 install(FILES src/daemon/vipd.sysusers DESTINATION lib/sysusers.d RENAME vipd.conf)
+install(FILES src/packages/needrestart.conf DESTINATION share/vipd/needrestart RENAME vipd.conf) # The packages put it into /etc.
 
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/vipctl.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/placed/vipd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)

@@ -28,7 +28,10 @@ This package contains the daemon, its command vipctl, and the client library.
 
 %install
 cp -a "%{vipd_root}/usr" "%{buildroot}/"
-mkdir -p "%{buildroot}/etc/vipd" "%{buildroot}/usr/lib64"
+for folder in etc/vipd/checks.d etc/vipd/hooks.d etc/vipd/units.d etc/needrestart/conf.d usr/lib64; do
+    install -d "%{buildroot}/$folder"
+done
+mv "%{buildroot}/usr/share/vipd/needrestart/vipd.conf" "%{buildroot}/etc/needrestart/conf.d/"
 mv "%{buildroot}"/usr/lib/libvipd.* "%{buildroot}/usr/lib/pkgconfig" "%{buildroot}/usr/lib64/"
 
 %pre
@@ -73,6 +76,8 @@ fi
 
 %files
 %dir /etc/vipd
+%dir /etc/vipd/*.d
+%config(noreplace) /etc/needrestart/conf.d/vipd.conf
 /usr/bin/*
 /usr/sbin/*
 /usr/libexec/vipd

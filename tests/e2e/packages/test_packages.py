@@ -59,7 +59,8 @@ def run_installer(tarball, *arguments):
     if not stubs.exists():
         stubs.mkdir()
         (stubs / "ldconfig").symlink_to("/bin/true")
-    return run(tarball / "install", *arguments, check=False, umask=0o077, env={**os.environ, "PATH": f"{stubs}:{os.environ['PATH']}"})
+    environment = {**os.environ, "PATH": f"{stubs}:{os.environ['PATH']}", "VIPD_INSTALL_ETC": str(tarball.parent / "etc")}
+    return run(tarball / "install", *arguments, check=False, umask=0o077, env=environment)
 
 
 @portable
@@ -139,3 +140,20 @@ def test_tarball_installs_nothing_where_its_programs_do_not_run(tarball, tmp_pat
     done = run_installer(tarball, "--prefix", tmp_path / "prefix")
     assert done.returncode == 1 and "sbin/vipd does not run on this host" in done.stderr and "libssl.so.9" in done.stderr
     assert not (tmp_path / "prefix").exists()
+
+
+@portable
+def test_every_package_has_the_folders_of_programs_and_the_exception_for_needrestart(packages, tarball, tmp_path):
+    (deb,) = packages.glob("vipd_*.deb")
+    (rpm,) = packages.glob("*.rpm")
+    (tmp_path / "etc/needrestart/conf.d").mkdir(parents=True)
+    assert run_installer(tarball, "--prefix", tmp_path / "usr").returncode == 0
+    paths = ["/etc/vipd/checks.d", "/etc/vipd/hooks.d", "/etc/vipd/units.d", "/etc/needrestart/conf.d/vipd.conf"]
+    for listing in run("dpkg-deb", "--contents", deb), run("rpm", "-qpl", rpm), run("find", tmp_path):
+        assert [path for path in paths if path not in listing.stdout] == []
+
+
+def test_upgrade_does_not_restart_bird(packages):
+    (deb,) = packages.glob("vipd-bgp_*.deb")
+    script = run("dpkg-deb", "--info", deb, "postinst").stdout
+    assert "vipd-bgp.service" in script and "restart" not in script
