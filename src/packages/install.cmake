@@ -73,7 +73,7 @@ install(FILES src/cli/vipctl.zsh DESTINATION share/zsh/site-functions RENAME _vi
 install(FILES src/cli/vipctl.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR}) # messages of both programs name its pages
-install(DIRECTORY src/packages/attach/ src/packages/arbiters/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples USE_SOURCE_PERMISSIONS)
+install(DIRECTORY src/programs/providers/ src/programs/arbiters/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples USE_SOURCE_PERMISSIONS)
 install(DIRECTORY cluster-examples DESTINATION ${CMAKE_INSTALL_DOCDIR} USE_SOURCE_PERMISSIONS)
 
 # What making packages needs besides is no part of building. Where it is missing, it is installed before anything is built.

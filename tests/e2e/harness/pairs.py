@@ -10,7 +10,7 @@ from witness import spawn
 WAIT_S = 30
 GATEWAY = "10.77.0.250"  # The client's address serves as the nodes' gateway, and etcd listens on it.
 ETCD_URL = f"http://{GATEWAY}:2379"
-PROGRAMS = TOP / "src" / "packages" / "arbiters"
+PROGRAMS = TOP / "src" / "programs" / "arbiters"
 ARBITERS = ["shared-folder", "etcd", "gateway"]
 
 

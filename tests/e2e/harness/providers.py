@@ -18,7 +18,7 @@ import urllib.parse
 import kernel
 from cluster import Cluster, ip, ip_batch, run
 
-PROGRAMS = pathlib.Path(__file__).parents[3] / "src" / "packages" / "attach"
+PROGRAMS = pathlib.Path(__file__).parents[3] / "src" / "programs" / "providers"
 GATEWAY = "10.77.0.250"
 PORT = 8080
 URL = f"http://{GATEWAY}:{PORT}"
