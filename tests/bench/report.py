@@ -203,6 +203,10 @@ def renewal_table(rows):
     return ["Kernel", "Renewal, median (µs)", "Renewal, mean (µs)", "CPU (% of a core)"], [[r[key] for key in keys] for r in rows]
 
 
+def https_table(rows):
+    return ["Trusted certificates", "Runs", "CPU for one run (ms)"], [[r["trusted"], r["runs"], r["cpu_ms"]] for r in rows]
+
+
 def services_table(rows):
     """Leaves out the detail rows, whose titles begin with "..."."""
     methods = dict.fromkeys(method for r in rows for method in r["values"])
@@ -215,7 +219,7 @@ TABLES = {"outage": outage_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table,
-          "renewal": renewal_table, "routes": routes_table}  # fmt: skip
+          "renewal": renewal_table, "routes": routes_table, "https": https_table}  # fmt: skip
 
 
 def as_text(part, result):
