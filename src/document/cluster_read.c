@@ -120,7 +120,8 @@ static int parse_nodes(struct config_reader *reader, const struct document_node 
 
 /* ------------------------------------------------------------------ checks */
 
-int cluster_settle_verification(struct config_reader *reader, const struct document_node *map, bool is_https, check_file_name ca, bool *insecure)
+/* A key of `map` replaces the earlier value of the other one. */
+static int settle_verification(struct config_reader *reader, const struct document_node *map, bool is_https, check_file_name ca, bool *insecure)
 {
     const struct document_node *given_ca = cluster_place(map, "ca");
     bool sets_ca = given_ca != map && !config_is_none(given_ca);
@@ -145,6 +146,38 @@ int cluster_settle_verification(struct config_reader *reader, const struct docum
     return 0;
 }
 
+static int settle_http_option(struct config_reader *reader, const struct document_node *map, bool is_http, const char *key, check_text value)
+{
+    const struct document_node *given = cluster_place(map, key);
+    bool is_cleared = given != map && config_is_none(given);
+
+    if (!is_http && given != map && !is_cleared) {
+        return config_refuse(reader, given, "'%s' applies only to an HTTP or HTTPS check", key);
+    }
+    if (is_http && given != map && config_is_blank(given) && !config_is_request(reader)) {
+        return config_refuse(reader, given->key, "'%s' is empty: expected a value, or '%s: none'", key, key);
+    }
+    if (!is_http || is_cleared) {
+        memset(value, 0, sizeof(check_text));
+    }
+    return 0;
+}
+
+int cluster_settle_check_options(struct config_reader *reader, const struct document_node *map, struct check_spec *spec)
+{
+    bool is_http = spec->kind == CHECK_HTTP || spec->kind == CHECK_HTTPS;
+
+    int err = settle_http_option(reader, map, is_http, "host", spec->host);
+    if (err != 0) {
+        return err;
+    }
+    err = settle_http_option(reader, map, is_http, "expect", spec->expect);
+    if (err != 0) {
+        return err;
+    }
+    return settle_verification(reader, map, target_is_https(spec), spec->ca, &spec->insecure);
+}
+
 int cluster_read_check(struct cluster_reader *reader, const struct document_node *map, void *into)
 {
     struct check_spec *spec = into;
@@ -154,14 +187,14 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     if (err != 0) {
         return err;
     }
-    err = cluster_refuse_both(config, map, CHECK_ATTRIBUTES, CHECK_KINDS_N, "a check has one target");
+    err = cluster_refuse_both(config, map, CHECK_ATTRIBUTES, NODE_CHECK_KINDS_N, "a check has one target");
     if (err != 0) {
         return err;
     }
     if (spec->target[0] == '\0') {
-        return config_refuse(config, map, "check '%s' has no target: expected one of the keys http, tcp, exec, process, file or ping", map->key->text);
+        return config_refuse(config, map, "check '%s' has no target: expected one of the keys http, tcp, exec, process, file, ping or unit", map->key->text);
     }
-    err = cluster_settle_verification(config, map, target_is_https(spec), spec->ca, &spec->insecure);
+    err = cluster_settle_check_options(config, map, spec);
     if (err != 0) {
         return err;
     }

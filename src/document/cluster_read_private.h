@@ -19,10 +19,9 @@ int cluster_compare_slots(const void *a, const void *b);
 int cluster_refuse_both(struct config_reader *reader, const struct document_node *map, const struct attribute rows[], int n,
                         const char *why);
 
-/* Reconciles the keys `ca` and `insecure` of a health check, after `map` has been read. A key of `map` replaces the other one's earlier value,
- * and a check that is no longer HTTPS loses both. Refuses a map that sets both, or sets one for another kind of check. */
-NODISCARD int cluster_settle_verification(struct config_reader *reader, const struct document_node *map, bool is_https, check_file_name ca,
-                                          bool *insecure);
+/* Reconciles the options of a health check with its kind, after `map` has been read. It clears an option that `map` gives as `none`, or that the
+ * kind does not have. It refuses a map that sets an option for another kind, or both `ca` and `insecure`. */
+NODISCARD int cluster_settle_check_options(struct config_reader *reader, const struct document_node *map, struct check_spec *spec);
 
 /* An item of a section: its name into name[NAME_SIZE], where that is not NULL, and a map; one with nothing behind its name is an empty one. `what` it
  * is, with an example. */

@@ -153,8 +153,7 @@ int cluster_read_service(struct cluster_reader *reader, const struct document_no
     if (err != 0) {
         return err;
     }
-    err = cluster_settle_verification(config, check, service->check.kind == SERVICE_CHECK_HTTPS,
-                                      service->check.ca, &service->check.insecure);
+    err = cluster_settle_check_options(config, check, &service->check);
     if (err != 0) {
         return err;
     }

@@ -8,7 +8,7 @@
 #include "table/table.h"
 
 #define FORMAT_WITH_SERVICES 2
-#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse`, HTTPS and role checks. */
+#define FORMAT_WITH_BACKUPS 6 /* This format also introduced `refuse`. */
 
 static const unsigned FAMILIES[] = {4, 6};
 
@@ -73,13 +73,17 @@ uint32_t service_get_backup_backends(const struct service *service)
     return backups;
 }
 
-uint32_t service_get_min_data_format(const struct service *service)
+static uint32_t get_min_format_without_check(const struct service *service)
 {
-    if (service->refuse || service->check.role || service->check.kind == SERVICE_CHECK_HTTPS ||
-        service_get_backup_backends(service) != 0) {
+    if (service->refuse || service_get_backup_backends(service) != 0) {
         return FORMAT_WITH_BACKUPS;
     }
     return FORMAT_WITH_SERVICES;
+}
+
+uint32_t service_get_min_data_format(const struct service *service)
+{
+    return MAX(get_min_format_without_check(service), check_spec_get_min_format(&service->check));
 }
 
 uint32_t service_get_non_draining_backends(const struct service *service)

@@ -9,6 +9,7 @@
 
 #include "base/addr.h"
 #include "table/alarm.h"
+#include "table/check_spec.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
 
@@ -27,34 +28,6 @@ enum service_mode
     /* In direct mode (direct server return), the backends also have the VIP and reply to clients themselves.
      * They must be on the same link and use the service's port. */
     SERVICE_DIRECT,
-};
-
-/* The kind of a backend's health check. The values are stored, so a new kind must be added at the end. */
-enum service_check_kind
-{
-    /* The default check probes the service's own port. A TCP backend must accept a connection. A UDP backend
-     * must not reject a datagram, and its host must answer an ICMP echo. */
-    SERVICE_CHECK_PORT = 0,
-    SERVICE_CHECK_TCP,   /* The backend must accept a TCP connection. */
-    SERVICE_CHECK_HTTP,  /* The backend's HTTP response must have a status of 2xx or 3xx. */
-    SERVICE_CHECK_EXEC,  /* A program in the node's checks directory must exit with status 0. */
-    SERVICE_CHECK_HTTPS, /* This is SERVICE_CHECK_HTTP over TLS. It exists since format 6. */
-};
-#define SERVICE_CHECK_KINDS_N 5
-ASSERT_ENUM_COUNT(service_check_kind, SERVICE_CHECK_KINDS_N);
-
-struct service_check
-{
-    enum service_check_kind kind;
-    char target[SERVICE_TARGET_SIZE]; /* the HTTP path or the program's name; empty for other kinds */
-    uint16_t port;                    /* the port to check, or 0 for the port that the backend serves */
-    uint32_t every_ms, timeout_ms;    /* the check's interval and timeout; table/target.h has their limits */
-    uint8_t fall, rise;               /* the consecutive failures or passes that change a backend's state */
-    char ca[NAME_SIZE]; /* the file in checks-dir with the certificates that HTTPS trusts, or "" */
-    bool insecure;      /* HTTPS does not verify the backend's certificate. */
-    /* The check tests for a role such as primary, so exactly one non-backup backend of each family should
-     * pass. */
-    bool role;
 };
 
 #define BACKEND_WEIGHT_DEFAULT 100
@@ -102,7 +75,7 @@ struct service
     uint16_t ports[SERVICE_PORTS_MAX];
     /* Packets from clients outside these prefixes are dropped. An empty list allows every client. */
     struct prefix allow[SERVICE_ALLOW_MAX];
-    struct service_check check;
+    struct check_spec check;
     /* Each VIP uses the backends of its own address family, of which there must be at least one. */
     struct backend backends[BACKENDS_MAX];
     enum alarm alarm; /* the last alarm that was reported */

@@ -52,69 +52,37 @@ static bool validate_vip_and_port_order(const struct service *service, struct ou
     return true;
 }
 
-static bool is_check_target_valid(const struct service_check *check)
+static bool is_check_target_valid(const struct check_spec *check)
 {
-    if (strnlen(check->target, sizeof check->target) == sizeof check->target) {
+    if (strnlen(check->target, SERVICE_TARGET_SIZE) == SERVICE_TARGET_SIZE) {
         return false;
     }
     switch (check->kind) {
-    case SERVICE_CHECK_HTTP:
-    case SERVICE_CHECK_HTTPS:
+    case CHECK_HTTP:
+    case CHECK_HTTPS:
         return check->target[0] == '/';
-    case SERVICE_CHECK_EXEC:
+    case CHECK_EXEC:
         return target_is_program(check->target);
-    case SERVICE_CHECK_PORT:
-    case SERVICE_CHECK_TCP:
+    case CHECK_PROCESS:
+    case CHECK_FILE:
+    case CHECK_PING:
+    case CHECK_UNIT:
+        return false;
+    case CHECK_PORT:
+    case CHECK_TCP:
         break;
     }
     return true;
 }
 
-static bool validate_check_interval(const struct service_check *check, struct outcome *outcome)
-{
-    uint32_t min_ms = target_least_ms(CHECK_TCP);
-    const char *range = "100ms to 1h";
-
-    switch (check->kind) {
-    case SERVICE_CHECK_EXEC:
-        min_ms = target_least_ms(CHECK_EXEC);
-        range = "1s to 1h for exec";
-        break;
-    case SERVICE_CHECK_PORT:
-    case SERVICE_CHECK_TCP:
-    case SERVICE_CHECK_HTTP:
-    case SERVICE_CHECK_HTTPS:
-        break;
-    }
-    if (check->every_ms < min_ms || check->every_ms > TARGET_EVERY_MAX_MS) {
-        return detail_say(outcome, OUTCOME_INVALID, "health check: the interval (every) must be from %s",
-                          range);
-    }
-    return true;
-}
-
-static bool validate_backend_check(const struct service_check *check, struct outcome *outcome)
+static bool validate_backend_check(const struct check_spec *check, struct outcome *outcome)
 {
     if (!is_check_target_valid(check)) {
         return detail_say(outcome, OUTCOME_INVALID, "health check: the target to test is missing");
     }
-    if (check->ca[0] != '\0' && !target_is_program(check->ca)) {
-        return detail_say(outcome, OUTCOME_INVALID,
-                          "health check: ca must be the name of a file in checks-dir, without a path");
-    }
-    if (!validate_check_interval(check, outcome)) {
-        return false;
-    }
-    if (check->timeout_ms < TARGET_TIMEOUT_MIN_MS) {
-        return detail_say(outcome, OUTCOME_INVALID, "health check: the timeout must be at least 10ms");
-    }
-    if (check->timeout_ms > check->every_ms) {
-        return detail_say(outcome, OUTCOME_INVALID,
-                          "health check: the timeout must not be longer than the interval (every)");
-    }
-    if (check->fall < 1 || check->fall > TARGET_COUNT_MAX || check->rise < 1 ||
-        check->rise > TARGET_COUNT_MAX) {
-        return detail_say(outcome, OUTCOME_INVALID, "health check: fall and rise must be from 1 to 100");
+    const char *problem = check_spec_validate_options(check);
+    if (problem != NULL) {
+        return detail_say(outcome, OUTCOME_INVALID, "health check: %s", problem);
     }
     return true;
 }

@@ -417,29 +417,32 @@ static bool is_valid_http_path(const char *text)
     return text[0] == '/' && strpbrk(text, " \t\r\n\"") == NULL;
 }
 
-const char *service_set_check_method(struct service_check *check, enum service_check_kind kind,
-                                     const char *text)
+const char *service_set_check_method(struct check_spec *check, enum check_kind kind, const char *text)
 {
     _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
     const char *target = "";
 
     switch (kind) {
-    case SERVICE_CHECK_PORT:
-        break; /* SERVICE_CHECK_PORT is the default, and no attribute selects it. */
-    case SERVICE_CHECK_TCP:
+    case CHECK_PROCESS:
+    case CHECK_FILE:
+    case CHECK_PING:
+    case CHECK_UNIT:
+    case CHECK_PORT:
+        abort(); /* No attribute of a service selects these kinds. */
+    case CHECK_TCP:
         if (strcasecmp(text, "true") != 0 && text[0] != '\0') {
             return "is not expected here: tcp connects to the backend's port; use 'port' to test a different "
                    "port";
         }
         break;
-    case SERVICE_CHECK_HTTP:
-    case SERVICE_CHECK_HTTPS:
+    case CHECK_HTTP:
+    case CHECK_HTTPS:
         if (!is_valid_http_path(text)) {
             return "is not a valid path: expected a path like /healthz, of at most 127 bytes";
         }
         target = text;
         break;
-    case SERVICE_CHECK_EXEC:
+    case CHECK_EXEC:
         if (!target_is_program(text)) {
             return "is not a valid program name: expected a file in the nodes' checks-dir, without a path";
         }
@@ -453,19 +456,10 @@ const char *service_set_check_method(struct service_check *check, enum service_c
 
 void service_adjust_health_check_defaults(struct service *service, bool every_given, bool timeout_given)
 {
-    struct service_check *check = &service->check;
+    struct check_spec *check = &service->check;
 
-    switch (check->kind) {
-    case SERVICE_CHECK_EXEC:
-        if (!every_given && check->every_ms < target_least_ms(CHECK_EXEC)) {
-            check->every_ms = target_least_ms(CHECK_EXEC);
-        }
-        break;
-    case SERVICE_CHECK_PORT:
-    case SERVICE_CHECK_TCP:
-    case SERVICE_CHECK_HTTP:
-    case SERVICE_CHECK_HTTPS:
-        break;
+    if (!every_given) {
+        check->every_ms = MAX(check->every_ms, target_least_ms(check->kind));
     }
     if (!timeout_given && check->timeout_ms > check->every_ms) {
         check->timeout_ms = check->every_ms;

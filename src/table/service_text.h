@@ -11,6 +11,8 @@
 
 #include "table/attribute/attribute.h"
 
+#define SERVICE_CHECK_INDEX(since, type, member, ...) SERVICE_CHECK_##member,
+
 /* These constants are the indexes of the rows in SERVICE_ATTRIBUTES. The functions of this header take one of
  * them as their parameter `attribute`. */
 enum service_attribute_index
@@ -34,14 +36,10 @@ enum service_attribute_index
     SERVICE_CONNECT,
     SERVICE_EXEC,
     SERVICE_PROBE_PORT,
-    SERVICE_EVERY,
-    SERVICE_TIMEOUT,
-    SERVICE_FALL,
-    SERVICE_RISE,
-    SERVICE_CA,
-    SERVICE_INSECURE,
-    SERVICE_ROLE,
+    /* clang-format off */
+    CHECK_ROWS(SERVICE_CHECK_INDEX, SERVICE_CHECK_INDEX, CHECK_ROW_SKIPPED, 0)
     SERVICE_ATTRIBUTES_N
+    /* clang-format on */
 };
 extern const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N];
 
@@ -75,8 +73,7 @@ const char *service_add_allowed_networks(struct service *service, const char *te
 
 /* Sets the kind of the backends' health check, and its HTTP path or program name from `text`. Returns what
  * service_parse_attribute() does. */
-const char *service_set_check_method(struct service_check *check, enum service_check_kind kind,
-                                     const char *text);
+const char *service_set_check_method(struct check_spec *check, enum check_kind kind, const char *text);
 
 /*
  * Replaces the backup backends of `service` by the backends that `backups` lists. A backend that `service`

@@ -66,12 +66,6 @@ void table_copy(struct table *to, const struct table *from)
     to->roles = from->roles;
 }
 
-bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b)
-{
-    return streq(a->name, b->name) && streq(a->target, b->target) && a->kind == b->kind &&
-           a->timeout_ms == b->timeout_ms && streq(a->ca, b->ca) && a->insecure == b->insecure;
-}
-
 void table_skip(struct table *table, uint64_t index)
 {
     if (index <= table->applied) {

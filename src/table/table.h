@@ -309,13 +309,6 @@ static inline bool voting_equal(const struct voting *a, const struct voting *b)
     return a->count == b->count && a->replace_ms == b->replace_ms;
 }
 
-/* What a check is of which nothing is given but what it looks at. */
-struct check_spec check_spec_default(void);
-void check_spec_assign(struct check_spec *to, const struct check_spec *from);
-bool check_spec_equal(const struct check_spec *a, const struct check_spec *b); /* names aside */
-/* Whether both run the same, whatever is made of it: what one of them said the other would have said. */
-bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b);
-
 /* Apply one committed command at `index` (greater than table->applied). A pure function of the two; a command whose
  * decision is stale (L0) or invalid changes nothing but `applied` and its dedup entry. */
 void table_apply(struct table *table, uint64_t index, const struct command *command, struct outcome *ret);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/unit_message.h"
 #include "base/utf8.h"
 
 #define HTTP "http://"
@@ -11,7 +12,10 @@
 #define HTTPS "https://"
 #define HTTPS_PORT 443
 #define OWN_ADDRESS "{address}"
-#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS and role checks. */
+#define FORMAT_WITH_HTTPS 6 /* This format also introduced OWN_ADDRESS. */
+#define FORMAT_WITH_UNITS 7 /* This format also introduced LOCALHOST. */
+#define LOCALHOST "localhost"
+#define LOOPBACK "127.0.0.1"
 
 static bool is_plain(const char *text)
 {
@@ -28,24 +32,26 @@ static bool has_prefix(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* Parses "ADDRESS:PORT" or "{address}:PORT" into `target`. Returns whether the text is valid. */
+/* Parses "ADDRESS:PORT", "localhost:PORT" or "{address}:PORT" into `target`. Returns whether the text is valid. */
 static bool parse_host_with_port(const char *text, struct target *target)
 {
     char example[ENDPOINT_TEXT_MAX];
     struct endpoint endpoint;
+    bool is_localhost = strncasecmp(text, LOCALHOST ":", strlen(LOCALHOST ":")) == 0;
 
-    if (!has_prefix(text, OWN_ADDRESS ":")) {
+    if (!is_localhost && !has_prefix(text, OWN_ADDRESS ":")) {
         return endpoint_parse(text, &target->at) == 0;
     }
     /* The port is parsed as that of any other address. */
-    if (snprintf(example, sizeof example, "127.0.0.1%s", text + strlen(OWN_ADDRESS)) >= (int)sizeof example) {
+    if (snprintf(example, sizeof example, LOOPBACK "%s", text + strcspn(text, ":")) >= (int)sizeof example) {
         return false;
     }
     if (endpoint_parse(example, &endpoint) != 0) {
         return false;
     }
-    target->at = (struct endpoint){.port = endpoint.port};
-    target->is_own_address = true;
+    target->at = is_localhost ? endpoint : (struct endpoint){.port = endpoint.port};
+    target->is_localhost = is_localhost;
+    target->is_own_address = !is_localhost;
     return true;
 }
 
@@ -72,7 +78,8 @@ static bool parse_host(const char *text, size_t len, struct target *target)
         return true;
     }
     bool has_brackets = text[0] == '[' && text[len - 1] == ']';
-    const char *address = host;
+    target->is_localhost = strcasecmp(host, LOCALHOST) == 0;
+    const char *address = target->is_localhost ? LOOPBACK : host;
     if (has_brackets) {
         host[len - 1] = '\0';
         address++;
@@ -100,7 +107,7 @@ static const char *parse_http(const char *text, struct target *target)
     target->host_len = (int)strcspn(host, "/");
     target->text = host + target->host_len;
     if (!parse_host(host, (size_t)target->host_len, target)) {
-        return "a URL with an IP address (not a host name), like http://127.0.0.1:8080/healthz, https://[::1]/ or http://{address}:8008/";
+        return "a URL with an IP address (not a host name) or localhost, like http://127.0.0.1:8080/healthz or https://{address}/; give the name as 'host'";
     }
     return NULL;
 }
@@ -133,6 +140,11 @@ const char *target_meant(enum check_kind kind, const char *text, char ret[CHECK_
     switch (kind) {
     case CHECK_HTTP:
         return complete_url(text, ret);
+    case CHECK_UNIT: /* As for systemctl, a name without a type is a service. */
+        snprintf(ret, CHECK_TARGET_SIZE, "%.*s%s", UNIT_NAME_SIZE, text, unit_name_has_type(text) ? "" : ".service");
+        return ret;
+    case CHECK_HTTPS:
+    case CHECK_PORT:
     case CHECK_TCP:
     case CHECK_EXEC:
     case CHECK_PROCESS:
@@ -177,9 +189,17 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
         wrong = text[0] == '/' && utf8_is_word(text) ? NULL : "an absolute path, without spaces";
         break;
     case CHECK_PING:
-        if (!streq(text, "gateway") && addr_parse(text, &target.at.addr) != 0) {
+        target.is_localhost = strcasecmp(text, LOCALHOST) == 0;
+        if (!streq(text, "gateway") && addr_parse(target.is_localhost ? LOOPBACK : text, &target.at.addr) != 0) {
             wrong = "an address, or gateway";
         }
+        break;
+    case CHECK_UNIT:
+        wrong = unit_name_is_valid(text) ? NULL : "the name of one systemd unit, like app.service";
+        break;
+    case CHECK_HTTPS:
+    case CHECK_PORT:
+        wrong = "a kind of check for nodes";
         break;
     }
     if (wrong == NULL) {
@@ -190,18 +210,21 @@ const char *target_parse(enum check_kind kind, const char *text, struct target *
 
 bool target_is_https(const struct check_spec *spec)
 {
-    return spec->kind == CHECK_HTTP && has_prefix(spec->target, HTTPS);
+    return spec->kind == CHECK_HTTPS || (spec->kind == CHECK_HTTP && has_prefix(spec->target, HTTPS));
 }
 
 uint32_t target_get_min_format(const struct check_spec *spec)
 {
     struct target target;
 
-    if (spec->role) {
+    if (spec->kind == CHECK_HTTPS) {
         return FORMAT_WITH_HTTPS;
     }
     if (target_parse(spec->kind, spec->target, &target) != NULL) {
         return 1;
+    }
+    if (spec->kind == CHECK_UNIT || target.is_localhost) {
+        return FORMAT_WITH_UNITS;
     }
     return target.is_https || target.is_own_address ? FORMAT_WITH_HTTPS : 1;
 }
@@ -217,6 +240,9 @@ static bool kind_runs_program(enum check_kind kind)
     case CHECK_PROCESS:
     case CHECK_FILE:
     case CHECK_PING:
+    case CHECK_UNIT:
+    case CHECK_HTTPS:
+    case CHECK_PORT:
         break;
     }
     return false;

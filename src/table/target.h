@@ -9,8 +9,9 @@
  *     process  NAME                           a process of that name runs
  *     file     /PATH                          it exists
  *     ping     ADDRESS or gateway             an echo is answered; gateway: the node's default router
+ *     unit     NAME                           that systemd unit is active
  *
- * Addresses only: a name would make a health check depend on a name server. The ADDRESS of http and tcp may be {address}, which stands
+ * Addresses and localhost only: a name would make a health check depend on a name server. The ADDRESS of http and tcp may be {address}, which stands
  * for that of the node that runs the check. */
 
 #include <stdbool.h>
@@ -26,16 +27,17 @@ struct target
     int host_len;       /* http: bytes of the Host header ... */
     const char *host;   /* ... within that text */
     bool is_https;
+    bool is_localhost;   /* The host is localhost. `at` has 127.0.0.1, but the server may listen on ::1. */
     bool is_own_address; /* The host is {address}, so `at` has only the port. */
 };
 
 /* NULL and *ret, or what was expected instead (then *ret is untouched). The text has at most CHECK_TARGET_MAX_LEN bytes. */
 const char *target_parse(enum check_kind kind, const char *text, struct target *ret);
 
-/* Returns whether the check requests an https:// URL. */
+/* Returns whether the check uses HTTPS. */
 bool target_is_https(const struct check_spec *spec);
 
-/* Returns the first data format that can store the check. */
+/* Returns the first data format that can store the check's kind and target. */
 uint32_t target_get_min_format(const struct check_spec *spec);
 
 /* What is meant by what target_parse() would refuse: 127.0.0.1:8080/health is http://127.0.0.1:8080/health. The text itself, or ret. */

@@ -118,6 +118,12 @@ const char *check_kind_text(enum check_kind kind)
         return "file";
     case CHECK_PING:
         return "ping";
+    case CHECK_UNIT:
+        return "unit";
+    case CHECK_HTTPS:
+        return "https";
+    case CHECK_PORT:
+        return "port";
     }
     return "unknown";
 }

@@ -8,6 +8,7 @@
 
 #include "base/addr.h"
 #include "table/alarm.h"
+#include "table/check_spec.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
 #include "table/obstacle.h"
@@ -53,53 +54,6 @@ struct prefer
 {
     int8_t node; /* slot */
     uint16_t weight;
-};
-
-/* What a health check looks at; table/target.h has the notation of each. */
-enum check_kind
-{
-    CHECK_HTTP = 0,
-    CHECK_TCP,
-    CHECK_EXEC,
-    CHECK_PROCESS,
-    CHECK_FILE,
-    CHECK_PING,
-};
-#define CHECK_KINDS_N 6
-ASSERT_ENUM_COUNT(check_kind, CHECK_KINDS_N);
-
-/* What a user can say of a health check, its name and what it looks at aside: one row each. The member of struct check_spec, its bytes, documents,
- * requests, answers, diff, options, their completion and help follow from the row:
- *      the format that it came with (0 = the first one), type, member, then the rest of struct attribute (table/attribute/attribute.h) */
-#define CHECK_ROWS(ROW)                                                                                                                            \
-    ROW(0, uint32_t, every_ms, "every", ATTRIBUTE_TIME, .min = 100, .max = TARGET_EVERY_MAX_MS, .standard = 2000, .value = "TIME",                \
-        .help = "time between two runs: 100ms (with --exec: 1s) to 1h (default: 2s)")                                                                             \
-    ROW(0, uint32_t, timeout_ms, "timeout", ATTRIBUTE_TIME, .min = 10, .max = TARGET_EVERY_MAX_MS, .standard = 1000, .option = "time", .value = "TIME", \
-        .help = "timeout of one run (default: 1s; at most --every); not to be confused with --timeout, which applies to vipctl")                                      \
-    ROW(0, uint8_t, fall, "fall", ATTRIBUTE_NUMBER, .min = 1, .max = 100, .standard = 3, .value = "N", .help = "the check fails after N consecutive failed runs (default: 3)") \
-    ROW(0, uint8_t, rise, "rise", ATTRIBUTE_NUMBER, .min = 1, .max = 100, .standard = 2, .value = "N", .help = "the check passes again after N consecutive successful runs (default: 2)") \
-    ROW(0, uint16_t, weight, "weight", ATTRIBUTE_NUMBER, .max = UINT16_MAX, .value = "N",                                                          \
-        .help = "a failing check lowers the node's preference by N; with 0 (default), the node must pass the check")                                                   \
-    ROW(0, bool, node, "scope", ATTRIBUTE_WORD, .words = {"vip", "node"}, .value = "vip|node",                                                     \
-        .help = "vip (default): the check applies to the VIPs that require it; node: it applies to every VIP")                                                             \
-    ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release",                                     \
-        .help = "when the check fails on every node: keep the VIP where it is (default), or release it")                                                         \
-    ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir",               \
-        .help = "for https: trust only the CA certificates in this file in the node's checks-dir; \"none\" trusts the system's CAs again")                                    \
-    ROW(6, bool, insecure, "insecure", ATTRIBUTE_BOOL, .value = "yes|no", .help = "for https: do not verify the server's certificate")                       \
-    ROW(6, bool, role, "role", ATTRIBUTE_BOOL, .value = "yes|no", .help = "the check tests a role, such as database primary, so exactly one node should pass it")
-
-typedef char check_file_name[NAME_SIZE]; /* the name of a file in the node's checks-dir, or "" */
-
-/* A health check as a user gives it. */
-struct check_spec
-{
-    char name[NAME_SIZE];
-    enum check_kind kind;
-    char target[CHECK_TARGET_SIZE];
-#define MEMBER_OF(since, type, member, ...) type member;
-    CHECK_ROWS(MEMBER_OF)
-#undef MEMBER_OF
 };
 
 /* A check of the table. A node that is in neither set is not known: it has not judged this definition yet. */

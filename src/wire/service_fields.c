@@ -49,6 +49,32 @@ static void unpack_numeric_attributes(struct unpacker *unpacker, void *ret)
     }
 }
 
+/* A service stores the kind of its health check as an index into this array. */
+static const enum check_kind STORED_CHECK_KINDS[] = {CHECK_PORT, CHECK_TCP, CHECK_HTTP, CHECK_EXEC,
+                                                     CHECK_HTTPS};
+
+static void pack_check_kind(struct packer *packer, const void *from)
+{
+    const enum check_kind *kind = from;
+    uint32_t index = 0;
+
+    while (index < LENGTH(STORED_CHECK_KINDS) && STORED_CHECK_KINDS[index] != *kind) {
+        index++;
+    }
+    if (packer_allows(packer, index, LENGTH(STORED_CHECK_KINDS) - 1)) {
+        pack_uint(packer, index);
+    }
+}
+
+static void unpack_check_kind(struct unpacker *unpacker, void *ret)
+{
+    enum check_kind *kind = ret;
+
+    *kind = STORED_CHECK_KINDS[unpack_uint(unpacker, LENGTH(STORED_CHECK_KINDS) - 1)];
+}
+
+#define CHECK_TEXT_FIELD(from, type, member, ...) TEXT(service, check.member, .since = (from)),
+
 /* clang-format off */
 static FIELDS(BACKEND_FIELDS,
     ENDPOINT(backend, at),
@@ -97,7 +123,7 @@ FIELDS(SERVICE_FIELDS,
     TEXT(service, name),
     UINT_UPTO(service, protocol, SERVICE_PROTOCOLS_N - 1),
     ITEM_OTHER(numeric_attributes),
-    UINT_UPTO(service, check.kind, SERVICE_CHECK_KINDS_N - 1),
+    OTHER(service, check.kind, check_kind),
     TEXT(service, check.target),
     LIST(service, vips, n_vips, SERVICE_VIPS_MAX, VIP_SLOT_FIELDS),
     LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_FIELDS),
@@ -106,6 +132,6 @@ FIELDS(SERVICE_FIELDS,
     UINT(service, seed),
     UINT(service, created),
     UINT(service, changed),
-    TEXT(service, check.ca, .since = 6),
+    CHECK_ROWS(CHECK_ROW_SKIPPED, CHECK_TEXT_FIELD, CHECK_ROW_SKIPPED, 0)
     UINT_UPTO(service, alarm, ALARM_SEVERAL_PASS, .since = 6));
 /* clang-format on */

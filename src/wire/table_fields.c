@@ -156,16 +156,17 @@ FIELDS(GROUP_FIELDS,
     LIST(group, prefers, n_prefers, PREFERS_MAX, PREFER_FIELDS),
     OTHER(group, hooks, hooks));
 
-/* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/vip.h). */
+/* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/check_spec.h). */
 #define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \
-    {.since = (from), .type = _Generic((kind_of_value *)0, bool *: FIELD_BOOL, check_file_name *: FIELD_TEXT, default: FIELD_UINT), \
+    {.since = (from), .type = _Generic((kind_of_value *)0, bool *: FIELD_BOOL, default: FIELD_UINT), \
      MEMBER(check_spec, member), .max = _Generic((kind_of_value *)0, uint8_t *: UINT8_MAX, uint16_t *: UINT16_MAX, default: UINT32_MAX)},
+#define CHECK_TEXT_FIELD(from, kind_of_value, member, ...) TEXT(check_spec, member, .since = (from)),
 
 const struct field CHECK_FIELDS[] = {
     TEXT(check_spec, name),
-    UINT_UPTO(check_spec, kind, CHECK_KINDS_N - 1),
+    UINT_UPTO(check_spec, kind, NODE_CHECK_KINDS_N - 1),
     TEXT(check_spec, target),
-    CHECK_ROWS(CHECK_FIELD)
+    CHECK_ROWS(CHECK_FIELD, CHECK_TEXT_FIELD, CHECK_FIELD, 0)
     {0},
 };
 

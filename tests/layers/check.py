@@ -97,7 +97,7 @@ THIRD_PARTY = {
     r"libsmartcols/.*": ("libsmartcols", None),
     r"systemd/sd-journal\.h": ("libsystemd's journal", None),
     r"systemd/sd-daemon\.h": ("libsystemd's readiness", re.compile(r"^(io/process/manager|units/main)\.c$")),
-    r"systemd/sd-bus\.h": ("libsystemd's D-Bus client", None),
+    r"systemd/sd-bus\.h": ("libsystemd's D-Bus client", re.compile(r"^(units/systemd|io/check/unit)\.c$")),
     r"curl/.*": ("libcurl", re.compile(r"^notify/main\.c$")),
     r"openssl/.*": ("OpenSSL", re.compile(r"^(io/peers/(tls|tls_key|seal)\.c|https/(trust\.[ch]|exchange\.c))$")),
     r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),

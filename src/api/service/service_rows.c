@@ -7,12 +7,14 @@
 #include <stdio.h>
 
 #include "api/api.h"
+#include "api/request/attribute.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/row_cause.h"
 #include "api/service/service.h"
 #include "api/service/service_report.h"
 #include "base/buffer.h"
+#include "table/attribute/type.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "wire/value.h"
@@ -279,18 +281,17 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
 static struct value *make_health_check_settings_row(const struct api_call *call,
                                                     const struct service *service)
 {
-    static const char *const KIND_NAMES[] = {
-        [SERVICE_CHECK_PORT] = "port", [SERVICE_CHECK_TCP] = "tcp",     [SERVICE_CHECK_HTTP] = "http",
-        [SERVICE_CHECK_EXEC] = "exec", [SERVICE_CHECK_HTTPS] = "https",
-    };
-    _Static_assert(LENGTH(KIND_NAMES) == SERVICE_CHECK_KINDS_N, "each kind of check has a name");
-    const struct service_check *check = &service->check;
+    const struct check_spec *check = &service->check;
+    struct value *row = value_row(call->arena, "kind %s, target %s?, port %u?", check_kind_text(check->kind),
+                                  check->target, check->port);
 
-    return value_row(call->arena,
-                     "kind %s, target %s?, port %u?, every_ms %u, timeout_ms %u, fall %u, rise %u, ca %s?, "
-                     "insecure %d?, role %d?",
-                     KIND_NAMES[check->kind], check->target, check->port, check->every_ms, check->timeout_ms,
-                     check->fall, check->rise, check->ca, check->insecure, check->role);
+    FOR_CHECK_OPTIONS(option) {
+        /* Durations and counts are always shown, and other options only if they are set. */
+        if (option->standard != 0 || !attribute_is_omitted(option, check)) {
+            api_put_attribute(call, row, option, check);
+        }
+    }
+    return row;
 }
 
 /* Returns the names of the service's VIPs that have no owner, or NULL if all have one. */

@@ -79,7 +79,7 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
     struct value *results = value_map(call->arena);
 
     struct value *row = value_row(call->arena, "name %s, kind %s, target %s", spec->name, check_kind_text(spec->kind), spec->target);
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
+    for (int i = NODE_CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         api_put_attribute(call, row, &CHECK_ATTRIBUTES[i], spec);
     }
     FOR_NODES(node, table) {

@@ -269,6 +269,12 @@ static void print_backend_health_check(struct cli *cli, const struct vipd_value 
     if (target[0] != '\0') {
         say(cli, " %s", target);
     }
+    if (vipd_get(check, "host") != NULL) {
+        say(cli, " of %s", get_text(check, "host"));
+    }
+    if (vipd_get(check, "expect") != NULL) {
+        say(cli, " containing '%s'", get_text(check, "expect"));
+    }
     if (get_bool(check, "insecure")) {
         say(cli, " (not verified)");
     } else if (vipd_get(check, "ca") != NULL) {

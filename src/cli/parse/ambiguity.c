@@ -44,6 +44,10 @@ static const struct restriction
      "admits every client; vipctl service del deletes the service"},
     {"service set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
     {"check set", "ca", EMPTY_IS_REJECTED, "none", "trusts the system's certificate authorities"},
+    {"check add", "expect", EMPTY_IS_REJECTED, "none", "accepts any body"},
+    {"check set", "expect", EMPTY_IS_REJECTED, "none", "accepts any body"},
+    {"service add", "expect", EMPTY_IS_REJECTED, "none", "accepts any body"},
+    {"service set", "expect", EMPTY_IS_REJECTED, "none", "accepts any body"},
     {"notify add", "vip", EMPTY_IS_REJECTED, "all", "reports on every VIP"},
     {"notify set", "vip", EMPTY_IS_REJECTED, "all", "reports on every VIP"},
     {"notify add", "group", EMPTY_IS_REJECTED, "all", "reports on every group"},
@@ -55,8 +59,9 @@ static const struct restriction
 /* These options name the file or the target of a change. A user who gives two may expect both to be used, so
  * that is rejected. Of any other option with one value, the last counts: wrappers give defaults in this way.
  */
-static const char *const TARGET_OPTIONS[] = {"file",  "config", "data", "to",      "from", "http",
-                                             "https", "tcp",    "exec", "process", "ping", "webhook"};
+static const char *const TARGET_OPTIONS[] = {"file", "config", "data",   "to",     "from",
+                                             "http", "https",  "tcp",    "exec",   "process",
+                                             "ping", "unit",   "expect", "webhook"};
 
 static bool is_target_option(const struct option_spec *option)
 {

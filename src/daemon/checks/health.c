@@ -91,6 +91,7 @@ static void prepare_job(void *ud, struct check_job *job)
     const struct node *self = context_find_node(health->context, health->context->self);
 
     job->spec = &health->context->table->checks[watch->check].spec;
+    job->name = job->spec->name;
     job->dir = health->context->config->checks_dir;
     job->address = self ? &self->at.addr : NULL;
     job->node = health->context->name;

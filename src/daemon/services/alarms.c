@@ -127,7 +127,7 @@ static const struct api_service_report *find_report_of_owner(const struct alarms
 static void poll_service_alarms(struct alarms *alarms, int slot)
 {
     const struct service *service = &alarms->context->table->services[slot];
-    const struct service_check *check = &service->check;
+    const struct check_spec *check = &service->check;
     const struct api_service_report *report = find_report_of_owner(alarms, slot);
 
     /* After an undrain, an older report still has the failures from the time of the drain. */

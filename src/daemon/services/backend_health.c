@@ -11,7 +11,7 @@ bool backend_health_was_refused(const struct backend_health *health)
 }
 
 /* Returns how many consecutive passes a failed backend needs. */
-static uint8_t count_required_passes(const struct service_check *check, const struct backend_result *result)
+static uint8_t count_required_passes(const struct check_spec *check, const struct backend_result *result)
 {
     unsigned n_passes = 1;
 
@@ -35,7 +35,7 @@ static void update_health_state_reason(struct backend_health *health, const stru
     }
 }
 
-bool backend_health_add_result(struct backend_health *health, const struct service_check *check,
+bool backend_health_add_result(struct backend_health *health, const struct check_spec *check,
                                const struct backend_result *result)
 {
     struct damping *damping = &health->damping;

@@ -41,7 +41,7 @@ struct backend_result
 };
 
 /* Records the result of one run of the check. Returns whether the backend's verdict has changed. */
-bool backend_health_add_result(struct backend_health *health, const struct service_check *check,
+bool backend_health_add_result(struct backend_health *health, const struct check_spec *check,
                                const struct backend_result *result);
 
 /*

@@ -17,7 +17,6 @@ struct checked_backend
     struct backends *backends;
     int service;
     struct backend_status status;
-    struct service_check check; /* the definition with which the timer was started */
     struct scheduled_check *schedule;
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
@@ -46,6 +45,7 @@ struct checked_backend
 struct checked_service
 {
     struct service_status status;
+    struct check_spec check; /* the definition with which the backends are scheduled */
     struct checked_backend *backends[BACKENDS_MAX];
 };
 
@@ -61,8 +61,7 @@ struct backends
      */
     uint64_t caught_up_index;
     bool checks_any;
-    struct check_spec spec; /* for the run that is being started */
-    int services_end;       /* one past the highest slot in use; the memory after it stays untouched */
+    int services_end; /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
 };
 
@@ -83,26 +82,11 @@ static struct checked_backend *find_backend(const struct checked_service *servic
 
 /* ---------------------------------------------------------------- Recording the results of health checks */
 
-/* Maps the service's health check to the kind of check that io/check runs for it. */
-static enum check_kind choose_check_kind(const struct service *service)
-{
-    switch (service->check.kind) {
-    case SERVICE_CHECK_PORT:
-        return service->protocol == SERVICE_UDP ? CHECK_PING : CHECK_TCP;
-    case SERVICE_CHECK_TCP:
-        return CHECK_TCP;
-    case SERVICE_CHECK_HTTP:
-    case SERVICE_CHECK_HTTPS:
-        return CHECK_HTTP;
-    case SERVICE_CHECK_EXEC:
-        return CHECK_EXEC;
-    }
-    abort();
-}
-
 static bool is_udp_port_check(const struct checked_backend *backend)
 {
-    return choose_check_kind(get_service(backend)) == CHECK_PING;
+    const struct service *service = get_service(backend);
+
+    return service->check.kind == CHECK_PORT && service->protocol == SERVICE_UDP;
 }
 
 /* Counts the other UDP ports of the backend's host that have been refused lately. */
@@ -222,12 +206,14 @@ static void on_vip_probe_result(void *ud, const struct check_result *result);
 static void start_vip_probe(struct checked_backend *backend, const struct addr *own)
 {
     const struct endpoint at = make_backend_endpoint(backend, 0);
-    struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = backend->check.timeout_ms};
-    const struct check_job job = {
-        .spec = &spec, .own = own, .opening = redirect_check_connection_to_vip, .opening_ud = backend};
+    struct check_spec spec = {.kind = CHECK_TCP, .timeout_ms = get_service(backend)->check.timeout_ms};
+    const struct check_job job = {.spec = &spec,
+                                  .backend = at,
+                                  .own = own,
+                                  .opening = redirect_check_connection_to_vip,
+                                  .opening_ud = backend};
     static const struct check_ops OPS = {.on_result = on_vip_probe_result};
 
-    endpoint_format(&at, spec.target);
     backend->probes_own_address = !own;
     /* Without memory, the next run of the check starts another probe. */
     (void)!check_start(&backend->vip_probe, backend->backends->context->loop, &job, &OPS, backend);
@@ -286,46 +272,14 @@ static void on_check_result(void *ud, const struct check_result *result)
     }
 }
 
-/*
- * Fills in `ret`, the check_spec that runs the service's health check against the backend at `at`. Returns
- * whether the check makes a TCP connection.
- */
-static bool make_check_spec(const struct service *service, const struct endpoint *at, struct check_spec *ret)
-{
-    *ret = (struct check_spec){.kind = choose_check_kind(service), .timeout_ms = service->check.timeout_ms};
-    TEXT_COPY(ret->name, service->name);
-
-    switch (ret->kind) {
-    case CHECK_HTTP:
-        TEXT_PRINT(ret->target, "%s://%s%s", service->check.kind == SERVICE_CHECK_HTTPS ? "https" : "http",
-                   ENDPOINT_TEXT(at), service->check.target);
-        TEXT_COPY(ret->ca, service->check.ca);
-        ret->insecure = service->check.insecure;
-        return true;
-    case CHECK_TCP:
-        TEXT_COPY(ret->target, ENDPOINT_TEXT(at));
-        return true;
-    case CHECK_EXEC:
-        TEXT_COPY(ret->target, service->check.target);
-        return false;
-    case CHECK_PING:
-        TEXT_COPY(ret->target, ADDR_TEXT(&at->addr));
-        return false;
-    case CHECK_PROCESS:
-    case CHECK_FILE:
-        break; /* No check of a service maps to these. */
-    }
-    abort();
-}
-
 static void prepare_check_job(void *ud, struct check_job *job)
 {
     struct checked_backend *backend = ud;
     const struct context *context = backend->backends->context;
-    const struct endpoint checked = make_backend_endpoint(backend, get_service(backend)->check.port);
+    const struct service *service = get_service(backend);
     const struct addr *own = find_source_for_vip_test(backend);
 
-    bool makes_connection = make_check_spec(get_service(backend), &checked, &backend->backends->spec);
+    bool makes_connection = service->check.kind != CHECK_EXEC && !is_udp_port_check(backend);
     backend->checks_at_vip = own && makes_connection;
     if (!own) {
         backend->lacks_vip = false;
@@ -341,13 +295,15 @@ static void prepare_check_job(void *ud, struct check_job *job)
          * another port could always come first, and get all of them.
          */
         uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
-        scheduled_check_set_interval(backend->schedule, (uint32_t)(backend->check.every_ms * percent / 100));
+        scheduled_check_set_interval(backend->schedule,
+                                     (uint32_t)(get_service(backend)->check.every_ms * percent / 100));
     }
-    job->spec = &backend->backends->spec;
+    job->spec = &service->check;
+    job->name = service->name;
     job->dir = context->config->checks_dir;
     job->node = context->name;
     job->backend = make_backend_endpoint(backend, 0);
-    job->udp_port = checked.port;
+    job->is_udp = service->protocol == SERVICE_UDP;
     job->own = backend->checks_at_vip ? own : NULL;
     job->opening = redirect_check_connection_to_vip;
     job->opening_ud = backend;
@@ -359,19 +315,12 @@ static void update_check_timer(struct checked_backend *backend)
     if (backend->is_removed && backend->status.n_open == 0) {
         scheduled_check_stop(backend->schedule);
     } else {
-        scheduled_check_start(backend->schedule, choose_check_kind(get_service(backend)),
-                              backend->check.every_ms);
+        scheduled_check_start(backend->schedule, get_service(backend)->check.kind,
+                              get_service(backend)->check.every_ms);
     }
 }
 
 /* ------------------------------------------------------ Starting and stopping checks when services change */
-
-static bool is_same_check(const struct service_check *a, const struct service_check *b)
-{
-    return a->kind == b->kind && a->port == b->port && a->every_ms == b->every_ms &&
-           a->timeout_ms == b->timeout_ms && streq(a->target, b->target) && streq(a->ca, b->ca) &&
-           a->insecure == b->insecure;
-}
 
 /* Updates a backend's check state and timer from the definition in service->backends[position]. */
 static void update_backend(struct checked_backend *backend, const struct service *service, int position)
@@ -392,8 +341,7 @@ static void update_backend(struct checked_backend *backend, const struct service
     }
     backend->takes_no_connections = takes_no_connections;
     backend->is_removed = is_removed;
-    if (!is_same_check(&backend->check, &service->check)) {
-        backend->check = service->check;
+    if (!check_spec_equal(&backend->backends->services[backend->service].check, &service->check)) {
         health->has_last_run_failed = false;
         health->why[0] = '\0';
         scheduled_check_stop(backend->schedule);
@@ -451,6 +399,7 @@ static void update_service_backends(struct backends *backends, int slot, const s
         checked->backends[checked->status.n_backends++] = backend;
         update_backend(backend, service, i);
     }
+    checked->check = service->check;
     FOR_FIRST(backend, before.backends, before.status.n_backends) {
         if (!find_backend(checked, &(*backend)->status.at)) {
             destroy_backend(*backend);

@@ -16,6 +16,7 @@
 #include <sys/random.h>
 
 #include "base/file.h"
+#include "io/check/unit.h"
 #include "io/net/echo.h"
 #include "io/process/child.h"
 #include "table/target.h"
@@ -43,7 +44,7 @@ struct check_run
     struct echo_tag tag;
     int udp; /* connected, a datagram is on its way; -1: none */
 
-    struct child *child; /* exec, file, process */
+    struct child *child; /* exec, file, process, unit */
 
     struct /* The request of an https check is passed on when the connection is open, and then needs these parts of the job. */
     {
@@ -169,20 +170,43 @@ static void start_https_request(struct check_run *run)
     (void)uv_timer_start(&run->timer, on_https_program_hung, HTTPS_ACCEPT_TIMEOUT_MS, 0);
 }
 
+static void on_connected(uv_poll_t *poll, int status, int events);
+
+/* Connects to ::1 after 127.0.0.1 has refused. Returns 0 or -errno. */
+static int connect_to_ipv6_loopback(struct check_run *run)
+{
+    const struct sockaddr_in6 to = {.sin6_family = AF_INET6, .sin6_port = htons(run->target.at.port), .sin6_addr = in6addr_loopback};
+
+    run->target.is_localhost = false; /* There is no third address to try. */
+    int err = replace_socket(run, socket_open(AF_INET6, SOCK_STREAM, 0), UV_WRITABLE, on_connected);
+    if (err < 0) {
+        return err;
+    }
+    if (connect(run->handles.fd, (const struct sockaddr *)&to, sizeof to) < 0 && errno != EINPROGRESS) {
+        return -errno;
+    }
+    return 0;
+}
+
 static void on_connected(uv_poll_t *poll, int status, int events)
 {
     struct check_run *run = poll->data;
     int err = socket_await(run->handles.fd, 0);
 
+    if (err == -ECONNREFUSED && run->target.is_localhost && connect_to_ipv6_loopback(run) == 0) {
+        return;
+    }
     if (err < 0) {
         REPORT(run, CHECK_FAILED, "%s", uv_strerror(err));
         return;
     }
     switch (run->kind) {
     case CHECK_TCP:
+    case CHECK_PORT:
         REPORT(run, CHECK_PASSED, "connected");
         break;
     case CHECK_HTTP:
+    case CHECK_HTTPS:
         if (run->target.is_https) {
             start_https_request(run);
         } else {
@@ -193,6 +217,7 @@ static void on_connected(uv_poll_t *poll, int status, int events)
     case CHECK_EXEC:
     case CHECK_FILE:
     case CHECK_PROCESS:
+    case CHECK_UNIT:
         abort(); /* These kinds open no connection. */
     }
 }
@@ -241,6 +266,21 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
     return uv_poll_start(&run->poll, UV_WRITABLE, on_connected);
 }
 
+static void make_http_query(const struct check_spec *spec, const struct target *target, struct http_query *ret)
+{
+    _Static_assert(sizeof(check_text) <= HTTP_TEXT_SIZE && CHECK_TARGET_SIZE <= HTTP_TEXT_SIZE, "nothing is truncated");
+
+    if (spec->host[0] != '\0') {
+        TEXT_COPY(ret->host, spec->host);
+    } else if (target->host && !target->is_own_address) {
+        text_copy_padded(ret->host, sizeof ret->host, target->host, (size_t)target->host_len);
+    } else {
+        endpoint_format(&target->at, ret->host);
+    }
+    TEXT_COPY(ret->path, target->text);
+    TEXT_COPY(ret->expect, spec->expect);
+}
+
 static void start_connection(struct check_run *run, const struct check_job *job)
 {
     if (run->target.is_own_address && !job->address) {
@@ -249,11 +289,8 @@ static void start_connection(struct check_run *run, const struct check_job *job)
     }
     if (run->target.is_own_address) {
         run->target.at.addr = *job->address;
-        endpoint_format(&run->target.at, run->query.host);
-    } else if (run->target.host) {
-        text_copy_padded(run->query.host, sizeof run->query.host, run->target.host, (size_t)run->target.host_len);
     }
-    TEXT_COPY(run->query.path, run->target.text);
+    make_http_query(job->spec, &run->target, &run->query);
     run->https.client = job->https;
     run->https.dir = job->dir;
     TEXT_COPY(run->https.ca, job->spec->ca);
@@ -310,9 +347,8 @@ static void on_echoes(uv_poll_t *poll, int status, int events)
     echo_receive(&run->echo, 16, on_echo, run);
 }
 
-static int send_empty_datagram(struct check_run *run, uint16_t port)
+static int send_empty_datagram(struct check_run *run)
 {
-    run->target.at.port = port;
     run->udp = socket_to(NULL, &run->target.at, SOCK_DGRAM);
     if (run->udp < 0) {
         return run->udp;
@@ -323,15 +359,15 @@ static int send_empty_datagram(struct check_run *run, uint16_t port)
     return 0;
 }
 
-static int send_ping(struct check_run *run, const struct check_job *job, const struct echo_source *source)
+static int send_ping(struct check_run *run, const struct echo_source *source)
 {
     int err = handles_add_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
 
     if (err < 0) {
         return err;
     }
-    if (job->udp_port) {
-        err = send_empty_datagram(run, job->udp_port);
+    if (run->kind == CHECK_PORT) {
+        err = send_empty_datagram(run);
         if (err < 0) {
             return err;
         }
@@ -357,7 +393,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
         abort();
     }
     run->echo = (struct echo){.family = to->addr.family, .id = (uint16_t)run->tag.token};
-    int err = send_ping(run, job, &source);
+    int err = send_ping(run, &source);
     if (err < 0) {
         REPORT(run, check_classify_error(err), "%s", strerror(-err));
     }
@@ -440,6 +476,9 @@ static void on_ended(void *ud, const struct child_result *result)
     case CHECK_PROCESS:
         REPORT(run, outcome, "%s", outcome == CHECK_TIMED_OUT ? run->at_timeout.detail : result->output);
         break;
+    case CHECK_UNIT:
+        report(run, unit_check_make_result(result));
+        break;
     case CHECK_EXEC:
         if (result->end == CHILD_REFUSED) {
             REPORT(run, outcome, "program %s: %s", run->target.text, result->why);
@@ -450,6 +489,8 @@ static void on_ended(void *ud, const struct child_result *result)
     case CHECK_HTTP:
     case CHECK_TCP:
     case CHECK_PING:
+    case CHECK_HTTPS:
+    case CHECK_PORT:
         abort(); /* These kinds start no child. */
     }
 }
@@ -479,7 +520,7 @@ static void start_exec_check(struct check_run *run, const struct check_job *job)
     const char *const env[] = {check, node, job->backend.addr.family != 0 ? backend : NULL, NULL};
 
     TEXT_PRINT(path, "%s/%s", job->dir, run->target.text);
-    TEXT_PRINT(check, "VIPD_CHECK=%s", job->spec->name);
+    TEXT_PRINT(check, "VIPD_CHECK=%s", job->name);
     TEXT_PRINT(node, "VIPD_NODE=%s", job->node);
     if (job->backend.addr.family != 0) {
         TEXT_PRINT(backend, "VIPD_BACKEND=%s", ENDPOINT_TEXT(&job->backend));
@@ -507,7 +548,18 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
     switch (run->kind) {
     case CHECK_TCP:
     case CHECK_HTTP:
+    case CHECK_HTTPS:
         start_connection(run, job);
+        break;
+    case CHECK_PORT:
+        if (job->is_udp) {
+            start_ping(run, job);
+        } else {
+            start_connection(run, job);
+        }
+        break;
+    case CHECK_UNIT:
+        start_child(run, job, &(struct launcher_program){.path = run->target.text, .instead = unit_check_query});
         break;
     case CHECK_PING:
         start_ping(run, job);
@@ -522,6 +574,19 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
         start_child(run, job, &(struct launcher_program){.path = run->target.text, .instead = look_for_process});
         break;
     }
+}
+
+/* Sets run->target. Returns NULL, or what was expected instead. */
+static const char *resolve_target(struct check_run *run, const struct check_job *job)
+{
+    if (job->backend.addr.family == 0) {
+        return target_parse(run->kind, run->text, &run->target);
+    }
+    run->target = (struct target){.at = job->backend, .text = run->text, .is_https = target_is_https(job->spec)};
+    if (job->spec->port != 0) {
+        run->target.at.port = job->spec->port;
+    }
+    return NULL;
 }
 
 int check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, const struct check_ops *ops, void *ud)
@@ -541,7 +606,7 @@ int check_start(struct check_run **place, uv_loop_t *loop, const struct check_jo
     run->udp = -1;
     handles_add_timer(run, &run->timer);
     TEXT_COPY(run->text, job->spec->target);
-    const char *wrong = target_parse(run->kind, run->text, &run->target);
+    const char *wrong = resolve_target(run, job);
     if (wrong) {
         REPORT(run, CHECK_FAILED, "expected %s", wrong);
     } else {

@@ -12,6 +12,7 @@
 struct check_job
 {
     const struct check_spec *spec; /* sound (table/target.h) */
+    const char *name;              /* of the check or the service: programs find it in VIPD_CHECK */
     const char *dir;               /* of the programs of exec checks, and of the certificates of https; valid until the run ends */
     const struct addr *address;    /* this node's own, for a target with {address}; NULL if it is not known */
     const char *node;              /* this node's name: they find it in VIPD_NODE */
@@ -23,7 +24,7 @@ struct check_job
     void *opening_ud;
     const struct addr *own; /* ... which it comes from, then */
     const struct next_hop *gateway; /* of a ping to `gateway`; NULL: there is no default route */
-    uint16_t udp_port;             /* of a ping: the host must not refuse a datagram to it; 0: nothing is sent */
+    bool is_udp;                   /* The backend serves UDP. */
 };
 
 struct check_run;

@@ -33,7 +33,7 @@ static bool is_ascii(const char *text)
 bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
 {
     struct target target;
-    const char *wrong = target_wrong_numbers(spec);
+    const char *wrong = check_spec_validate_options(spec);
 
     if (wrong != NULL) {
         return refuse(apply, OUTCOME_INVALID, "check: %s", wrong);
@@ -45,11 +45,8 @@ bool apply_check_may(const struct apply *apply, const struct check_spec *spec)
     if (apply->table->format < 2 && !is_ascii(spec->target)) {
         return refuse(apply, OUTCOME_INVALID, "check: non-ASCII characters need data format 2: upgrade every node first");
     }
-    if (apply->table->format < target_get_min_format(spec)) {
-        return refuse(apply, OUTCOME_INVALID, "check: this setting needs data format %u: upgrade every node first", target_get_min_format(spec));
-    }
-    if (spec->ca[0] != '\0' && !target_is_program(spec->ca)) {
-        return refuse(apply, OUTCOME_INVALID, "check: ca must be the name of a file in checks-dir, without a path");
+    if (apply->table->format < check_spec_get_min_format(spec)) {
+        return refuse(apply, OUTCOME_INVALID, "check: this setting needs data format %u: upgrade every node first", check_spec_get_min_format(spec));
     }
     return true;
 }

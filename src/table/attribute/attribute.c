@@ -88,10 +88,12 @@ const struct attribute CHECK_ATTRIBUTES[] = {
     [CHECK_FILE] = {"file", .type = &ATTRIBUTE_TARGET, .value = "PATH", .expected = "an absolute path", .help = "passes while this file exists"},
     [CHECK_PING] = {"ping", .type = &ATTRIBUTE_TARGET, .value = "ADDRESS|gateway", .expected = "an address, or gateway",
                     .help = "passes if this address, or the node's gateway, replies to a ping"},
-    CHECK_ROWS(CHECK_ROW)
+    [CHECK_UNIT] = {"unit", .type = &ATTRIBUTE_TARGET, .value = "UNIT", .expected = "the name of a systemd unit",
+                    .help = "passes while this systemd unit is active"},
+    CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)
 };
 const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);
-_Static_assert(LENGTH(CHECK_ATTRIBUTES) == CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW)}),
+_Static_assert(LENGTH(CHECK_ATTRIBUTES) == NODE_CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)}),
                "each kind of health check has a row");
 
 const struct attribute GROUP_ATTRIBUTES[] = {
@@ -348,40 +350,4 @@ struct settings table_settings_default(void)
         attribute_set_number(attribute, &settings, attribute->standard);
     }
     return settings;
-}
-
-struct check_spec check_spec_default(void)
-{
-    struct check_spec spec;
-
-    memset(&spec, 0, sizeof spec);
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        attribute_set_number(&CHECK_ATTRIBUTES[i], &spec, CHECK_ATTRIBUTES[i].standard);
-    }
-    return spec;
-}
-
-void check_spec_assign(struct check_spec *to, const struct check_spec *from)
-{
-    memset(to, 0, sizeof *to); /* This also clears the padding, and the bytes after each string's NUL. */
-    memcpy(to->name, from->name, strlen(from->name));
-    memcpy(to->target, from->target, strlen(from->target));
-    memcpy(to->ca, from->ca, strlen(from->ca));
-    to->kind = from->kind;
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        attribute_set_number(&CHECK_ATTRIBUTES[i], to, attribute_get_number(&CHECK_ATTRIBUTES[i], from));
-    }
-}
-
-bool check_spec_equal(const struct check_spec *a, const struct check_spec *b)
-{
-    if (!streq(a->target, b->target) || !streq(a->ca, b->ca) || a->kind != b->kind) {
-        return false;
-    }
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
-        if (attribute_get_number(&CHECK_ATTRIBUTES[i], a) != attribute_get_number(&CHECK_ATTRIBUTES[i], b)) {
-            return false;
-        }
-    }
-    return true;
 }

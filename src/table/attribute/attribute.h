@@ -5,7 +5,7 @@
  * row for each attribute. The rows drive applying, comparing, serialisation, JSON, the cluster document,
  * requests, history, and the options, completion and help of vipctl.
  *
- * To add an attribute of a health check, add a row to CHECK_ROWS (table/vip.h).
+ * To add an attribute of a health check, add a row to CHECK_ROWS (table/check_spec.h).
  *
  * To add an attribute of a VIP, add a field to struct vip_settings, or to struct vip_texts for a string that
  * few VIPs have. Then append a row to VIP_ATTRIBUTES, with the next free bit and the format that introduces
@@ -60,9 +60,13 @@ struct attribute
 extern const struct attribute VIP_ATTRIBUTES[];
 extern const int VIP_ATTRIBUTES_N;
 
-/* The attributes of a health check: first one row for each enum check_kind, then the rows of CHECK_ROWS. */
+/* The attributes of a health check: first one row for each kind for nodes, then the rows of CHECK_ROWS. */
 extern const struct attribute CHECK_ATTRIBUTES[];
 extern const int CHECK_ATTRIBUTES_N;
+
+/* Declares the pointer `row`, and moves it over the rows of CHECK_ROWS. */
+#define FOR_CHECK_OPTIONS(row)                                                                               \
+    FOR_FIRST(row, CHECK_ATTRIBUTES + NODE_CHECK_KINDS_N, CHECK_ATTRIBUTES_N - NODE_CHECK_KINDS_N)
 
 extern const struct attribute GROUP_ATTRIBUTES[];
 extern const int GROUP_ATTRIBUTES_N;

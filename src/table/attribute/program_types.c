@@ -309,3 +309,43 @@ const struct attribute_type ATTRIBUTE_TARGET = {
     .is_omitted = is_check_target_omitted,
     .equal = are_check_targets_equal,
 };
+
+/* ------------------------------------------------------------------ options of HTTP checks */
+
+static int parse_check_text(struct config_reader *reader, const struct document_node *value, void *object,
+                            bool (*is_valid)(const char *text))
+{
+    const struct attribute *row = reader->key->attribute;
+
+    if (!is_valid(value->text)) {
+        return config_refuse(reader, value, "expected %s, found '%.60s'", row->type->expects, value->text);
+    }
+    text_copy_padded(attribute_get_parsed_field(reader, object), row->size, value->text, strlen(value->text));
+    return 0;
+}
+
+static int parse_http_host(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    return parse_check_text(reader, value, object, check_is_valid_host);
+}
+
+static int parse_http_text(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    return parse_check_text(reader, value, object, check_is_valid_text);
+}
+
+const struct attribute_type ATTRIBUTE_HTTP_HOST = {
+    .kinds = CONFIG_SCALAR | CONFIG_NONE,
+    .form = FORM_TEXT,
+    .expects = "a host name like www.example.org",
+    .parse = parse_http_host,
+    .format = attribute_format_string,
+};
+
+const struct attribute_type ATTRIBUTE_HTTP_TEXT = {
+    .kinds = CONFIG_SCALAR | CONFIG_NONE,
+    .form = FORM_TEXT,
+    .expects = "one line of at most 255 bytes, without control characters",
+    .parse = parse_http_text,
+    .format = attribute_format_string,
+};

@@ -304,13 +304,13 @@ static const struct attribute_type NETWORK_LIST = {
 /* ------------------------------------------------------------------ the health check's method */
 
 /* Returns the kind of health check that a row of the type CHECK_METHOD selects. */
-static enum service_check_kind get_selected_kind(const struct attribute *row)
+static enum check_kind get_selected_kind(const struct attribute *row)
 {
-    static const enum service_check_kind KINDS[SERVICE_ATTRIBUTES_N] = {
-        [SERVICE_HTTP] = SERVICE_CHECK_HTTP,
-        [SERVICE_HTTPS] = SERVICE_CHECK_HTTPS,
-        [SERVICE_CONNECT] = SERVICE_CHECK_TCP,
-        [SERVICE_EXEC] = SERVICE_CHECK_EXEC,
+    static const enum check_kind KINDS[SERVICE_ATTRIBUTES_N] = {
+        [SERVICE_HTTP] = CHECK_HTTP,
+        [SERVICE_HTTPS] = CHECK_HTTPS,
+        [SERVICE_CONNECT] = CHECK_TCP,
+        [SERVICE_EXEC] = CHECK_EXEC,
     };
 
     return KINDS[row - SERVICE_ATTRIBUTES];
@@ -329,7 +329,7 @@ static void format_check_method(struct attribute_writer *writer, const struct at
 {
     const struct service *service = object;
 
-    writer->put_string(writer, service->check.kind == SERVICE_CHECK_TCP ? "true" : service->check.target);
+    writer->put_string(writer, service->check.kind == CHECK_TCP ? "true" : service->check.target);
 }
 
 static bool is_check_method_omitted(const struct attribute *row, const void *object)
@@ -363,6 +363,9 @@ static const struct attribute_type CHECK_METHOD = {
 #define LIST(n) .n_offset = offsetof(struct service, n)
 
 /* clang-format off */
+/* The options that services have always had keep their lenient syntax. */
+#define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, &(how), FIELD(check.member), from, .is_lenient = (from) == 0, __VA_ARGS__},
+
 const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_VIPS] = {"vips", .type = &VIP_LIST, LIST(n_vips), .expected = "a list of VIPs, like [web]",
         .option = "vip", .value = "VIP,..", .help = "the VIPs on which the service accepts connections, by name or address"},
@@ -393,26 +396,14 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
         .value = "NAME", .help = "health check: this program in the node's checks-dir exits with 0; the variable VIPD_BACKEND names the backend"},
     [SERVICE_PROBE_PORT] = {"port", 0, &ATTRIBUTE_NUMBER, FIELD(check.port), .max = 65535, .expected = "a port from 1 to 65535, or 0 for the backend's port", .is_lenient = true,
         .option = "check-port", .value = "PORT", .help = "the port that the health check tests (default: the backend's port)"},
-    [SERVICE_EVERY] = {"every", 0, &ATTRIBUTE_TIME, FIELD(check.every_ms), .min = 100, .max = TARGET_EVERY_MAX_MS, .standard = 1000, .is_lenient = true,
-        .value = "TIME", .help = "time between two runs of the health check (default: 1s)"},
-    [SERVICE_TIMEOUT] = {"timeout", 0, &ATTRIBUTE_TIME, FIELD(check.timeout_ms), .min = TARGET_TIMEOUT_MIN_MS, .max = TARGET_EVERY_MAX_MS, .standard = 1000, .expected = "a time from 10ms up to the interval ('every')", .is_lenient = true,
-        .option = "time", .value = "TIME", .help = "timeout of one run of the health check (default: 1s; at most --every)"},
-    [SERVICE_FALL] = {"fall", 0, &ATTRIBUTE_NUMBER, FIELD(check.fall), .min = 1, .max = TARGET_COUNT_MAX, .standard = 3, .is_lenient = true,
-        .value = "N", .help = "a backend is down after N consecutive failed runs (default: 3)"},
-    [SERVICE_RISE] = {"rise", 0, &ATTRIBUTE_NUMBER, FIELD(check.rise), .min = 1, .max = TARGET_COUNT_MAX, .standard = 2, .is_lenient = true,
-        .value = "N", .help = "a backend is up again after N consecutive successful runs (default: 2)"},
-    [SERVICE_CA] = {"ca", 0, &ATTRIBUTE_PROGRAM, FIELD(check.ca), .since = 6, .expected = "the name of a file in the nodes' checks-dir",
-        .value = "FILE", .help = "with --https: trust only the CA certificates in this file in the node's checks-dir; \"none\" trusts the system's CAs again"},
-    [SERVICE_INSECURE] = {"insecure", 0, &ATTRIBUTE_BOOL, FIELD(check.insecure), .since = 6, .max = 1,
-        .value = "yes|no", .help = "with --https: do not verify the backend's certificate"},
-    [SERVICE_ROLE] = {"role", 0, &ATTRIBUTE_BOOL, FIELD(check.role), .since = 6, .max = 1,
-        .value = "yes|no", .help = "the health check tests a role, such as database primary, so exactly one backend should pass it"},
+    CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW_SKIPPED, 1)
 };
 /* clang-format on */
 
 void service_init_defaults(struct service *service)
 {
     memset(service, 0, sizeof *service);
+    service->check.kind = CHECK_PORT;
     FOR_ALL(attribute, SERVICE_ATTRIBUTES) {
         attribute_set_number(attribute, service, attribute->standard);
     }

@@ -89,10 +89,12 @@ extern const struct attribute_type ATTRIBUTE_RULES;       /* a list of policy ro
 extern const struct attribute_type ATTRIBUTE_COMMUNITIES; /* a list of BGP communities */
 
 /* program_types.c defines these types. */
-extern const struct attribute_type ATTRIBUTE_PROGRAM; /* a file name without a path */
-extern const struct attribute_type ATTRIBUTE_HOOKS;   /* a struct hook[HOOK_POINTS_N] */
-extern const struct attribute_type ATTRIBUTE_UNITS;   /* a comma-separated list of systemd units */
-extern const struct attribute_type ATTRIBUTE_TARGET;  /* `kind` and `target` of struct check_spec */
+extern const struct attribute_type ATTRIBUTE_PROGRAM;   /* a file name without a path */
+extern const struct attribute_type ATTRIBUTE_HOOKS;     /* a struct hook[HOOK_POINTS_N] */
+extern const struct attribute_type ATTRIBUTE_UNITS;     /* a comma-separated list of systemd units */
+extern const struct attribute_type ATTRIBUTE_TARGET;    /* `kind` and `target` of struct check_spec */
+extern const struct attribute_type ATTRIBUTE_HTTP_HOST; /* a Host header in a check_text */
+extern const struct attribute_type ATTRIBUTE_HTTP_TEXT; /* any line of text in a check_text */
 
 /*
  * map_types.c defines these types. A section is a nested map. Its keys are the next `max` rows of the table,

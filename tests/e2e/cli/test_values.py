@@ -19,6 +19,7 @@ WORDS = ["", "maybe", "ke\u0435p", "a\tb", LONG]
 NODES = ["z", "a,a", "a,z", "\u0430", "a\tb", LONG]
 NAMES = ["-x", "a b", "a/b", "w\u0435b", "a\tb", "x" * 64, LONG]
 FILE_NAMES = ["../ca.pem", "a b", "a\tb", LONG]
+HOSTS = ["a b", "http://a/", ".a", "a:0", "a:x", "[::1", "w\u0435b", "a\tb", LONG]
 CHECK = {"file": "/run"}
 
 # Each row has the kind of object, the attribute's three names (in documents, as a vipctl option and in
@@ -57,6 +58,9 @@ INVALID_VALUES = [
     ("check", "ca", "ca", "ca", FILE_NAMES),
     ("check", "insecure", "insecure", "insecure", WORDS),
     ("check", "role", "role", "role", WORDS),
+    ("check", "host", "host", "host", HOSTS),
+    ("check", "expect", "expect", "expect", ["a\tb", "x" * 256]),
+    ("check", "unit", "unit", "unit", ["../a.service", "a b", "a\tb", LONG]),
     ("check", "file", "file", "file", ["relative", "/a b", "/a\tb", LONG]),
     ("service", "vips", "vip", "vips", ["nosuch", "other,other"]),
     ("service", "ports", "port", "ports", ["0", "70000", "8003-8000", "80/icmp", "http", "80,80", "\u0663", "a\tb"]),
@@ -72,6 +76,8 @@ INVALID_VALUES = [
     ("service", "ca", "ca", "ca", FILE_NAMES),
     ("service", "insecure", "insecure", "insecure", WORDS[1:]),
     ("service", "role", "role", "role", WORDS[1:]),
+    ("service", "host", "host", "host", HOSTS[:2]),
+    ("service", "expect", "expect", "expect", ["a\tb", "x" * 256]),
     ("service", "exec", "exec", "exec", ["../sh", "a b", "a\tb", LONG]),
     ("service", "port", "check-port", "port", ["x", "70000", "-1", "\u0663", "a\tb"]),
     ("service", "every", "every", "every", TIMES[1:]),
@@ -127,7 +133,7 @@ VALID_VALUES = [
 ]
 OPTIONS = {"timeout": "time"}
 # These attributes of a service are keys within its `check`.
-SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role")
+SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role", "host", "expect")
 
 
 @pytest.fixture(scope="module")
@@ -154,7 +160,9 @@ def convert_option_value(text, key):
     if key in ("prefer", "hooks"):
         pairs = (item.split("=") for item in text.split(","))
         return {name: int(value) if value.isdigit() else value for name, value in pairs}
-    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "unit", "vips", "ports", "to", "backup", "allow"):
+    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "vips", "ports", "to", "backup", "allow"):
+        return text.split(",")
+    if key == "unit" and "," in text:
         return text.split(",")
     return int(text) if re.fullmatch("[0-9]+", text) else text
 

@@ -21,7 +21,7 @@ QUICK = ["--every", "2s", "--time", "2s", "--fall", "1", "--rise", "1"]
 def make_certificate(folder, name, addresses):
     """Writes a self-signed certificate to NAME.pem. Returns the path of a file with the certificate and its key."""
     certificate, key = folder / f"{name}.pem", folder / f"{name}.key"
-    names = ",".join(f"IP:{address}" for address in addresses)
+    names = ",".join(f"IP:{address}" for address in addresses) + ",DNS:www.example.org,DNS:localhost"
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
         "-addext", f"subjectAltName={names}", "-keyout", key, "-out", certificate)  # fmt: skip
     key.write_text(key.read_text() + certificate.read_text())
@@ -65,6 +65,12 @@ def wait_for_last_run(node, name, words):
     ("--http https://{address}:8443/ --ca lost.pem", "lost.pem: No such file"),
     ("--http https://{address}:8444/ --insecure", "failed, connection refused"),
     ("--http http://{address}:8080/", "passed, status 200"),
+    ("--http http://localhost:8080/host --host www.example.org --expect me", "passed, status 200"),
+    ("--http http://localhost:8080/ --expect unwell", "failed, status 200"),
+    ("--http https://127.0.0.1:8443/host --ca ours.pem --host www.example.org --expect me", "passed, status 200"),
+    ("--http https://{address}:8443/ --ca ours.pem --host shop.example.org", "failed, the certificate is not accepted"),
+    ("--http https://localhost:8443/ --ca ours.pem --expect unwell", "failed, status 200"),
+    ("--tcp localhost:8444", "failed, connection refused"),
     ("--tcp {address}:8080", "passed, connected"),
 ])  # fmt: skip
 def test_result_of_check(cluster, options, words):
@@ -74,6 +80,43 @@ def test_result_of_check(cluster, options, words):
         wait_for_last_run(node, "api", words)
     finally:
         node.vipctl("check", "del", "api")
+
+
+def test_localhost_finds_a_server_that_listens_only_on_ipv6(cluster):
+    node = cluster["a"]
+    listen = "import signal, socket; s = socket.create_server(('::1', 8446), family=socket.AF_INET6); signal.pause()"
+    node.vipctl("check", "add", "api", "--tcp", "localhost:8446", "--scope", "node", *QUICK)
+    with spawn(["ip", "netns", "exec", node.netns, "/usr/bin/python3", "-c", listen]) as server:
+        try:
+            wait_for_last_run(node, "api", "passed")
+        finally:
+            server.kill()
+            node.vipctl("check", "del", "api")
+
+
+@pytest.mark.parametrize(("noun", "http", "tcp"), [
+    ("check", "--http localhost:8080", "--tcp localhost:8080"),
+    ("service", f"--vip web --port 8080 --to {BACKEND} --http /", "--tcp"),
+])  # fmt: skip
+def test_host_and_expect_are_exported_and_cleared(cluster, noun, http, tcp, tmp_path):
+    node = cluster["a"]
+
+    def change(*options):
+        row = node.vipctl(noun, "set", "text", *options)[noun]
+        row = row.get("check", row)
+        document = tmp_path / "cluster.yaml"
+        document.write_text(node.vipctl_raw("export").stdout)
+        assert node.vipctl("apply", "-f", document)["changed"] is False
+        return row.get("host", ""), row.get("expect", "")
+
+    node.vipctl(noun, "add", "text", *http.split(), "--host", "example.org:8080")
+    for text in ('{"status": "up", \\ #', " gr\u00fcn ", "null", "true", "007", '"' * 255):
+        assert change("--expect", text) == ("example.org:8080", text)
+    assert node.vipctl_raw(noun, "set", "text", "--expect", "").returncode == USAGE
+    assert change("--expect", "none") == ("example.org:8080", "")
+    assert change(*tcp.split()) == ("", "")
+    assert node.vipctl_raw(noun, "set", "text", "--host", "example.org").returncode == USAGE
+    node.vipctl(noun, "del", "text")
 
 
 def test_server_that_never_answers_fails_in_time(cluster):
@@ -185,5 +228,9 @@ def test_backend_is_checked_by_https(cluster, mode, tmp_path):
     node.vipctl("service", "set", "api", "--ca", "theirs.pem")
     wait_for_backend("down", "the certificate is not accepted")
     node.vipctl("service", "set", "api", "--insecure")
+    wait_for_backend("up")
+    node.vipctl("service", "set", "api", "--https", "/host", "--host", "www.example.org", "--expect", "is you")
+    wait_for_backend("down", "status 200")
+    node.vipctl("service", "set", "api", "--expect", "is me")
     wait_for_backend("up")
     node.vipctl("service", "del", "api")

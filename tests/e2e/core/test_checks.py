@@ -336,8 +336,8 @@ def test_refused(clean):
     node = clean.any()
     for args, code in [
         (("check", "add", "x"), USAGE),
-        (("check", "add", "x", "--http", "https://localhost/"), USAGE),
-        (("check", "add", "x", "--http", "http://localhost/"), USAGE),
+        (("check", "add", "x", "--http", "https://www.example.org/"), USAGE),
+        (("check", "add", "x", "--http", "http://www.example.org/"), USAGE),
         (("check", "add", "x", "--tcp", "127.0.0.1"), USAGE),
         (("check", "add", "x", "--exec", "/bin/sh"), USAGE),
         (("check", "add", "x", "--exec", "../sh"), USAGE),

@@ -14,7 +14,7 @@
 
 #define N_PORTS 3
 
-static const struct service_check CHECK = {.kind = SERVICE_CHECK_PORT, .fall = 3, .rise = 2};
+static const struct check_spec CHECK = {.kind = CHECK_PORT, .fall = 3, .rise = 2};
 
 /*
  * Records the result of one health check of the backend at `port`, which is one of several UDP ports of the

@@ -124,9 +124,9 @@ static void services_arrive_whole(void **state)
     const struct service *web = &table.services[table_service_by_name(&table, "web")], *dns = &table.services[table_service_by_name(&table, "dns")];
     assert_true(web->n_vips == 2 && web->n_ports == 1 && web->ports[0] == 443 && web->protocol == SERVICE_TCP && web->keep);
     assert_true(web->n_backends == 3 && web->backends[0].at.port == 8443 && web->backends[1].weight == 50 && web->backends[0].weight == 100);
-    assert_true(web->check.kind == SERVICE_CHECK_HTTP && web->check.every_ms == 500 && web->check.timeout_ms == 500 && web->check.fall == 5);
+    assert_true(web->check.kind == CHECK_HTTP && web->check.every_ms == 500 && web->check.timeout_ms == 500 && web->check.fall == 5);
     assert_true(dns->protocol == SERVICE_UDP && dns->sticky && dns->n_allow == 1 && dns->backends[0].at.port == 0 && dns->n_vips == 1);
-    assert_true(dns->check.kind == SERVICE_CHECK_PORT && dns->created == table.applied && dns->backends[0].added == table.applied);
+    assert_true(dns->check.kind == CHECK_PORT && dns->created == table.applied && dns->backends[0].added == table.applied);
     /* a drained backend stays so, and one that stays is no new one */
     table.services[table_service_by_name(&table, "dns")].backends[1].draining = true;
     assert_int_equal(validate_document("services: {dns: {vips: [db], ports: [53/udp], to: [10.0.0.20, 10.0.0.22]}}", false), CONTROL_DONE);
@@ -394,15 +394,16 @@ static void some_name(char ret[NAME_SIZE], char kind, int i)
 
 static void some_check(struct check_spec *ret, int i)
 {
-    static const char *const targets[CHECK_KINDS_N][3] = {
+    static const char *const targets[NODE_CHECK_KINDS_N][3] = {
         [CHECK_HTTP] = {"http://127.0.0.1:8404/healthz", "http://[::1]/a?b=c#d", "http://10.0.0.1/\"'\\%7e{}[],&*!|>@`"},
         [CHECK_TCP] = {"127.0.0.1:80", "[fd00::1]:65535", "10.0.0.9:1"},
         [CHECK_EXEC] = {"check.sh", "5", "true"},
         [CHECK_PROCESS] = {"haproxy", "null", "#weird:name-1"},
         [CHECK_FILE] = {"/run/ok", "/a#b", "/\"quoted\\\""},
         [CHECK_PING] = {"gateway", "10.0.0.1", "fd00::1"},
+        [CHECK_UNIT] = {"app.service", "getty@tty1.service", "srv-data.mount"},
     };
-    uint32_t kind = below(CHECK_KINDS_N);
+    uint32_t kind = below(table.format >= 7 ? NODE_CHECK_KINDS_N : CHECK_UNIT);
 
     *ret = check_spec_default();
     some_name(ret->name, 'k', i);

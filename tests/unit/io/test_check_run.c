@@ -54,7 +54,7 @@ static struct next_hop gateway; /* family 0: there is none */
 static void begin(struct seen *seen, enum check_kind kind, const char *target, uint32_t timeout_ms)
 {
     struct check_spec spec = {.name = "test", .kind = kind, .every_ms = 10000, .timeout_ms = timeout_ms, .fall = 1, .rise = 1};
-    struct check_job job = {.spec = &spec, .dir = dir, .node = "a", .launcher = launcher, .gateway = gateway.via.family ? &gateway : NULL};
+    struct check_job job = {.spec = &spec, .name = spec.name, .dir = dir, .node = "a", .launcher = launcher, .gateway = gateway.via.family ? &gateway : NULL};
 
     snprintf(spec.target, sizeof spec.target, "%s", target);
     memset(seen, 0, sizeof *seen);

@@ -193,7 +193,7 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
     const struct check_spec *spec = &check->spec;
 
     hash = digest_text(digest_text(digest_number(hash, spec->kind), spec->name), spec->target);
-    for (int i = CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
+    for (int i = NODE_CHECK_KINDS_N; i < CHECK_ATTRIBUTES_N; i++) {
         hash = digest_attribute(hash, &CHECK_ATTRIBUTES[i], spec);
     }
     hash = check->alarm != ALARM_OFF ? digest_number(hash, check->alarm) : hash;
@@ -249,7 +249,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     FOR_FIRST(service_attribute, SERVICE_ATTRIBUTES, SERVICE_ATTRIBUTES_N) {
         hash = service_attribute->size > 0 ? digest_attribute(hash, service_attribute, service) : hash;
     }
-    hash = digest_text(digest_number(hash, service->check.kind), service->check.target);
+    static const unsigned STORED_KINDS[] = {[CHECK_PORT] = 0, [CHECK_TCP] = 1, [CHECK_HTTP] = 2, [CHECK_EXEC] = 3, [CHECK_HTTPS] = 4};
+    hash = digest_text(digest_number(hash, STORED_KINDS[service->check.kind]), service->check.target);
     FOR_FIRST(vip, service->vips, service->n_vips) {
         hash = digest_number(hash, *vip);
     }

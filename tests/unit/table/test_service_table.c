@@ -69,14 +69,14 @@ static struct command make_service_command(const char *name, uint16_t vip, const
     return command;
 }
 
-/* Asserts that the table rejects the command in format 5, and accepts it in format 6. */
-static void assert_needs_format_6(struct command *command)
+/* Asserts that the table rejects the command before `format`, and accepts it in that format. */
+static void assert_needs_format(struct command *command, uint32_t format)
 {
     struct table *table = make_table_with_two_vips();
 
-    table->format = 5;
-    assert_non_null(strstr(apply_command(table, command).detail, "needs data format 6"));
-    table->format = 6;
+    table->format = format - 1;
+    assert_non_null(strstr(apply_command(table, command).detail, "needs data format"));
+    table->format = format;
     assert_int_equal(apply_command(table, command).code, OUTCOME_DONE);
     free(table);
 }
@@ -87,16 +87,16 @@ static void test_new_attributes_of_services_need_format_6(void **state)
     struct command command = plain;
 
     command.service.spec.refuse = true;
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
     command = plain;
     command.service.spec.check.role = true;
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
     command = plain;
     command.service.spec.backends[1].backup = true;
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
     command = plain;
     assert_null(service_parse_attribute(&command.service.spec, SERVICE_HTTPS, "/readyz"));
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
 }
 
 static void test_new_attributes_of_checks_need_format_6(void **state)
@@ -105,12 +105,33 @@ static void test_new_attributes_of_checks_need_format_6(void **state)
 
     TEXT_COPY(command.check.spec.name, "api");
     TEXT_COPY(command.check.spec.target, "https://127.0.0.1/");
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
     TEXT_COPY(command.check.spec.target, "http://{address}/");
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
     TEXT_COPY(command.check.spec.target, "http://127.0.0.1/");
     command.check.spec.role = true;
-    assert_needs_format_6(&command);
+    assert_needs_format(&command, 6);
+}
+
+static void test_host_expect_unit_and_localhost_need_format_7(void **state)
+{
+    struct command command = make_service_command("web", 0, "443", "10.0.0.11");
+
+    assert_null(service_parse_attribute(&command.service.spec, SERVICE_HTTP, "/"));
+    TEXT_COPY(command.service.spec.check.host, "example.org");
+    assert_needs_format(&command, 7);
+
+    command = (struct command){.type = COMMAND_CHECK_SET, .check.spec = check_spec_default()};
+    TEXT_COPY(command.check.spec.name, "api");
+    TEXT_COPY(command.check.spec.target, "http://localhost/");
+    assert_needs_format(&command, 7);
+    command.check.spec.kind = CHECK_UNIT;
+    TEXT_COPY(command.check.spec.target, "app.service");
+    assert_needs_format(&command, 7);
+    command.check.spec.kind = CHECK_HTTP;
+    TEXT_COPY(command.check.spec.target, "http://127.0.0.1/");
+    TEXT_COPY(command.check.spec.expect, "ready");
+    assert_needs_format(&command, 7);
 }
 
 static void test_repeated_or_stale_alarm_writes_no_event(void **state)
@@ -392,6 +413,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_new_attributes_of_services_need_format_6),
         cmocka_unit_test(test_new_attributes_of_checks_need_format_6),
+        cmocka_unit_test(test_host_expect_unit_and_localhost_need_format_7),
         cmocka_unit_test(test_repeated_or_stale_alarm_writes_no_event),
         cmocka_unit_test(test_invalid_service_is_rejected_with_reason),
         cmocka_unit_test(test_service_cannot_be_backend_of_another_service),

@@ -117,7 +117,7 @@ static struct service largest_service(void)
             attribute_set_number(&SERVICE_ATTRIBUTES[i], &service, SERVICE_ATTRIBUTES[i].max);
         }
     }
-    service.check.kind = SERVICE_CHECK_HTTP;
+    service.check.kind = CHECK_HTTP;
     fill(service.check.target, SERVICE_TARGET_SIZE, '/');
     service.n_vips = SERVICE_VIPS_MAX;
     service.n_ports = SERVICE_PORTS_MAX;

@@ -731,7 +731,7 @@ static void largest_services(void)
         fill(service->name, NAME_SIZE, i);
         fill(service->check.target, SERVICE_TARGET_SIZE, i);
         service->check.target[0] = '/';
-        service->check.kind = SERVICE_CHECK_HTTP;
+        service->check.kind = CHECK_HTTP;
         service->n_vips = SERVICE_VIPS_MAX;
         service->n_ports = SERVICE_PORTS_MAX;
         service->n_allow = SERVICE_ALLOW_MAX;

@@ -1,0 +1,38 @@
+"""Tests `check add --unit` on a host with real systemd, where vipd runs in the sandbox of vipd.service."""
+
+import pytest
+
+from cluster import CALM, PATIENCE_S, wait_until
+from systemd_hosts import systemd_hosts
+
+pytestmark = pytest.mark.limit(300)
+
+
+def enable_system_bus(host):
+    for name, line in {"passwd": "messagebus:x:902:902::/:/usr/sbin/nologin", "group": "messagebus:x:902:"}.items():
+        host.write(f"/etc/{name}", host.path(f"/etc/{name}").read_text() + line + "\n")
+    for unit in ("dbus.socket", "dbus.service"):
+        host.path(f"/etc/systemd/system/{unit}").unlink()
+
+
+@pytest.mark.parametrize(("has_bus", "output"), [(True, "the unit is inactive"), (False, "the unit is not started")])
+def test_vip_follows_the_state_of_a_unit(has_bus, output):
+    with systemd_hosts(["a"], CALM) as (_, hosts):
+        host = hosts["a"]
+        host.write("/etc/systemd/system/app.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+        if has_bus:
+            enable_system_bus(host)
+        host.power_on()
+        host.wait_booted()
+
+        def has_vip():
+            return "10.77.1.1/" in host.run("ip", "address").stdout
+
+        host.vipctl("check", "add", "app", "--unit", "app", "--every", "1s", "--fall", "1", "--rise", "1", "--all-failed", "release")
+        host.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--require", "app")
+        wait_until(lambda: output in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the check fails")
+        assert not has_vip()
+        host.systemctl("start", "app")
+        wait_until(has_vip, PATIENCE_S, "the VIP is up")
+        host.systemctl("kill", "--signal=KILL", "app")
+        wait_until(lambda: not has_vip(), PATIENCE_S, "the VIP is released")
