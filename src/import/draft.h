@@ -39,6 +39,7 @@ struct draft_check
 {
     const char *name;
     const char *target;
+    const char *host; /* Host header, or NULL */
     enum check_kind kind;
     uint32_t every_ms;   /* interval of the check, or 0 for the default */
     uint32_t timeout_ms; /* timeout of the check, or 0 for the default */
@@ -117,8 +118,9 @@ struct draft_service
     bool keeps; /* Existing connections stay with a backend that has failed (`on-fail: keep`). */
     struct draft_backend *backends;
     size_t n_backends;
-    const char *check; /* kind of the backends' check: "http", "tcp", "exec", or NULL for the default */
+    const char *check;        /* kind of the backends' check: "http", "https", "tcp", "exec", or NULL */
     const char *check_target; /* HTTP path or program of the check, or NULL */
+    const char *check_host;   /* Host header of the check, or NULL */
     unsigned check_port;      /* port that is checked, or 0 for the backend's own port */
     uint32_t every_ms;        /* interval of the check, or 0 for the default */
     uint32_t timeout_ms;      /* timeout of the check, or 0 for the default */

@@ -190,7 +190,8 @@ static bool is_valid_http_path(const char *path)
 
 static void enforce_service_check_limits(struct import *import, struct draft_service *service)
 {
-    bool is_http = service->check != NULL && streq(service->check, "http");
+    bool is_http =
+        service->check != NULL && (streq(service->check, "http") || streq(service->check, "https"));
 
     if (is_http && !is_valid_http_path(service->check_target)) {
         import_add_note(import, IMPORT_LOST, service->at, "path",

@@ -141,13 +141,25 @@ static const struct ka_statement *find_first_checker(struct import *import,
     return first;
 }
 
-/* Returns whether vipd's built-in `http` check can replace a checker whose first URL is `url`. */
-static bool fits_builtin_http_check(const struct ka_statement *checker, const struct ka_statement *url)
+/* Sets the kind of a check whose first URL is `url`, and the host name if a built-in check can replace it. */
+static void choose_url_check(struct ka_backend_check *check, const struct ka_statement *url)
 {
-    if (!streq(checker->words[0], "HTTP_GET") || statement_find(checker, "url", url) != NULL) {
-        return false;
+    const struct ka_statement *checker = check->checker;
+    const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
+    bool is_https = streq(checker->words[0], "SSL_GET");
+
+    check->kind = "exec";
+    if (!is_https && !streq(checker->words[0], "HTTP_GET")) {
+        return;
     }
-    return find_inherited_statement(url, "virtualhost") == NULL && statement_find_last(url, "digest") == NULL;
+    if (statement_find(checker, "url", url) != NULL || statement_find_last(url, "digest") != NULL) {
+        return;
+    }
+    if (host[0] != '\0' && !check_is_valid_host(host)) {
+        return;
+    }
+    check->kind = is_https ? "https" : "http";
+    check->host = host[0] != '\0' ? host : NULL;
 }
 
 struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
@@ -168,7 +180,7 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
         check.port = (uint16_t)strtoul(port, NULL, 10);
     }
     if (url != NULL) {
-        check.kind = fits_builtin_http_check(checker, url) ? "http" : "exec";
+        choose_url_check(&check, url);
         check.target = statement_get_value(url, "path");
         check.script = format_curl_commands(import, checker);
     } else if (misc_path != NULL) {
@@ -286,6 +298,7 @@ static void add_service_check_program(struct import *import, struct draft_servic
                                       "%s",
                                       checker->at.file, checker->at.line, commands);
 
+    service->check_host = NULL;
     service->check_port = 0;
     service->every_ms = MAX(service->every_ms, interval_min_ms);
     service->check_target = draft_add_program(import, "checks.d", service->name, script);
@@ -346,6 +359,7 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
     }
     service->check = targets_differ && all_have_scripts ? "exec" : first->kind;
     service->check_target = first->target;
+    service->check_host = first->host;
     service->check_port = first->port;
     service->every_ms = first->every_ms;
     service->timeout_ms = first->timeout_ms;

@@ -480,6 +480,7 @@ static const char *add_loopback_check(struct import *import, const struct ka_sta
     }
     if (backend_check->kind != NULL && streq(backend_check->kind, "http")) {
         check.kind = CHECK_HTTP;
+        check.host = backend_check->host;
         check.target = IMPORT_PRINT(import, "http://%s:%s%s", host, port, backend_check->target);
     } else if (backend_check->script == NULL) {
         check.kind = CHECK_TCP;

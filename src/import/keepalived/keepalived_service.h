@@ -10,8 +10,9 @@
 struct ka_backend_check
 {
     const struct ka_statement *checker; /* block such as TCP_CHECK, or NULL if the server is not checked */
-    const char *kind;                   /* "http", "tcp", "exec", or NULL for the service's default check */
+    const char *kind;                   /* "http", "https", "tcp", "exec", or NULL for the default */
     const char *target;                 /* path of the first URL, or NULL */
+    const char *host;                   /* virtualhost of a built-in check, or NULL */
     const char *script;                 /* shell lines that are equivalent to the checker, or NULL */
     unsigned port;                      /* port that is checked, or 0 for the server's own port */
     unsigned fall;
