@@ -33,6 +33,7 @@ static const struct
     [PROBLEM_CLOCK_SLEWED] = {"clock-slewed", NULL},
     [PROBLEM_ADDRESS_CONFLICT] = {"address-conflict", NULL},
     [PROBLEM_CHECK_FAILING] = {"check-failing", NULL},
+    [PROBLEM_CHECK_CIRCULAR] = {"check-circular", NULL},
     [PROBLEM_ROLE_MISSING] = {"role-missing", NULL},
     [PROBLEM_ROLE_DUPLICATED] = {"role-duplicated", NULL},
     [PROBLEM_VIP_UNHELD] = {"vip-unheld", NULL},

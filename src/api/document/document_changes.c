@@ -9,6 +9,7 @@
 #include "api/request/object.h"
 #include "api/request/outcome.h"
 #include "api/service/service_change.h"
+#include "api/vip/check_warnings.h"
 #include "api/vip/group.h"
 #include "document/cluster_document.h"
 #include "document/cluster_warning.h"
@@ -185,6 +186,7 @@ void api_put_apply_result(const struct api_call *call, const struct outcome *out
     if (!call->request->dry_run) {
         struct value *warnings = api_warn_of_split_groups(call->table, call->arena, NULL);
 
+        api_warn_of_circular_checks(call->table, call->arena, warnings);
         if (outcome->index > 0) {
             api_warn_of_unbracketed_ports(call->table, call->arena, outcome->index, warnings);
         }

@@ -26,6 +26,7 @@
 #include "api/vip/bgp.h"
 #include "api/vip/provider.h"
 #include "api/vip/check.h"
+#include "api/vip/check_warnings.h"
 #include "api/vip/group.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
@@ -689,6 +690,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         find_others(call);
         api_add_reachability_findings(call);
         api_add_service_findings(call);
+        api_add_circular_check_findings(call);
         api_add_timing_finding(call);
         api_add_notification_findings(call);
         find_redundancy(call);

@@ -14,6 +14,7 @@
 #include "api/request/wait.h"
 #include "api/service/service_change.h"
 #include "api/vip/bgp.h"
+#include "api/vip/check_warnings.h"
 #include "api/vip/group.h"
 #include "api/vip/vip_fit.h"
 #include "wire/value.h"
@@ -127,7 +128,9 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         api_put_saved_changes(&call, result);
         if (streq(request->op, "vip.add") || streq(request->op, "vip.set")) {
             api_warn_of_unknown_tracked_link(&call, result);
-            api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_split_groups(view->table, arena, vips));
+            api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_circular_checks(view->table, arena, api_warn_of_split_groups(view->table, arena, vips)));
+        } else if (of_object && noun == OBJECT_CHECK && !request->dry_run) {
+            api_put_warnings(arena, result, api_warn_of_circular_checks(view->table, arena, value_array(arena)));
         } else if (streq(request->op, "settings.set") && outcome->index > 0) {
             api_put_warnings(arena, result, api_warn_of_bgp_session_reset(&call));
         }

@@ -12,6 +12,7 @@
 #include "api/request/call.h"
 #include "api/service/service_change.h"
 #include "api/service/service_plan.h"
+#include "api/vip/check_warnings.h"
 #include "api/vip/explain.h"
 #include "api/vip/group.h"
 #include "document/cluster_warning.h"
@@ -186,6 +187,7 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         effects.moves = predict_moves(&call, copy);
         effects.services = predict_service_effects(&call, copy, effects.moves);
         effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
+        api_warn_of_circular_checks(copy, arena, effects.warnings);
         api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
         if (view->note != NULL) {
             cluster_warn_of_lifted_restrictions(view->note->document, arena, effects.warnings);

@@ -405,12 +405,28 @@ static void start_ping(struct check_run *run, const struct check_job *job)
  *
  * file, process: what the file system says, which may take its time, and for ever if its server is dead; so in a process of its own, too. */
 
+/* Returns whether the path is in a directory that the sandbox of vipd.service replaces. */
+static bool is_hidden_by_sandbox(const char *path)
+{
+    static const char *const DIRECTORIES[] = {"/tmp/", "/var/tmp/", "/home/", "/root/", "/run/user/"};
+
+    FOR_ALL(directory, DIRECTORIES) {
+        if (strncmp(path, *directory, strlen(*directory)) == 0) {
+            return getenv("RUNTIME_DIRECTORY") != NULL; /* systemd sets this variable for vipd.service. */
+        }
+    }
+    return false;
+}
+
 static int look_at_file(const char *path)
 {
     struct stat at;
     bool exists = stat(path, &at) == 0;
 
     dprintf(STDOUT_FILENO, "%s", exists ? "the file exists" : strerror(errno));
+    if (!exists && is_hidden_by_sandbox(path)) {
+        dprintf(STDOUT_FILENO, "; the sandbox of vipd.service hides this directory: use a file in /run");
+    }
     return !exists;
 }
 

@@ -1,5 +1,7 @@
 """Tests `check add --unit` on a host with real systemd, where vipd runs in the sandbox of vipd.service."""
 
+import json
+
 import pytest
 
 from cluster import CALM, PATIENCE_S, wait_until
@@ -36,3 +38,24 @@ def test_vip_follows_the_state_of_a_unit(has_bus, output):
         wait_until(has_vip, PATIENCE_S, "the VIP is up")
         host.systemctl("kill", "--signal=KILL", "app")
         wait_until(lambda: not has_vip(), PATIENCE_S, "the VIP is released")
+
+
+def test_checks_that_cannot_work_are_reported():
+    with systemd_hosts(["a"], CALM) as (_, hosts):
+        host = hosts["a"]
+        host.power_on()
+        host.wait_booted()
+
+        def list_causes():
+            status = json.loads(host.run("vipctl", "status", "-o", "json", check=False).stdout)
+            return [problem["cause"] for problem in status["problems"]]
+
+        host.vipctl("check", "add", "app", "--tcp", "10.77.1.1:80")
+        assert host.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--require", "app", "--unit", "app")["warnings"]
+        wait_until(lambda: "check-circular" in list_causes(), PATIENCE_S, "the check is a problem")
+        assert host.vipctl("check", "set", "app", "--unit", "app")["warnings"]
+
+        host.run("touch", "/tmp/ok")
+        assert "warnings" not in host.vipctl("check", "set", "app", "--file", "/tmp/ok")
+        assert "check-circular" not in list_causes()
+        wait_until(lambda: "sandbox" in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the sandbox is named")

@@ -1,0 +1,15 @@
+#ifndef VIPD_API_VIP_CHECK_WARNINGS_H
+#define VIPD_API_VIP_CHECK_WARNINGS_H
+
+/* Finds health checks that keep a VIP from failing over, because they test its own address or unit. */
+
+#include "api/request/call.h"
+
+/* Appends a sentence for each such check to the array `warnings`, and returns the array. */
+struct value *api_warn_of_circular_checks(const struct table *table, struct value_arena *arena,
+                                          struct value *warnings);
+
+/* Adds a problem for each such check to call->findings. */
+void api_add_circular_check_findings(const struct api_call *call);
+
+#endif
