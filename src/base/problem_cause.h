@@ -98,8 +98,4 @@ const char *problem_cause_to_string(enum problem_cause cause);
 /* Returns the cause whose word is `word`, or PROBLEM_OTHER. */
 enum problem_cause problem_cause_from_string(const char *word);
 
-/* Returns the cause of a problem in the category `check` that a node has reported about itself. Such reports
- * contain no cause, so each of their categories has exactly one. */
-enum problem_cause problem_cause_from_reported_check(const char *check);
-
 #endif

@@ -27,7 +27,6 @@
 #include "ownership/event.h"
 #include "ownership/leader/damping.h"
 #include "ownership/message.h"
-#include "ownership/view/vip_cause.h"
 #include "table/command.h"
 #include "table/limits.h"
 #include "table/table.h"
@@ -83,15 +82,8 @@ enum node_state
  * sentence when the state is not held. */
 enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, char ret_why[192]);
 
-/* Returns the code for the message of core_vip_state(), or VIP_CAUSE_NONE if the VIP is held or disabled. */
-enum vip_cause core_vip_cause(const struct core *core, int vip, time_ns now);
 /* Returns the obstacles between the VIP and its owner. The owner knows of them a moment before the table. */
 struct obstacles core_get_vip_obstacles(const struct core *core, int vip);
-/* The VIP's conflict with a foreign host, and, if there is one, that host's hardware address; the owner knows of it a moment before the
- * table. */
-enum conflict_kind core_vip_conflict(const struct core *core, int vip, char ret_mac[MAC_TEXT_SIZE]);
-/* Whether the kernel of the VIP's owner refuses the address, and a sentence that names all whose kernel did, and the last error. */
-bool core_vip_refused(const struct core *core, int vip, char ret_why[192]);
 enum node_state core_node_state(const struct core *core, int node, time_ns now);
 /* Whether the VIP is reached where it is now, by the word of the nodes that ask it (reach.c). */
 enum reached
@@ -213,10 +205,6 @@ void core_stages(const struct core *core, uint64_t number, struct core_stages *r
 const struct histogram *core_get_outage_histogram(const struct core *core);
 
 /* This node's interface that carries the VIP, by its latest EV_LINKS; NULL = none. */
-/* Whether its conflict is about its virtual MAC address, which a router of VRRP or CARP uses, and not about the address. */
-bool core_vip_shares_mac(const struct core *core, int vip);
-/* Whether the host that has the VIP, which is not taken for that, answers for addresses that nobody has, too, as some gateways do. */
-bool core_vip_by_all(const struct core *core, int vip);
 const struct link *core_link_for(const struct core *core, int vip);
 /* Whether this node has a lease: it may hold VIPs, and forward for those of others that every node announces. */
 bool core_is_leased(const struct core *core, time_ns now);
@@ -271,32 +259,9 @@ bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, str
 /* Of how many of the n nodes of a maintenance the planner may be asked in one go; of the others before their turn. */
 int core_maintenance_planned(const struct core *core, int n);
 
-/* The reasons why a node does not count as healthy yet after its maintenance command. */
-enum return_wait
-{
-    RETURN_WAIT_NONE,
-    RETURN_WAIT_NOT_RESTARTED,
-    RETURN_WAIT_NOT_REBOOTED,
-    RETURN_WAIT_HEARTBEAT_TIMEOUT,
-    RETURN_WAIT_FENCED,
-    RETURN_WAIT_NOT_ADMITTED,
-    RETURN_WAIT_SHUTTING_DOWN,
-    RETURN_WAIT_CATCHING_UP,
-    RETURN_WAIT_REPORT_PENDING,
-    RETURN_WAIT_NO_PACKET_FENCE,
-    RETURN_WAIT_CANNOT_FORWARD_SERVICES,
-    RETURN_WAIT_IMPAIRED,
-    RETURN_WAIT_NO_LEASE,
-    RETURN_WAIT_ROLE_NOT_UNIQUE,
-    RETURN_WAIT_CHECK_FAILING,
-    RETURN_WAIT_CHECK_PENDING,
-    RETURN_WAIT_INTERFACE_DOWN,
-    RETURN_WAIT_INTERFACE_MISSING,
-};
-
-/* Returns why the node under maintenance is not healthy yet, and writes a message into `ret_why`. Returns RETURN_WAIT_NONE, without a
+/* Returns why the node under maintenance is not healthy yet, and writes a message into `ret_why`. Returns CONDITION_NONE, without a
  * message, if the node is healthy or the maintenance is not waiting for a node to return. */
-enum return_wait core_maintenance_waits(const struct core *core, time_ns now, char ret_why[192]);
+enum condition_kind core_maintenance_waits(const struct core *core, time_ns now, char ret_why[192]);
 uint64_t core_node_run(const struct core *core, int node); /* of vipd there, as last heard; 0 = never */
 
 /* Sets the number that identifies this boot of this node's host. */

@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "table/command.h"
+#include "table/condition.h"
 #include "table/limits.h"
 #include "table/table.h"
 
@@ -96,48 +97,13 @@ bool plan_link_is_dead(const struct table *table, int node, const struct link *l
 /* Of a node that was fenced, or could not hold a VIP: as the cluster's settings say. */
 struct backoff plan_hold_down(const struct table *table);
 
-/* Why a node is, or is not, the owner that the planner wants for a VIP. */
-enum plan_step
-{
-    PLAN_CHOSEN = 0,
-    PLAN_NOT_A_MEMBER,   /* fenced, cleared or excluded */
-    PLAN_WITNESS,
-    PLAN_DRAINING,
-    PLAN_NOT_IN_SET,     /* --nodes */
-    PLAN_NO_LINK,        /* no interface for the address */
-    PLAN_NO_ROUTER,      /* no router takes its route */
-    PLAN_LINK_DOWN,
-    PLAN_CHECK_FAILS,    /* a check that it requires fails there */
-    PLAN_CHECK_UNKNOWN,  /* ... or has not been judged there yet */
-    PLAN_NOT_USABLE,     /* not heard by the leader, or without a lease */
-    PLAN_APART,          /* holds a VIP that this one must be apart from */
-    PLAN_PINNED,         /* another node was asked for by hand */
-    PLAN_RETURN,         /* it goes back to the node that it was on before the cluster was started */
-    PLAN_GROUP,          /* the group is elsewhere */
-    PLAN_PREFERENCE,     /* another node has a greater preference */
-    PLAN_STAYS,          /* another node owns it and nothing asks it to move */
-    PLAN_LOAD,           /* another node owns fewer VIPs */
-    PLAN_ORDER,          /* equal in all; another node comes first */
-    PLAN_ALL_FAILED,           /* it is chosen, though its check fails: nobody else can have it */
-    PLAN_UNATTACHED,     /* the program that has a provider send it there failed */
-    PLAN_REFUSED,              /* its kernel does not take the address */
-    PLAN_TRACK_DOWN,           /* an interface that the VIP tracks is down or missing there */
-    PLAN_TRACK_UNKNOWN,        /* ... or it has not reported that yet */
-    PLAN_UNREACHED,            /* other nodes did not reach it there */
-    PLAN_ALONE,                /* nobody in its subnet answers that node, and others are answered */
-    PLAN_UNHEARD,              /* ... has answered it since its interface came up */
-    PLAN_GROUP_UNABLE,         /* the group moves as one, and another VIP of it cannot be there */
-    PLAN_NO_FENCE,             /* Its kernel refuses the packet fence. */
-    PLAN_NO_SERVICES,          /* The VIP has a service, which the node cannot forward, and another node can. */
-};
-
-/* Whether VIPs may be placed on the node at all: PLAN_CHOSEN, or at which step it is left out for every VIP. */
-enum plan_step plan_on_node(const struct plan_input *input, int node);
+/* Whether VIPs may be placed on the node at all: CONDITION_NONE, or at which step it is left out for every VIP. */
+enum condition_kind plan_on_node(const struct plan_input *input, int node);
 
 struct plan_candidate
 {
     int8_t node;
-    enum plan_step step; /* the step at which it was left out, or PLAN_CHOSEN */
+    enum condition_kind step; /* the step at which it was left out, or CONDITION_NONE */
     uint32_t load;       /* VIPs it owns in the wanted placement */
     int32_t weight;      /* of its preference, 0 = none; less what failing checks take from it */
 };
@@ -147,16 +113,11 @@ struct plan_candidate
 int plan_explain(const struct plan_input *input, struct plan_scratch *scratch, int vip,
                  struct plan_candidate ret[NODES_MAX]);
 
-/* Why the VIP could not go to the node if it was asked for by hand, or PLAN_CHOSEN. *ret_vip: the VIP that cannot be there, itself or one that
+/* Why the VIP could not go to the node if it was asked for by hand, or CONDITION_NONE. *ret_vip: the VIP that cannot be there, itself or one that
  * moves with it. */
-enum plan_step plan_barred(const struct plan_input *input, struct plan_scratch *scratch, int vip, int node, int *ret_vip);
+enum condition_kind plan_barred(const struct plan_input *input, struct plan_scratch *scratch, int vip, int node, int *ret_vip);
 
 /* The same of many, by one plan: the first of the items whose VIP could not go to the node that it is to be pinned to, or NULL. */
 const struct vip_item *plan_first_barred(const struct plan_input *input, struct plan_scratch *scratch, const struct vip_item *items, uint32_t n);
-
-const char *plan_step_text(enum plan_step step);
-
-/* Returns the stable code that replies use for `step`, for example "check-fails". */
-const char *plan_step_cause(enum plan_step step);
 
 #endif

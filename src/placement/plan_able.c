@@ -39,24 +39,24 @@ struct networks
 };
 
 /* Step 2, as far as it is about the node and no VIP. */
-static enum plan_step staying(const struct plan_input *input, int slot)
+static enum condition_kind staying(const struct plan_input *input, int slot)
 {
     const struct node *node = &input->table->nodes[slot];
 
     if (!node->used || node->status != NODE_ADMITTED || has_bit(input->excluded, slot)) {
-        return PLAN_NOT_A_MEMBER;
+        return CONDITION_NOT_ADMITTED;
     }
     if (node->witness) {
-        return PLAN_WITNESS;
+        return CONDITION_WITNESS;
     }
-    return node->draining || node->leaving || has_bit(input->drained, slot) ? PLAN_DRAINING : PLAN_CHOSEN;
+    return node->draining || node->leaving || has_bit(input->drained, slot) ? CONDITION_DRAINED : CONDITION_NONE;
 }
 
-enum plan_step plan_on_node(const struct plan_input *input, int node)
+enum condition_kind plan_on_node(const struct plan_input *input, int node)
 {
-    enum plan_step step = staying(input, node);
+    enum condition_kind step = staying(input, node);
 
-    return step == PLAN_CHOSEN && !has_bit(input->usable, node) ? PLAN_NOT_USABLE : step;
+    return step == CONDITION_NONE && !has_bit(input->usable, node) ? CONDITION_NO_LEASE : step;
 }
 
 uint64_t plan_staying(const struct plan_input *input)
@@ -64,7 +64,7 @@ uint64_t plan_staying(const struct plan_input *input)
     uint64_t nodes = 0;
 
     for (int slot = 0; slot < NODES_MAX; slot++) {
-        nodes |= (uint64_t)(staying(input, slot) == PLAN_CHOSEN) << slot;
+        nodes |= (uint64_t)(staying(input, slot) == CONDITION_NONE) << slot;
     }
     return nodes;
 }
@@ -113,7 +113,7 @@ static struct places with_link(const struct plan *plan, const struct vip *vip)
 {
     struct places places = { 0 };
 
-    FOR_BITS(node, plan->base) {
+    FOR_BITS(node, plan->base & ~plan->barred) {
         const struct link *link = table_link_for(plan->table, node, vip);
 
         if (link != NULL && link->up) {
@@ -184,15 +184,15 @@ bool plan_outside(const struct plan *plan, int vip, int node)
     return plan_in(places.up & ~places.inside, node) && !plan_in(able(plan, at, places), node);
 }
 
-enum plan_step plan_heard(const struct plan *plan, int vip, int node)
+enum condition_kind plan_heard(const struct plan *plan, int vip, int node)
 {
     const struct vip *at = &plan->table->vips[vip];
     struct places places = with_link(plan, at);
 
     if (!plan_in(silent(places), node) || plan_in(able(plan, at, places), node)) {
-        return PLAN_CHOSEN;
+        return CONDITION_NONE;
     }
-    return plan_in(places.alone, node) ? PLAN_ALONE : PLAN_UNHEARD;
+    return plan_in(places.alone, node) ? CONDITION_DEAD_LINK : CONDITION_LINK_UNTESTED;
 }
 
 static struct places remembered(const struct plan *plan, struct networks *networks, const struct vip *vip)
@@ -298,10 +298,15 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     return well_ms >= wait_ms;
 }
 
-static void find_service_faults(struct plan *plan)
+static void find_node_faults(struct plan *plan)
 {
     FOR_BITS(node, plan->base) {
-        if (node_faults_include_services(&plan->table->nodes[node].faults)) {
+        const struct node_faults *faults = &plan->table->nodes[node].faults;
+
+        if (node_faults_find_effect(faults, EFFECT_BARS_HOLDING) != CONDITION_NONE) {
+            plan->barred |= 1ull << node;
+        }
+        if (node_faults_find_effect(faults, EFFECT_LAST_CHOICE_FOR_SERVICES) != CONDITION_NONE) {
             plan->cannot_forward |= 1ull << node;
         }
     }
@@ -319,7 +324,7 @@ void plan_able(struct plan *plan)
 {
     struct networks networks;
 
-    find_service_faults(plan);
+    find_node_faults(plan);
     memset(&networks, 0, sizeof networks);
     list_networks(plan, &networks);
     for (int slot = 0; slot < plan->table->vips_end; slot++) {

@@ -76,17 +76,17 @@ bool plan_released(const struct plan *plan, int vip)
     return plan_in(plan->base, at->owner) && plan_check_fails(table, release, at->owner);
 }
 
-enum plan_step plan_checked(const struct plan *plan, int vip, int node)
+enum condition_kind plan_checked(const struct plan *plan, int vip, int node)
 {
     const struct vip *at = &plan->table->vips[vip];
 
     char name[DEV_SIZE];
 
     if (plan_check_fails(plan->table, table_checks_of(plan->table, at), node)) {
-        return PLAN_CHECK_FAILS;
+        return CONDITION_CHECK_FAILS;
     }
     if (track_find_down_interface(plan->table, at, node, node == at->owner, name)) {
-        return track_find_down_interface(plan->table, at, node, true, name) ? PLAN_TRACK_DOWN : PLAN_TRACK_UNKNOWN;
+        return track_find_down_interface(plan->table, at, node, true, name) ? CONDITION_TRACKED_INTERFACE_DOWN : CONDITION_TRACKED_INTERFACE_UNKNOWN;
     }
-    return table_passing(plan->table, at, 1ull << node) != 0 ? PLAN_CHOSEN : PLAN_CHECK_UNKNOWN;
+    return table_passing(plan->table, at, 1ull << node) != 0 ? CONDITION_NONE : CONDITION_CHECK_UNKNOWN;
 }

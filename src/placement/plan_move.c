@@ -20,7 +20,7 @@ static enum reason reason_of(const struct plan *plan, int slot)
         return REASON_DRAIN;
     }
     const struct link *link = table_link_for(plan->table, vip->owner, vip);
-    if (link == NULL || !link->up || plan_outside(plan, slot, vip->owner) || plan_fails(plan, unit, vip->owner)) {
+    if (link == NULL || !link->up || plan_in(plan->barred, vip->owner) || plan_outside(plan, slot, vip->owner) || plan_fails(plan, unit, vip->owner)) {
         return REASON_HEALTH;
     }
     if (plan_find_fallback_node(plan, unit) != SLOT_NONE) {
@@ -102,6 +102,7 @@ uint32_t plan_moves(const struct plan_input *input, struct plan_scratch *scratch
             ret_moves[n++] = move;
         }
     }
+    plan_add_causes(&plan, ret_moves, n);
     return n;
 }
 
@@ -113,16 +114,21 @@ static bool would_be_lost(const struct table *table, const struct vip *vip, int 
     return (plan_in(vip_fails_at(vip), to) && !plan_in(vip_fails_at(vip), vip->owner)) || (there != NULL && there->alone_ms != 0 && from != NULL && from->answered);
 }
 
+static bool can_forward_services(const struct table *table, int node)
+{
+    return node_faults_find_effect(&table->nodes[node].faults, EFFECT_LAST_CHOICE_FOR_SERVICES) == CONDITION_NONE;
+}
+
 /* A drain does no harm if the VIP's services do not work on its present owner either. */
 static bool services_would_be_lost(const struct plan_input *input, const struct move *move)
 {
     const struct table *table = input->table;
     int owner = table->vips[move->vip].owner;
 
-    if (!node_faults_include_services(&table->nodes[move->to].faults) || table_service_of_vip(table, move->vip) == NULL) {
+    if (can_forward_services(table, move->to) || table_service_of_vip(table, move->vip) == NULL) {
         return false;
     }
-    return owner == SLOT_NONE || plan_in(input->excluded, owner) || !node_faults_include_services(&table->nodes[owner].faults);
+    return owner == SLOT_NONE || plan_in(input->excluded, owner) || can_forward_services(table, owner);
 }
 
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64])

@@ -45,6 +45,7 @@ struct plan
     struct plan_scratch *scratch;
     uint64_t base; /* nodes that can own VIPs at all: admitted, staying, no witness */
     uint64_t open; /* ... and may be given some now */
+    uint64_t barred;         /* nodes that report a fault with EFFECT_BARS_HOLDING */
     uint64_t cannot_forward; /* nodes whose kernel refuses the program of services */
     uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
@@ -89,8 +90,8 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
 bool plan_cannot_serve(const struct plan *plan, int vip, int node);
 /* The VIP names its interface, and that is better on other nodes. */
 bool plan_outside(const struct plan *plan, int vip, int node);
-/* PLAN_CHOSEN, or that nobody in its subnet answers the node, while others are answered. */
-enum plan_step plan_heard(const struct plan *plan, int vip, int node);
+/* CONDITION_NONE, or that nobody in its subnet answers the node, while others are answered. */
+enum condition_kind plan_heard(const struct plan *plan, int vip, int node);
 
 /* plan_health.c */
 uint64_t plan_lowering(const struct table *table);           /* fills plan->lowering */
@@ -102,7 +103,7 @@ bool plan_released(const struct plan *plan, int vip);        /* its owner's fail
 bool plan_can_wait(const struct plan *plan, int unit);
 /* Whether a node would be better than this one (or SLOT_NONE) of which it is only not known yet whether the unit can be there. */
 bool plan_awaits(const struct plan *plan, int unit, int node);
-enum plan_step plan_checked(const struct plan *plan, int vip, int node); /* PLAN_CHOSEN, or what its checks say */
+enum condition_kind plan_checked(const struct plan *plan, int vip, int node); /* CONDITION_NONE, or what its checks say */
 
 /* plan.c */
 void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, struct plan *ret); /* places every VIP */
@@ -150,5 +151,11 @@ static inline int64_t plan_less(const struct plan *plan, int node, uint32_t load
 
 /* plan_spread.c: evens out the loads of the open nodes. */
 void plan_spread(struct plan *plan);
+
+/* plan_explain.c: returns the first condition that keeps the VIP from the node in step 2, or CONDITION_NONE. */
+enum condition_kind plan_find_condition(const struct plan *plan, int slot, int node);
+
+/* plan_cause.c: sets the cause of each move with REASON_HEALTH. */
+void plan_add_causes(const struct plan *plan, struct move *moves, uint32_t n);
 
 #endif

@@ -73,6 +73,7 @@ struct move
     uint16_t vip;   /* slot */
     int8_t to;      /* node slot or SLOT_NONE */
     enum reason reason;
+    struct stored_cause cause; /* of REASON_HEALTH */
     uint64_t moved; /* the VIP's `moved` that it replaces (L0) */
 };
 

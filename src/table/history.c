@@ -192,7 +192,7 @@ static bool is_packable_event_kind(enum history_kind kind)
 static bool can_events_share_entry(const struct history *a, const struct history *b)
 {
     return a->index == b->index && a->kind == b->kind && a->reason == b->reason && a->set == b->set &&
-           a->enabled == b->enabled;
+           a->enabled == b->enabled && a->cause.kind == b->cause.kind && a->cause.check == b->cause.check;
 }
 
 static void append_packed_events_byte(struct table *table, int byte)

@@ -104,18 +104,13 @@ static inline bool history_has_backend(enum history_kind kind)
            kind == HISTORY_BACKEND_ROLE;
 }
 
-/* Whether an entry has a text beside its subject, in history_was. */
-static inline bool history_has_was(enum history_kind kind)
-{
-    return kind == HISTORY_VIP_SET || kind == HISTORY_SERVICE_SET || history_has_backend(kind);
-}
-
 struct history
 {
     uint64_t index;
     int64_t at_ms; /* Unix, the proposer's wall clock */
     enum history_kind kind;
     enum reason reason;
+    struct stored_cause cause; /* of a move or a refusal; history_was has the name of its check */
     int8_t from, to;        /* node slots or SLOT_NONE; for node entries `to` is the node */
     char subject[NAME_SIZE]; /* VIP or node name */
     char who[WHO_SIZE];      /* "" = the leader by itself */
@@ -130,6 +125,12 @@ struct history
     uint32_t names_len;      /* ... which are in history_names, */
     uint64_t names_at;       /* from here on */
 };
+
+/* Whether an entry has a text beside its subject, in history_was. */
+static inline bool history_has_was(const struct history *entry)
+{
+    return entry->kind == HISTORY_VIP_SET || entry->kind == HISTORY_SERVICE_SET || history_has_backend(entry->kind) || entry->cause.check != 0;
+}
 
 /* Returns whether the entry sums up an outage in which VIPs were held, but not serving. */
 static inline bool history_is_outage_of_held_vips(const struct history *entry)

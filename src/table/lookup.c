@@ -449,6 +449,16 @@ const struct link *links_find(const struct link *links, int n_links, const struc
     return best;
 }
 
+bool node_has_link_up(const struct node *node)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        if (link->up) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct link *table_link_for(const struct table *table, int node, const struct vip *vip)
 {
     return links_find(table->nodes[node].links, table->nodes[node].n_links, vip);

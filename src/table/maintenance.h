@@ -17,6 +17,7 @@
 #include "table/enum_count.h"
 #include "table/limits.h"
 #include "table/link.h"
+#include "table/node_fault.h"
 
 enum step_state
 {
@@ -61,8 +62,7 @@ struct maintenance_before
 {
     uint64_t passing; /* set of checks */
     uint64_t unknown; /* since format 7: the set of checks that had no result */
-    bool had_fence_fault;
-    bool had_services_fault;
+    bool had_faults[NODE_FAULTS_N]; /* in the order of NODE_FAULT_TYPES */
     uint16_t n_links;
     struct link links[LINK_NAMES_MAX];
 };

@@ -5,6 +5,9 @@
  * faults. */
 
 #include <stdbool.h>
+#include <stddef.h>
+
+#include "table/history_entry.h"
 
 #define NODE_FAULTS_FORMAT 6 /* the first format version (table/format.h) that stores node faults */
 #define NODE_FAULT_TEXT_SIZE 256
@@ -21,6 +24,34 @@ struct node_faults
      */
     char services[NODE_FAULT_TEXT_SIZE];
 };
+
+/* The meaning of one member of struct node_faults. */
+struct node_fault_type
+{
+    enum condition_kind condition;
+    size_t offset;
+    enum history_kind begin_event;
+    enum history_kind end_event;
+};
+
+/* This table has a row for each member of struct node_faults. A maintenance stores flags in its order. */
+#define NODE_FAULTS_N (sizeof(struct node_faults) / NODE_FAULT_TEXT_SIZE)
+extern const struct node_fault_type NODE_FAULT_TYPES[];
+
+static inline const char *node_faults_get_text(const struct node_faults *faults,
+                                               const struct node_fault_type *type)
+{
+    return (const char *)faults + type->offset;
+}
+
+static inline bool node_faults_include(const struct node_faults *faults, const struct node_fault_type *type)
+{
+    return node_faults_get_text(faults, type)[0] != '\0';
+}
+
+/* Returns the condition of the first fault that has one of `effects` (enum condition_effect), or
+ * CONDITION_NONE. */
+enum condition_kind node_faults_find_effect(const struct node_faults *faults, unsigned effects);
 
 static inline bool node_faults_include_packet_fence(const struct node_faults *faults)
 {

@@ -116,6 +116,7 @@ static void record_attach_success_on_owner(const struct apply *apply, struct vip
          * of the other nodes. */
         vip->refused &= owner;
         add_vip_history_event(apply, vip, HISTORY_ACCEPTED);
+        apply_set_history_cause(apply, (struct stored_cause){.kind = CONDITION_ATTACH_FAILED});
     } else if (vip->settings.pinned != SLOT_NONE && has_bit(vip->refused, vip->settings.pinned)) {
         vip->settings.pinned = SLOT_NONE; /* The manual move has failed, so its pin is removed. */
     }
@@ -156,6 +157,7 @@ void provider_apply_report(const struct apply *apply, struct vip *vip, const str
         add_vip_history_event(apply, vip, HISTORY_REPAIRED);
     } else if (state == PROVIDER_UNCONFIRMED) {
         add_vip_history_event(apply, vip, HISTORY_REFUSED);
+        apply_set_history_cause(apply, (struct stored_cause){.kind = CONDITION_ATTACH_FAILED});
     }
 }
 
@@ -194,6 +196,7 @@ static void apply_failed_dry_run(const struct apply *apply, struct vip *vip, int
     set_dry_run_node(vip, SLOT_NONE);
     vip_set_refusal_of_node(vip, node, REFUSAL_ATTACH, apply->table->format);
     apply_add_history_event(apply, HISTORY_REFUSED, vip->reason, SLOT_NONE, node, vip->name);
+    apply_set_history_cause(apply, (struct stored_cause){.kind = CONDITION_ATTACH_FAILED});
 
     if (!obstacles_exist(&vip->obstacles) || vip->obstacles.provider == PROVIDER_REPAIRED) {
         vip->provider_node = (uint8_t)(vip->owner + 1);

@@ -7,17 +7,20 @@
 /* clang-format off */
 const struct refusal_type REFUSAL_TYPES[] = {
     [REFUSAL_KERNEL] = {
+        .condition = CONDITION_ADDRESS_REFUSED,
         .withholds_address = true,
         .begin_event = HISTORY_REFUSED,
         .end_event = HISTORY_ACCEPTED,
     },
     [REFUSAL_ATTACH] = {
+        .condition = CONDITION_ATTACH_FAILED,
         .withholds_address = true,
         .since = 7,
         .begin_event = HISTORY_REFUSED,
         .end_event = HISTORY_ACCEPTED,
     },
     [REFUSAL_UNIT] = {
+        .condition = CONDITION_UNIT_FAILED,
         .since = 6,
         .begin_event = HISTORY_UNIT_FAILS,
         .end_event = HISTORY_UNIT_RUNS,
@@ -43,6 +46,24 @@ uint64_t vip_get_refusing_nodes(const struct vip *vip, enum refusal_kind kind)
         nodes &= ~vip->refused_for[i];
     }
     return nodes;
+}
+
+enum condition_kind refusal_get_condition(const struct vip *vip, enum refusal_kind kind)
+{
+    if (kind == REFUSAL_KERNEL && vip_is_attached(vip)) {
+        return CONDITION_ATTACHED_ADDRESS_REFUSED;
+    }
+    return REFUSAL_TYPES[kind].condition;
+}
+
+enum refusal_kind vip_get_refusal_of_node(const struct vip *vip, int node)
+{
+    for (enum refusal_kind kind = REFUSAL_KERNEL; kind < REFUSAL_KINDS_N; kind++) {
+        if (has_bit(vip_get_refusing_nodes(vip, kind), node)) {
+            return kind;
+        }
+    }
+    return REFUSAL_NONE;
 }
 
 void vip_set_refusal_of_node(struct vip *vip, int node, enum refusal_kind kind, uint32_t format)

@@ -76,5 +76,5 @@ void table_skip(struct table *table, uint64_t index)
 
 const char *table_history_was(const struct table *table, uint64_t at)
 {
-    return history_has_was(table->history[at].kind) ? table->history_was[at] : "";
+    return history_has_was(&table->history[at]) ? table->history_was[at] : "";
 }

@@ -130,6 +130,9 @@ struct node
 /* Zeroes a node without writing to its unused links. */
 void node_clear(struct node *node);
 
+/* Returns whether at least one of the node's interfaces that may carry VIPs is up. */
+bool node_has_link_up(const struct node *node);
+
 #define CAPACITY_DEFAULT 100
 #define CAPACITY_MAX 1000
 

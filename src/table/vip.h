@@ -9,12 +9,13 @@
 #include "base/addr.h"
 #include "table/alarm.h"
 #include "table/check_spec.h"
+#include "table/condition_kind.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
 #include "table/obstacle.h"
 
 /* Why a VIP was moved; history and `vip show` tell it. */
-enum reason
+enum __attribute__((packed)) reason
 {
     REASON_NEW = 0,   /* the VIP was created or enabled */
     REASON_CRASH,     /* its owner was fenced */
@@ -179,6 +180,7 @@ struct vip
     int64_t conflict_ms, refusal_ms, provider_ms; /* the Unix times at which the members of `obstacles` last changed; 0 = none */
     struct obstacles obstacles; /* as the owner has reported them; a move ends them */
     enum reason reason; /* of the last move */
+    struct stored_cause cause; /* likewise */
     enum first_probe first_probe;
     int16_t group;         /* index into groups, or SLOT_NONE */
     struct prefix address; /* unique over all used VIPs, after normalisation */

@@ -13,7 +13,8 @@ static FIELDS(MOVE,
     VIP(move, vip),
     NODE_OR_NONE(move, to),
     UINT_UPTO(move, reason, REASONS_N - 1),
-    UINT(move, moved));
+    UINT(move, moved),
+    PART(move, cause, CAUSE_FIELDS, .since = 7));
 
 /* The following tables describe the commands that change the members of the cluster. */
 

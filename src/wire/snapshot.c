@@ -327,7 +327,7 @@ static void unpack_history(struct unpacker *unpacker, struct table *ret)
         (void)unpack_array(unpacker, values, values);
         unpack_fields(unpacker, SNAPSHOT_HISTORY, entry);
         unpack_text(unpacker, was, sizeof was);
-        if (history_has_was(entry->kind)) {
+        if (history_has_was(entry)) {
             memcpy(ret->history_was[i], was, sizeof was);
         } else if (was[0] != '\0') {
             unpacker->failed = true;

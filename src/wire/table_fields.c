@@ -170,6 +170,10 @@ const struct field CHECK_FIELDS[] = {
     {0},
 };
 
+FIELDS(CAUSE_FIELDS,
+    UINT_UPTO(stored_cause, kind, CONDITION_KINDS_N - 1),
+    UINT_UPTO(stored_cause, check, CHECKS_MAX));
+
 FIELDS(CONFLICT_FIELDS,
     VIP(conflict_item, vip),
     UINT(conflict_item, moved),

@@ -8,10 +8,13 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 # Each entry is a source file, and a pattern for the part of that file which defines codes.
 DEFINITIONS = {
     "src/base/error_cause.c": r"\[ERROR_\w+\] = .*",
-    "src/base/problem_cause.c": r"\[PROBLEM_\w+\] =\s*\{[^,]*",
+    "src/base/problem_cause.c": r"\[PROBLEM_\w+\] = .*",
     "src/api/request/row_cause.c": r"return .*",
     "src/api/cluster/maintenance.c": r"(?s)_WORDS\[\] = \{.*?\}",
-    "src/placement/plan_explain.c": r"(?s)plan_step_cause\(.*?\n    \}",
+    "src/table/condition_types.c": r"\.code = .*",
+    "src/api/request/vip_cause.c": r"(?:return|\] =) .*",
+    "src/api/events/move_cause.c": r"\[REASON_\w+\] = \{[^,]*",
+    "src/api/events/event.c": r"(?s)api_get_event_cause\(.*?\n\}",
 }
 
 

@@ -14,6 +14,7 @@
 #include "api/vip/explain.h"
 #include "ownership/core.h"
 #include "placement/plan.h"
+#include "table/condition.h"
 #include "table/role.h"
 #include "wire/value.h"
 
@@ -195,27 +196,6 @@ static struct value *words_of(const struct api_call *call, const struct maintena
     return words;
 }
 
-static const char *const RETURN_WAIT_WORDS[] = {
-    [RETURN_WAIT_NOT_RESTARTED] = "not-restarted",
-    [RETURN_WAIT_NOT_REBOOTED] = "not-rebooted",
-    [RETURN_WAIT_HEARTBEAT_TIMEOUT] = "heartbeat-timeout",
-    [RETURN_WAIT_FENCED] = "fenced",
-    [RETURN_WAIT_NOT_ADMITTED] = "not-admitted",
-    [RETURN_WAIT_SHUTTING_DOWN] = "shutting-down",
-    [RETURN_WAIT_CATCHING_UP] = "catching-up",
-    [RETURN_WAIT_REPORT_PENDING] = "report-pending",
-    [RETURN_WAIT_NO_PACKET_FENCE] = "no-packet-fence",
-    [RETURN_WAIT_CANNOT_FORWARD_SERVICES] = "cannot-forward-services",
-    [RETURN_WAIT_IMPAIRED] = "impaired",
-    [RETURN_WAIT_NO_LEASE] = "no-lease",
-    [RETURN_WAIT_ROLE_NOT_UNIQUE] = "role-not-unique",
-    [RETURN_WAIT_CHECK_FAILING] = "check-failing",
-    [RETURN_WAIT_CHECK_PENDING] = "check-pending",
-    [RETURN_WAIT_INTERFACE_DOWN] = "interface-down",
-    [RETURN_WAIT_INTERFACE_MISSING] = "interface-missing",
-};
-_Static_assert(LENGTH(RETURN_WAIT_WORDS) == RETURN_WAIT_INTERFACE_MISSING + 1, "each cause except RETURN_WAIT_NONE has a word");
-
 static void put_current(const struct api_call *call, struct value *row, const struct maintenance *m)
 {
     const struct maintenance_step *step = &m->steps[m->at];
@@ -223,9 +203,9 @@ static void put_current(const struct api_call *call, struct value *row, const st
     char why[192];
 
     value_fill(call->arena, row, "node %s, address %s, step %s", step->name, ADDR_TEXT(&node->at.addr), step_state_text(step->state));
-    enum return_wait wait = core_maintenance_waits(call->core, call->now, why);
-    if (wait != RETURN_WAIT_NONE) {
-        value_fill(call->arena, row, "waits %s, waits_cause %s", why, RETURN_WAIT_WORDS[wait]);
+    enum condition_kind wait = core_maintenance_waits(call->core, call->now, why);
+    if (wait != CONDITION_NONE) {
+        value_fill(call->arena, row, "waits %s, waits_cause %s", why, condition_get_code(wait, VIEW_MAINTENANCE));
     }
 }
 

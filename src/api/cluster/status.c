@@ -94,7 +94,7 @@ static void put_vips(const struct api_call *call, struct value *result)
         counts[state == VIP_ATTACHING ? VIP_MOVING : state]++;
         if (state == VIP_UNHELD && unheld != NULL && unheld->n < UNHELD_MAX) {
             value_push(call->arena, unheld, value_row(call->arena, "name %s, why %s, cause %s", vip->name, why,
-                                                      api_vip_cause_to_string(api_get_vip_cause(call, slot, state))));
+                                                      api_get_vip_cause(call, slot, state)));
         }
     }
     value_fill(call->arena, result, "vips %p, unheld %p",

@@ -2,8 +2,11 @@
 
 #include "api/events/event.h"
 
+#include "api/events/move_cause.h"
+#include "api/events/older_causes.h"
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
+#include "table/condition.h"
 #include "table/history.h"
 
 #define VIP_ON_NODE (EVENT_NOTIFIED | EVENT_OF_VIP | EVENT_ON_NODE)
@@ -326,38 +329,6 @@ const char *api_get_node_name_at_index(const struct table *table, int node, uint
     return node >= 0 ? "a removed node" : "nobody";
 }
 
-/* Which VIPs a fault moves away from its node. */
-enum fault_scope
-{
-    FAULT_MOVES_NO_VIP = 0,
-    FAULT_MOVES_ANY_VIP,
-    FAULT_MOVES_VIPS_OF_CHECK, /* The event's subject is the check. */
-    FAULT_MOVES_VIPS_WITH_SERVICE,
-    FAULT_MOVES_SUBJECT_VIP,
-};
-
-/* This table has the kinds of event that can be the reason for a move, with a template for that reason. */
-static const struct
-{
-    enum fault_scope scope;
-    const char *reason;
-    enum event_cause cause;
-} FAULTS[HISTORY_KINDS_N] = {
-    [HISTORY_LINKS] = {FAULT_MOVES_ANY_VIP, "an interface of @ failed", EVENT_CAUSE_INTERFACE_FAILED},
-    [HISTORY_FENCE_REFUSED] = {FAULT_MOVES_ANY_VIP, "@ cannot load the packet fence",
-                               EVENT_CAUSE_NO_PACKET_FENCE},
-    [HISTORY_CHECK_FAILS] = {FAULT_MOVES_VIPS_OF_CHECK, "check $ failed on @", EVENT_CAUSE_CHECK_FAILED},
-    [HISTORY_ROLE_LOST] = {FAULT_MOVES_VIPS_OF_CHECK, "@ stopped passing role check $",
-                           EVENT_CAUSE_ROLE_LOST},
-    [HISTORY_SERVICES_REFUSED] = {FAULT_MOVES_VIPS_WITH_SERVICE, "@ cannot forward the VIP's services",
-                                  EVENT_CAUSE_CANNOT_FORWARD_SERVICES},
-    [HISTORY_REFUSED] = {FAULT_MOVES_SUBJECT_VIP, "@ could not take the VIP", EVENT_CAUSE_ADDRESS_REFUSED},
-    [HISTORY_UNIT_FAILS] = {FAULT_MOVES_SUBJECT_VIP, "a systemd unit of the VIP failed on @",
-                            EVENT_CAUSE_UNIT_FAILED},
-    [HISTORY_UNREACHED] = {FAULT_MOVES_SUBJECT_VIP, "the VIP was unreachable on @",
-                           EVENT_CAUSE_VIP_UNREACHABLE},
-};
-
 /* Appends `template` to `out`, and replaces the placeholders that struct event_kind describes. */
 static void expand_message_template(const char *template, const struct history *entry, const char *node,
                                     const char *detail, struct buffer *out)
@@ -385,161 +356,42 @@ static void expand_message_template(const char *template, const struct history *
     }
 }
 
-/* Returns whether the entry is a fault that moves the VIP named `vip`, which is in `slot` if it still exists.
- */
-static bool does_fault_move_vip(const struct table *table, const struct history *entry, const char *vip,
-                                int slot)
+/* Returns the condition that a HISTORY_REFUSED or HISTORY_ACCEPTED event is about. */
+static enum condition_kind get_refusal_cause(const struct table *table, const struct history *entry)
 {
-    switch (FAULTS[entry->kind].scope) {
-    case FAULT_MOVES_NO_VIP:
-        return false;
-    case FAULT_MOVES_ANY_VIP:
-        return true;
-    case FAULT_MOVES_VIPS_OF_CHECK: {
-        uint64_t checks = slot == SLOT_NONE ? UINT64_MAX : table_checks_of(table, &table->vips[slot]);
-        int check = table_check_by_name(table, entry->subject);
-        return check != SLOT_NONE && has_bit(checks, check);
+    if (entry->cause.kind == CONDITION_NONE) {
+        return api_infer_cause_of_older_refusal(table, entry);
     }
-    case FAULT_MOVES_VIPS_WITH_SERVICE:
-        return slot != SLOT_NONE && table_service_of_vip(table, slot) != NULL;
-    case FAULT_MOVES_SUBJECT_VIP:
-        return streq(entry->subject, vip);
-    }
-    return false;
+    return entry->cause.kind;
 }
 
-/*
- * Finds the failed health check or network fault that made the VIP named `vip` leave `node` at Raft log
- * index `index`. Returns the fault's history entry, or NULL if the history has none.
- */
-static const struct history *find_fault_before_move(const struct table *table, int node, const char *vip,
-                                                    uint64_t index)
-{
-    int slot = table_vip_by_name(table, vip);
-
-    FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
-        if (entry->index <= index && entry->to == node && does_fault_move_vip(table, entry, vip, slot)) {
-            return entry;
-        }
-    }
-    return NULL;
-}
-
-/* Describes `fault`, a result of find_fault_before_move(), which may be NULL. Returns `buf`. */
-static const char *describe_fault(const struct history *fault, const char *node,
-                                  char buf[API_MOVE_REASON_SIZE])
-{
-    if (fault == NULL) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "an interface or a health check failed on %.63s", node);
-    }
-    /* In a HISTORY_LINKS entry, REASON_HEALTH marks the loss of a BGP session. */
-    if (fault->kind == HISTORY_LINKS && fault->reason == REASON_HEALTH) {
-        return text_format(buf, API_MOVE_REASON_SIZE, "the BGP session of %.63s failed", node);
-    }
-    struct buffer out = buffer_from_array(buf, API_MOVE_REASON_SIZE);
-    expand_message_template(FAULTS[fault->kind].reason, fault, node, "", &out);
-    return buf;
-}
-
-const char *api_describe_move_reason(const struct table *table, enum reason reason, int from, const char *vip,
-                                     uint64_t index, char buf[API_MOVE_REASON_SIZE])
-{
-    const char *node = from >= 0 ? api_get_node_name_at_index(table, from, index) : "its node";
-
-    switch (reason) {
-    case REASON_CRASH:
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s failed", node);
-    case REASON_HEALTH:
-        return describe_fault(find_fault_before_move(table, from, vip, index), node, buf);
-    case REASON_DRAIN:
-        return text_format(buf, API_MOVE_REASON_SIZE, "%.63s was drained or shut down", node);
-    case REASON_NEW:
-        return "no previous owner";
-    case REASON_MANUAL:
-        return "moved manually";
-    case REASON_DISABLED:
-        return "disabled";
-    case REASON_DELETED:
-        return "deleted";
-    case REASON_REBALANCE:
-        return "to spread the VIPs evenly";
-    case REASON_PREFER:
-        return "a placement rule applies (prefer, nodes, group or apart-from)";
-    case REASON_RETURN:
-        return "it returned to its previous node";
-    }
-    return reason_text(reason);
-}
-
-static enum event_cause get_fault_cause(const struct history *fault)
-{
-    if (fault == NULL) {
-        return EVENT_CAUSE_UNHEALTHY;
-    }
-    if (fault->kind == HISTORY_LINKS && fault->reason == REASON_HEALTH) {
-        return EVENT_CAUSE_BGP_SESSION_LOST;
-    }
-    return FAULTS[fault->kind].cause;
-}
-
-enum event_cause api_get_move_cause(const struct table *table, enum reason reason, int from, const char *vip,
-                                    uint64_t index)
-{
-    switch (reason) {
-    case REASON_HEALTH:
-        return get_fault_cause(find_fault_before_move(table, from, vip, index));
-    case REASON_CRASH:
-        return EVENT_CAUSE_NODE_FAILED;
-    case REASON_DRAIN:
-        return EVENT_CAUSE_DRAINED;
-    case REASON_NEW:
-        return EVENT_CAUSE_PLACED;
-    case REASON_MANUAL:
-        return EVENT_CAUSE_MANUAL;
-    case REASON_DISABLED:
-        return EVENT_CAUSE_DISABLED;
-    case REASON_DELETED:
-        return EVENT_CAUSE_DELETED;
-    case REASON_REBALANCE:
-        return EVENT_CAUSE_REBALANCE;
-    case REASON_PREFER:
-        return EVENT_CAUSE_PREFERRED;
-    case REASON_RETURN:
-        return EVENT_CAUSE_RETURNED;
-    }
-    return EVENT_CAUSE_NONE;
-}
-
-enum event_cause api_get_event_cause(const struct table *table, const struct history *entry, bool planned)
+const char *api_get_event_cause(const struct table *table, const struct history *entry, bool planned)
 {
     if (entry->kind == HISTORY_MOVE) {
-        return api_get_move_cause(table, entry->reason, entry->from, entry->subject, entry->index);
+        return api_explain_move(table, entry).code;
     }
     if (entry->kind == HISTORY_FENCE) {
-        return planned ? EVENT_CAUSE_SHUT_DOWN : EVENT_CAUSE_HEARTBEAT_TIMEOUT;
+        return planned ? "shut-down" : "heartbeat-timeout";
     }
     if (entry->kind == HISTORY_LINKS && entry->reason == REASON_HEALTH) {
-        return EVENT_CAUSE_BGP_SESSION_LOST;
+        return "bgp-session-lost";
     }
     if (entry->kind == HISTORY_UNREACHED) {
-        return EVENT_CAUSE_VIP_UNREACHABLE;
+        return "vip-unreachable";
     }
     if (entry->kind == HISTORY_CHECK_FAILS) {
-        return EVENT_CAUSE_CHECK_FAILED;
+        return "check-failed";
     }
     if (entry->kind == HISTORY_NOT_SERVING || history_is_outage_of_held_vips(entry)) {
-        return EVENT_CAUSE_NOT_SERVING;
+        return "not-serving";
     }
     if (entry->kind == HISTORY_OUTAGE) {
-        return entry->no_majority ? EVENT_CAUSE_NO_QUORUM : EVENT_CAUSE_NO_HOLDER;
+        return entry->no_majority ? "no-quorum" : "no-holder";
     }
     if (entry->kind == HISTORY_REFUSED) {
-        int vip = table_vip_by_name(table, entry->subject);
-        bool is_attached = vip != SLOT_NONE && vip_is_attached(&table->vips[vip]);
-
-        return is_attached ? EVENT_CAUSE_ATTACH_FAILED : EVENT_CAUSE_ADDRESS_REFUSED;
+        return CONDITION_TYPES[get_refusal_cause(table, entry)].code;
     }
-    return EVENT_CAUSE_NONE;
+    return NULL;
 }
 
 void api_write_changed_attributes(const struct history *entry, const char *separator, struct buffer *out)
@@ -602,7 +454,7 @@ static void describe_vip_move(const struct table *table, const struct history *e
 {
     const char *from = api_get_node_name_at_index(table, entry->from, entry->index);
     const char *to = api_get_node_name_at_index(table, entry->to, entry->index);
-    char why[API_MOVE_REASON_SIZE];
+    struct move_explanation why = api_explain_move(table, entry);
 
     buffer_print(out, "VIP %s ", entry->subject);
     if (entry->to < 0 && (entry->reason == REASON_DISABLED || entry->reason == REASON_DELETED)) {
@@ -614,9 +466,7 @@ static void describe_vip_move(const struct table *table, const struct history *e
     } else {
         buffer_print(out, "moved from %s to %s", from, to);
     }
-    buffer_print(
-        out, ": %s",
-        api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why));
+    buffer_print(out, ": %s", why.message);
 }
 
 static void describe_outage(const struct table *table, const struct history *entry, const char *detail,
@@ -674,12 +524,16 @@ static void describe_kernel_or_provider_refusal(const struct table *table, const
     const char *node = api_get_node_name_at_index(table, entry->to, entry->index);
     int vip = table_vip_by_name(table, entry->subject);
 
-    if (vip == SLOT_NONE || !vip_is_attached(&table->vips[vip])) {
+    if (get_refusal_cause(table, entry) != CONDITION_ATTACH_FAILED) {
         expand_message_template(EVENT_KINDS[entry->kind].message, entry, node, detail, out);
         return;
     }
-    buffer_print(out, "program %s, which makes the provider route VIP %s to %s, %s",
-                 table->vips[vip].settings.attach, entry->subject, node,
+    if (vip != SLOT_NONE && vip_is_attached(&table->vips[vip])) {
+        buffer_print(out, "program %s", table->vips[vip].settings.attach);
+    } else {
+        buffer_append(out, "the attach program");
+    }
+    buffer_print(out, ", which makes the provider route VIP %s to %s, %s", entry->subject, node,
                  entry->kind == HISTORY_REFUSED ? "fails" : "works again");
 }
 

@@ -4,12 +4,10 @@
 /* Describes the events of the history. `vipctl events`, `vipctl history`, the web page and notifications all
  * use these messages. */
 
-#include "api/request/row_cause.h"
 #include "base/buffer.h"
 #include "table/table.h"
 
 #define API_EVENT_MESSAGE_SIZE 512
-#define API_MOVE_REASON_SIZE 160
 
 /* A search for the start or the cause of an event reads at most this many entries of the history. */
 #define API_HISTORY_SEARCH_ENTRIES_MAX 4096
@@ -61,19 +59,8 @@ bool api_is_pin_event(const struct history *entry);
  * `separator`. */
 void api_write_changed_attributes(const struct history *entry, const char *separator, struct buffer *out);
 
-/*
- * Explains why the VIP named `vip` left the node `from` at Raft log index `index`. Returns a message that
- * names the node or health check at fault; the message is either static or in `buf`.
- */
-const char *api_describe_move_reason(const struct table *table, enum reason reason, int from, const char *vip,
-                                     uint64_t index, char buf[API_MOVE_REASON_SIZE]);
-
-/* Returns the cause that belongs to the message of api_describe_move_reason() for the same arguments. */
-enum event_cause api_get_move_cause(const struct table *table, enum reason reason, int from, const char *vip,
-                                    uint64_t index);
-
-/* Returns the cause of the event `entry`, or EVENT_CAUSE_NONE if the event's kind says all that is known.
+/* Returns the static cause code of the event `entry`, or NULL if the event's kind says all that is known.
  * `planned` has the same meaning as for api_describe_event(). */
-enum event_cause api_get_event_cause(const struct table *table, const struct history *entry, bool planned);
+const char *api_get_event_cause(const struct table *table, const struct history *entry, bool planned);
 
 #endif

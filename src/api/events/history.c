@@ -10,6 +10,7 @@
 
 #include "api/api.h"
 #include "api/events/event.h"
+#include "api/events/move_cause.h"
 #include "api/events/notices.h"
 #include "api/request/argument.h"
 #include "api/request/attribute.h"
@@ -70,10 +71,10 @@ static struct value *history_row(const struct api_call *call, const struct histo
     struct value *row =
         value_row(call->arena, "number %ju, index %ju, at_ms %jd, kind %s, subject %s, text %s, severity %s, over %d", event->number, entry->index,
                   entry->at_ms, history_kind_text(entry->kind), event->subject, text, severity_text(news.severity), news.over);
-    value_fill(call->arena, row, "cause %s?", api_event_cause_to_string(api_get_event_cause(table, &said, news.severity == SEVERITY_INFO)));
+    value_fill(call->arena, row, "cause %s?", api_get_event_cause(table, &said, news.severity == SEVERITY_INFO));
     if (entry->kind == HISTORY_MOVE) {
-        char why[API_MOVE_REASON_SIZE];
-        value_fill(call->arena, row, "why %s", api_describe_move_reason(table, said.reason, said.from, said.subject, said.index, why));
+        struct move_explanation why = api_explain_move(table, &said);
+        value_fill(call->arena, row, "why %s", why.message);
     }
     if (entry->kind == HISTORY_OUTAGE) {
         value_fill(call->arena, row, "from %jd, until %jd, vips %u", entry->at_ms - entry->took_ms, entry->at_ms, entry->missed);

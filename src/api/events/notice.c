@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "api/events/event.h"
+#include "api/events/move_cause.h"
 #include "api/events/notices.h"
 #include "api/problems/doctor.h"
 #include "api/request/call.h"
@@ -76,18 +77,17 @@ static void describe_move_item(const struct table *table, struct notice_item *it
     const char *from = api_get_node_name_at_index(table, entry->from, entry->index);
     const char *to = api_get_node_name_at_index(table, entry->to, entry->index);
     char names[sizeof item->text];
-    char why[API_MOVE_REASON_SIZE];
-    const char *reason =
-        api_describe_move_reason(table, entry->reason, entry->from, entry->subject, entry->index, why);
+    struct move_explanation why = api_explain_move(table, entry);
 
     memcpy(names, item->text, sizeof names);
     struct buffer text = buffer_from_array(item->text, sizeof item->text);
     if (item->n == 1) {
-        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, reason);
+        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, why.message);
         return;
     }
 
-    buffer_print(&text, "%u VIPs moved from %s to %s (%.100s): %.900s", item->n, from, to, reason, names);
+    buffer_print(&text, "%u VIPs moved from %s to %s (%.100s): %.900s", item->n, from, to, why.message,
+                 names);
     if (item->n > ITEM_VIP_NAMES_MAX) {
         buffer_print(&text, " and %u more", item->n - ITEM_VIP_NAMES_MAX);
     }

@@ -14,9 +14,11 @@
 #include "api/events/event.h"
 #include "api/events/notices.h"
 #include "api/events/receiver.h"
+#include "api/problems/condition_text.h"
 #include "api/problems/defaults.h"
 #include "api/problems/finding.h"
 #include "api/problems/kernel_errors.h"
+#include "api/problems/older_reports.h"
 #include "api/problems/own.h"
 #include "api/problems/reached.h"
 #include "api/request/call.h"
@@ -31,6 +33,7 @@
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/view/contact.h"
 #include "ownership/view/standing.h"
 #include "table/history.h"
 #include "table/role.h"
@@ -43,83 +46,24 @@
 
 /* ------------------------------------------------------------------------------------------------------------ nodes */
 
-static enum problem_cause get_absent_node_cause(const struct api_call *call, int slot)
-{
-    if (core_hold_down_ms(call->core, slot, call->now) > 0) {
-        return PROBLEM_NODE_HOLD_DOWN;
-    }
-    if (api_format_peer_rejection(call, slot)[0] != '\0') {
-        return PROBLEM_NODE_REJECTED;
-    }
-    if (call->table->nodes[slot].leaving) {
-        return PROBLEM_NODE_STOPPED;
-    }
-    return has_bit(call->daemon->connected, slot) ? PROBLEM_UDP_BLOCKED : PROBLEM_NODE_DOWN;
-}
-
 static void find_node(const struct api_call *call, int slot)
 {
-    const struct node *node = &call->table->nodes[slot];
-    enum node_state state = api_get_node_state(call->view, slot);
-    const char *name = node->name;
-    struct node_diagnosis trouble;
+    struct conditions list;
 
-    api_diagnose_node(call, slot, &trouble);
-    const char *since = api_format_since_time(call, trouble.since_ms);
-    bool is_absent = state == NODE_STATE_FENCED || state == NODE_STATE_DOWN;
-    if (is_absent && get_absent_node_cause(call, slot) == PROBLEM_UDP_BLOCKED) {
-        api_add_finding(call, api_format(call, "node %s is %s%s: it is connected by TCP, but its UDP heartbeats do not arrive", name, api_node_state_to_string(state), since),
-                        &(struct finding){
-                            .check = "node",
-                            .cause = PROBLEM_UDP_BLOCKED,
-                            .node = name,
-                            .since_ms = trouble.since_ms,
-                            .advice = api_format(call, "allow UDP to and from %s in the firewalls, and check that the node listens at that address", ENDPOINT_TEXT(&node->at)),
-                        });
-    } else if (is_absent) {
-        api_add_finding(call, api_format(call, api_format_peer_rejection(call, slot)[0] != '\0' ? "node %s is %s%s: %s" : "node %s is %s%s (%s)", name,
-                                         api_node_state_to_string(state), since, trouble.why),
-                        &(struct finding){
-                            .check = "node",
-                            .cause = get_absent_node_cause(call, slot),
-                            .node = name,
-                            .since_ms = trouble.since_ms,
-                            .command = api_format(call, "%s  # on %s", node->leaving ? "systemctl start vipd" : "journalctl -u vipd", name),
-                        });
-    } else if (node->draining && !maintenance_has(&call->table->maintenance, slot)) {
-        api_add_finding(call, api_format(call, "node %s is drained%s%s%s", name, since, node->drained_by[0] != '\0' ? " by " : "", node->drained_by),
-                        &(struct finding){
-                            .check = "drain",
-                            .cause = PROBLEM_NODE_DRAINED,
-                            .node = name,
-                            .since_ms = trouble.since_ms,
-                            .command = api_format(call, "vipctl undrain %s", name),
-                        });
-    } else if (api_node_lacks_lease(call->view, slot)) {
-        api_add_finding(call, api_format(call, "node %s can send heartbeats, but receives no replies from a quorum, so it cannot hold VIPs", name),
-                        &(struct finding){
-                            .check = "node",
-                            .cause = PROBLEM_NODE_CANNOT_RECEIVE,
-                            .node = name,
-                            .command = api_format(call, "vipctl doctor  # on %s", name),
-                            .advice = api_format(call, "check that the node listens at %s, and that UDP to it is not blocked", ENDPOINT_TEXT(&node->at)),
-                        });
-    } else if (api_node_has_all_links_down(node)) {
-        api_add_finding(call, api_format(call, "node %s cannot hold VIPs: all of its interfaces for VIPs are down", name),
-                        &(struct finding){
-                            .check = "links",
-                            .cause = PROBLEM_NODE_LINKS_DOWN,
-                            .node = name,
-                            .command = api_format(call, "vipctl node show %s", name),
-                        });
+    api_list_node_conditions(call, slot, &list);
+    const struct condition *problem = conditions_find_for_view(&list, VIEW_PROBLEM);
+    if (problem != NULL) {
+        api_add_condition_problem(call, problem);
     }
 }
 
 /* Returns whether the node runs, and no problem about its connection to the whole cluster has been listed. */
 static bool is_in_contact(const struct api_call *call, int slot)
 {
-    return standing_get_impairments(call->core, slot, call->now).as_voter != IMPAIRMENT_ABSENT &&
-           api_get_node_state(call->view, slot) != NODE_STATE_FENCED && !api_node_lacks_lease(call->view, slot);
+    struct conditions list;
+
+    api_list_node_conditions(call, slot, &list);
+    return !conditions_include(&list, CONDITION_ABSENT) && !conditions_include(&list, CONDITION_FENCED) && !conditions_include(&list, CONDITION_NO_REPLIES);
 }
 
 /* Voters that a running node cannot reach, though they run, too. That may cost nothing until another node fails. */
@@ -132,7 +76,7 @@ static void find_broken_paths(const struct api_call *call, int slot)
     }
     FOR_BITS(voter, call->table->voters) {
         bool is_listed = has_bit(call->table->voters, slot) && voter < slot;
-        if (!is_listed && is_in_contact(call, voter) && !standing_can_communicate(call->core, slot, voter)) {
+        if (!is_listed && !contact_exists(call->core, slot, voter) && is_in_contact(call, voter)) {
             voters |= 1ull << voter;
         }
     }
@@ -200,22 +144,12 @@ static void find_slow(const struct api_call *call, int slot)
     }
 }
 
-/* Returns the cause of a row of a node's self-diagnostics. Only this node's own rows contain the key. */
+/* Returns the cause of a row of a node's self-diagnostics. */
 static enum problem_cause get_reported_cause(const struct value *row)
 {
     const char *word = value_get_string(row, "cause", NULL);
-    const char *check = value_get_string(row, "check", "");
 
-    if (word != NULL) {
-        return problem_cause_from_string(word);
-    }
-    if (value_get_bool(row, "ok", false)) {
-        return PROBLEM_OK;
-    }
-    if (streq(check, "quorum")) {
-        return PROBLEM_NO_QUORUM;
-    }
-    return streq(check, "node") ? PROBLEM_UDP_BLOCKED : problem_cause_from_reported_check(check);
+    return word != NULL ? problem_cause_from_string(word) : api_get_cause_of_older_report(row);
 }
 
 /* What each node has reported of itself. Of the one that was asked (`asked`) all is told, as it said it. */
@@ -281,48 +215,19 @@ static void find_leader(const struct api_call *call)
     }
 }
 
-static const char *describe_conflict(const struct api_call *call, int slot, enum conflict_kind kind)
-{
-    if (core_vip_shares_mac(call->core, slot)) {
-        return "uses the same virtual MAC address (choose another number with --vmac)";
-    }
-    switch (kind) {
-    case CONFLICT_TAKEN:
-        if (call->table->vips[slot].first_probe != FIRST_PROBE_UNGUARDED) {
-            return "had the address first (vipd takes it only after vipctl vip set --when-free)";
-        }
-        return "has the address (vipd waits until it is free)";
-    case CONFLICT_DEFENDED:
-        return "announces the address (vipd defends it)";
-    case CONFLICT_YIELDED:
-    case CONFLICT_NONE:
-        break;
-    }
-    return "announces the address (vipd has released it)";
-}
-
 static void find_foreign(const struct api_call *call)
 {
     uint32_t n = 0;
-    char mac[MAC_TEXT_SIZE];
+    struct conditions list;
 
     FOR_VIPS(slot, vip, call->table) {
-        enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
-
-        if (kind == CONFLICT_NONE) {
+        if (vip->owner == SLOT_NONE || core_get_vip_obstacles(call->core, slot).conflict.kind == CONFLICT_NONE) {
             continue;
         }
         n++;
         if (n <= FOREIGN_MAX) {
-            api_add_finding(call, api_format(call, "VIP %s has an address conflict%s: host %s %s", vip->name,
-                                             api_format_since_time(call, vip->conflict_ms), mac, describe_conflict(call, slot, kind)),
-                            &(struct finding){
-                                .check = "foreign",
-                                .cause = PROBLEM_ADDRESS_CONFLICT,
-                                .vip = vip->name,
-                                .since_ms = vip->conflict_ms,
-                                .command = api_format(call, "vipctl explain vip %s", vip->name),
-                            });
+            conditions_list_for_vip(call->core, slot, call->now, &list);
+            api_add_condition_problem(call, conditions_find_for_view(&list, VIEW_PROBLEM));
         }
     }
     if (n > FOREIGN_MAX) {

@@ -79,9 +79,7 @@ void api_add_finding(const struct api_call *call, const char *message, const str
                   finding->ok, message, finding->since_ms, finding->node, finding->vip);
     value_fill(call->arena, row, "effect %s?, command %s?, advice %s?", finding->effect, finding->command,
                advice);
-    if (!findings->omits_causes) {
-        value_put_string(call->arena, row, "cause", problem_cause_to_string(finding->cause));
-    }
+    value_put_string(call->arena, row, "cause", problem_cause_to_string(finding->cause));
     value_push(call->arena, *list, row);
 }
 

@@ -15,8 +15,6 @@ struct findings
 {
     /* If this is not NULL, findings about VIPs that the receiver's filters exclude are dropped. */
     const struct receiver *receiver;
-    /* leaves out the key `cause`; set for a node's report to the leader */
-    bool omits_causes;
     struct value *lists[2][FINDING_CATEGORIES_N]; /* arrays of rows, by `ok` and category; NULL if empty */
 };
 

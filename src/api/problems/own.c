@@ -461,13 +461,12 @@ static struct value *collect_failing_check_outputs(const struct api_call *call)
     return failing;
 }
 
-static struct value *run_self_diagnostics(const struct api_view *view, struct value_arena *arena,
-                                          bool omits_causes)
+struct value *api_own_report(const struct api_view *view, struct value_arena *arena)
 {
     struct api_call call = API_INTERNAL_CALL(view, arena);
     struct value *rows = value_array(arena);
 
-    call.findings = &(struct findings){.omits_causes = omits_causes};
+    call.findings = &(struct findings){0};
     if (view->table->cluster_id != 0) {
         diagnose_lost_quorum(&call);
     }
@@ -485,17 +484,12 @@ static struct value *run_self_diagnostics(const struct api_view *view, struct va
     return value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
 }
 
-struct value *api_own_report(const struct api_view *view, struct value_arena *arena)
-{
-    return run_self_diagnostics(view, arena, true);
-}
-
 const struct value *api_get_node_self_diagnostics(const struct api_call *call, int node)
 {
     const struct api_daemon *daemon = call->daemon;
 
     if (node == table_node_by_name(call->table, daemon->node)) {
-        return run_self_diagnostics(call->view, call->arena, false);
+        return api_own_report(call->view, call->arena);
     }
     if (node == SLOT_NONE || daemon->report == NULL || !call->table->nodes[node].used) {
         return NULL;

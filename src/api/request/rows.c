@@ -7,6 +7,8 @@
 #include "api/api.h"
 #include "api/cluster/version.h"
 #include "api/events/event.h"
+#include "api/events/move_cause.h"
+#include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/problems/reached.h"
 #include "api/request/attribute.h"
@@ -66,29 +68,6 @@ const char *api_format_peer_rejection(const struct api_call *call, int slot)
     return refusals == NULL || refusals[slot] == NULL ? "" : api_format(call, ": %s", refusals[slot]);
 }
 
-bool api_node_lacks_lease(const struct api_view *view, int slot)
-{
-    const struct node *node = &view->table->nodes[slot];
-
-    return node->used && !node->witness && core_is_leader(view->core) && api_has_quorum(view) &&
-           core_node_lease_ms(view->core, slot, view->now) == 0;
-}
-
-bool api_node_has_link_up(const struct node *node)
-{
-    bool up = false;
-
-    FOR_FIRST(link, node->links, node->n_links) {
-        up |= link->up;
-    }
-    return up;
-}
-
-bool api_node_has_all_links_down(const struct node *node)
-{
-    return node->used && !node->witness && node->version[0] != '\0' && !api_node_has_link_up(node) && !node_faults_include_packet_fence(&node->faults);
-}
-
 int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum vip_state state)
 {
     const struct vip *vip = &call->table->vips[slot];
@@ -118,78 +97,21 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
     return since_ms;
 }
 
-static const char *ago(const struct api_call *call, int64_t since_ms)
-{
-    int64_t s = (call->view->wall_ms - since_ms) / 1000;
-
-    s = MAX(s, 0);
-    if (s < 120) {
-        return api_format(call, "%jds", s);
-    }
-    if (s < 7200) {
-        return api_format(call, "%jdm", s / 60);
-    }
-    return api_format(call, "%jdh", s / 3600);
-}
-
-static const char *describe_drain(const struct api_call *call, int slot, enum node_cause *ret_cause)
-{
-    const struct node *node = &call->table->nodes[slot];
-
-    if (!node->draining) {
-        *ret_cause = NODE_CAUSE_SHUTTING_DOWN;
-        return "shutting down";
-    }
-    if (maintenance_has(&call->table->maintenance, slot)) {
-        *ret_cause = NODE_CAUSE_MAINTENANCE;
-        return "under maintenance";
-    }
-    *ret_cause = NODE_CAUSE_DRAINED;
-    if (node->drained_by[0] != '\0') {
-        return api_format(call, "drained by %s", node->drained_by);
-    }
-    return "drained";
-}
-
 void api_diagnose_node(const struct api_call *call, int slot, struct node_diagnosis *ret)
 {
-    const struct node *node = &call->table->nodes[slot];
-    enum node_state state = api_get_node_state(call->view, slot);
-    const char *refusal = api_format_peer_rejection(call, slot);
-    uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
-    bool gone = state == NODE_STATE_FENCED || state == NODE_STATE_DOWN;
+    struct conditions list;
 
-    *ret = (struct node_diagnosis){ .since_ms = node->since_ms };
-    if (gone && node->status == NODE_ADMITTED) {
-        ret->since_ms = 0; /* it has been silent for a moment: the time is that of its admission */
-    }
-    if (gone && held_ms > 0) {
-        ret->cause = NODE_CAUSE_HOLD_DOWN;
-        ret->why = api_format(call, "failed repeatedly; its hold-down ends in %u s", (held_ms + 999) / 1000);
-    } else if (gone && refusal[0] != '\0') {
-        ret->cause = NODE_CAUSE_CONNECTION_REJECTED;
-        ret->why = refusal + 2; /* without the colon */
-    } else if (gone && node->leaving) {
-        ret->cause = NODE_CAUSE_SHUT_DOWN;
-        ret->why = "shut down cleanly";
-    } else if (gone) {
-        ret->cause = NODE_CAUSE_HEARTBEAT_TIMEOUT;
-        ret->why = ret->since_ms > 0 ? api_format(call, "no heartbeats for %s", ago(call, ret->since_ms)) : "no heartbeats";
-    } else if (state == NODE_STATE_DRAINING || state == NODE_STATE_DRAINED) {
-        ret->since_ms = node->draining ? node->drained_ms : ret->since_ms;
-        ret->why = describe_drain(call, slot, &ret->cause);
-    } else if (api_node_lacks_lease(call->view, slot)) {
-        ret->cause = NODE_CAUSE_NO_LEASE;
-        ret->why = "sends heartbeats, but receives no replies from a majority";
-    } else if (node_faults_include_packet_fence(&node->faults) && !node->witness) {
-        ret->cause = NODE_CAUSE_NO_PACKET_FENCE;
-        ret->why = impairment_to_string(IMPAIRMENT_FENCE);
-    } else if (api_node_has_all_links_down(node)) {
-        ret->cause = NODE_CAUSE_INTERFACES_DOWN;
-        ret->why = "all of its interfaces for VIPs are down";
-    } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
-        ret->cause = NODE_CAUSE_DISK_STALLED;
-        ret->why = "its disk does not respond";
+    api_list_node_conditions(call, slot, &list);
+    *ret = (struct node_diagnosis){0};
+    FOR_FIRST(condition, list.items, list.n) {
+        bool is_harmless = call->table->nodes[slot].witness && CONDITION_TYPES[condition->kind].requirement == REQUIREMENT_HOST;
+
+        if (!is_harmless && condition_get_message(condition->kind, VIEW_NODE) != NULL) {
+            ret->since_ms = condition->since_ms;
+            ret->why = api_describe_condition(call, condition, VIEW_NODE);
+            ret->cause = condition_get_code(condition->kind, VIEW_NODE);
+            return;
+        }
     }
 }
 
@@ -198,14 +120,13 @@ void api_diagnose_node(const struct api_call *call, int slot, struct node_diagno
 /* The other host that has the VIP, or says so. */
 static void put_foreign(const struct api_call *call, struct value *row, int slot)
 {
-    char mac[MAC_TEXT_SIZE];
-    enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
+    struct conflict conflict = core_get_vip_obstacles(call->core, slot).conflict;
 
-    if (kind == CONFLICT_NONE) {
+    if (conflict.kind == CONFLICT_NONE) {
         return;
     }
     value_fill(call->arena, row, "foreign %p",
-               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", mac, conflict_kind_text(kind), call->table->vips[slot].conflict_ms));
+               value_row(call->arena, "mac %s, outcome %s, since_ms %jd", MAC_TEXT(conflict.mac), conflict_kind_text(conflict.kind), call->table->vips[slot].conflict_ms));
 }
 
 /* The attributes that a user gave and that differ from the defaults. Each row has `dev` and `enabled`; hooks are its own and its group's. */
@@ -251,7 +172,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
 
     if (state == VIP_UNHELD && vip->owner == SLOT_NONE && call->reply->index > 0 && call->follows_change) {
         state = VIP_MOVING; /* the answer to a change is given before the leader has looked for a node */
-        TEXT_PRINT(why, "the leader is choosing a node");
+        TEXT_COPY(why, condition_get_message(CONDITION_CHOOSING_NODE, VIEW_VIP));
     }
     struct value *row =
         value_row(call->arena, "name %s, address %s, dev %s, owner %s, state %s, since_ms %jd, state_since_ms %jd, reason %s", vip->name,
@@ -264,14 +185,13 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
         value_fill(call->arena, row, "unit_state %s?", api_describe_units_state(call, slot));
     }
     if ((reached == REACHED_NO || (state != VIP_HELD && state != VIP_DISABLED)) && why[0] != '\0') {
-        value_fill(call->arena, row, "why %s, cause %s", why, api_vip_cause_to_string(api_get_vip_cause(call, slot, state)));
+        value_fill(call->arena, row, "why %s, cause %s", why, api_get_vip_cause(call, slot, state));
     } else if (state == VIP_HELD && vip_is_everywhere(vip)) {
         value_fill(call->arena, row, "why %s, cause %s", api_format(call, "announced by %s", api_join_node_names(call, bgp_get_announcing_nodes(table, vip), 4)),
-                   api_vip_cause_to_string(VIP_CAUSE_ANNOUNCED));
+                   api_get_vip_cause(call, slot, state));
     } else if (state == VIP_HELD && (vip->reason == REASON_CRASH || vip->reason == REASON_HEALTH)) {
-        char because[API_MOVE_REASON_SIZE];
-        value_fill(call->arena, row, "why %s, cause %s", api_describe_move_reason(table, vip->reason, vip->prev, vip->name, vip->moved, because),
-                   api_event_cause_to_string(api_get_move_cause(table, vip->reason, vip->prev, vip->name, vip->moved)));
+        struct move_explanation move = api_explain_last_move(table, vip);
+        value_fill(call->arena, row, "why %s, cause %s", move.message, move.code);
     }
     value_fill(call->arena, row, "moved %ju, enabled %d", vip->moved, vip->settings.enabled);
     if (vip->prev != SLOT_NONE && vip->prev != vip->owner && vip_state_moves(state)) {
@@ -320,11 +240,12 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     struct node_diagnosis trouble;
     api_diagnose_node(call, slot, &trouble);
     if (!known) {
-        trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now), .why = "unreachable from this node",
-                                           .cause = NODE_CAUSE_NO_QUORUM };
+        trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now),
+                                           .why = condition_get_message(CONDITION_NO_QUORUM, VIEW_NODE),
+                                           .cause = condition_get_code(CONDITION_NO_QUORUM, VIEW_NODE) };
     }
     value_fill(call->arena, row, "since_ms %jd, why %s, cause %s, version %s, reads %s, credential %d",
-               trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, api_node_cause_to_string(trouble.cause), node->version,
+               trouble.since_ms > 0 ? trouble.since_ms : node->since_ms, trouble.why, trouble.cause, node->version,
                api_describe_format_range(call, node->reads_first, node->reads_last), node_has_credential(node));
     return row;
 }

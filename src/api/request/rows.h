@@ -9,9 +9,9 @@
 /* Says what is wrong with a node, and since when. */
 struct node_diagnosis
 {
-    int64_t since_ms; /* Unix time at which the node entered its state, or 0 if unknown */
-    const char *why;  /* a message for the user, or NULL if the node is healthy */
-    enum node_cause cause;
+    int64_t since_ms;  /* Unix time at which the node entered its state, or 0 if unknown */
+    const char *why;   /* a message for the user, or NULL if the node is healthy */
+    const char *cause; /* the code for `why`, or NULL */
 };
 
 /* Returns the row that describes the VIP in `slot`. */
@@ -40,20 +40,6 @@ void api_diagnose_node(const struct api_call *call, int slot, struct node_diagno
  * the reason. Returns "" otherwise.
  */
 const char *api_format_peer_rejection(const struct api_call *call, int slot);
-
-/*
- * Returns whether the node with the index `slot` lacks the lease that it needs to hold VIPs. If the node's
- * heartbeats do arrive, this means that it gets no replies from a majority. Returns false for a witness, and
- * unless this node is the leader and has a quorum.
- */
-bool api_node_lacks_lease(const struct api_view *view, int slot);
-
-/* Returns whether at least one of the node's interfaces that may carry VIPs is up. */
-bool api_node_has_link_up(const struct node *node);
-
-/* Returns whether the node has reported that none of its interfaces for VIPs is up. Returns false for a
- * witness, and for a node that cannot load the packet fence. */
-bool api_node_has_all_links_down(const struct node *node);
 
 /* Stores in `ret`, by node slot, the number of VIPs that each node owns. */
 void api_count_vips_per_node(const struct table *table, uint32_t ret[NODES_MAX]);

@@ -2,66 +2,44 @@
 
 #include "api/request/vip_cause.h"
 
-#include "ownership/core.h"
+#include "ownership/view/conditions.h"
 
-static enum vip_cause classify_held_vip(const struct api_call *call, int slot)
+static const char *const UNREACHABLE_CODES[] = {
+    [REACH_NO_NEIGHBOUR] = "unreachable-no-neighbour", [REACH_NO_ROUTE] = "unreachable-no-return-route",
+    [REACH_ALONE] = "unreachable-dead-link",           [REACH_NO_ARP] = "unreachable-arp-disabled",
+    [REACH_DROPPED] = "unreachable-rp-filter",         [REACH_MUTE] = "unreachable-output-firewall",
+    [REACH_OTHER_MAC] = "unreachable-other-mac",       [REACH_SILENT] = "unreachable-owner-silent",
+    [REACH_NOT_PASSED] = "unreachable-not-forwarded",  [REACH_CLOSED] = "unreachable-input-firewall",
+    [REACH_NO_GATEWAY] = "unreachable-no-gateway",     [REACH_GATEWAY_SILENT] = "unreachable-gateway-silent",
+};
+
+static const char *classify_held_vip(const struct api_call *call, int slot)
 {
     enum reach reach = REACH_UNKNOWN;
 
     if (core_get_vip_reachability(call->core, slot, &reach) != REACHED_NO) {
-        return VIP_CAUSE_NONE;
+        return vip_is_everywhere(&call->table->vips[slot]) ? "announced" : NULL;
     }
     if (call->table->vips[slot].settings.bgp) {
-        return VIP_CAUSE_UNREACHABLE_ROUTE_REFUSED;
+        return "unreachable-route-refused";
     }
-    switch (reach) {
-    case REACH_NO_NEIGHBOUR:
-        return VIP_CAUSE_UNREACHABLE_NO_NEIGHBOUR;
-    case REACH_NO_ROUTE:
-        return VIP_CAUSE_UNREACHABLE_NO_RETURN_ROUTE;
-    case REACH_ALONE:
-        return VIP_CAUSE_UNREACHABLE_DEAD_LINK;
-    case REACH_NO_ARP:
-        return VIP_CAUSE_UNREACHABLE_ARP_DISABLED;
-    case REACH_DROPPED:
-        return VIP_CAUSE_UNREACHABLE_RP_FILTER;
-    case REACH_MUTE:
-        return VIP_CAUSE_UNREACHABLE_OUTPUT_FIREWALL;
-    case REACH_OTHER_MAC:
-        return VIP_CAUSE_UNREACHABLE_OTHER_MAC;
-    case REACH_SILENT:
-        return VIP_CAUSE_UNREACHABLE_OWNER_SILENT;
-    case REACH_NOT_PASSED:
-        return VIP_CAUSE_UNREACHABLE_NOT_FORWARDED;
-    case REACH_CLOSED:
-        return VIP_CAUSE_UNREACHABLE_INPUT_FIREWALL;
-    case REACH_NO_GATEWAY:
-        return VIP_CAUSE_UNREACHABLE_NO_GATEWAY;
-    case REACH_GATEWAY_SILENT:
-        return VIP_CAUSE_UNREACHABLE_GATEWAY_SILENT;
-    case REACH_UNKNOWN:
-    case REACH_ANSWERED:
-    case REACH_ANSWERED_FAR:
-    case REACH_FILTERED:
-        break;
+    if (reach >= LENGTH(UNREACHABLE_CODES) || UNREACHABLE_CODES[reach] == NULL) {
+        return "unreachable";
     }
-    return VIP_CAUSE_UNREACHABLE;
+    return UNREACHABLE_CODES[reach];
 }
 
-enum vip_cause api_get_vip_cause(const struct api_call *call, int slot, enum vip_state state)
+const char *api_get_vip_cause(const struct api_call *call, int slot, enum vip_state state)
 {
-    switch (state) {
-    case VIP_HELD:
+    struct conditions list;
+
+    if (state == VIP_HELD) {
         return classify_held_vip(call, slot);
-    case VIP_UNHELD:
-    case VIP_UNKNOWN:
-        return core_vip_cause(call->core, slot, call->now);
-    case VIP_MOVING:
-        return call->table->vips[slot].owner == SLOT_NONE ? VIP_CAUSE_CHOOSING_NODE : VIP_CAUSE_MOVING;
-    case VIP_ATTACHING:
-        return VIP_CAUSE_ATTACHING;
-    case VIP_DISABLED:
-        break;
     }
-    return VIP_CAUSE_NONE;
+    if (state == VIP_MOVING && call->table->vips[slot].owner == SLOT_NONE) {
+        return condition_get_code(CONDITION_CHOOSING_NODE, VIEW_VIP);
+    }
+    conditions_list_for_vip(call->core, slot, call->now, &list);
+    const struct condition *condition = conditions_find_for_view(&list, VIEW_VIP);
+    return condition != NULL ? condition_get_code(condition->kind, VIEW_VIP) : NULL;
 }

@@ -20,6 +20,7 @@
 #include "api/vip/provider.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/view/conditions.h"
 #include "table/provider.h"
 #include "table/units.h"
 #include "table/zone.h"
@@ -137,18 +138,11 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
         snprintf(why, WHY_SIZE, "%.63s: %.120s", vip->name, state_why);
         return false;
     }
-    if (core_units_fail(view->core, slot) || core_units_are_starting(view->core, slot)) {
-        snprintf(why, WHY_SIZE, "%.63s is held by %.63s, but %.120s %s there", vip->name, api_get_node_name(view->table, vip->owner),
-                 units_get_list(view->table, vip), core_units_fail(view->core, slot) ? "is not running" : "is not active yet");
-        return false;
-    }
-    if (vip->obstacles.provider == PROVIDER_RETURNED) {
-        snprintf(why, WHY_SIZE, "%.63s is held, but program %.31s has not exited yet", vip->name, vip->settings.attach);
-        return false;
-    }
-    if (provider_get_dry_run_node(vip) != SLOT_NONE) {
-        snprintf(why, WHY_SIZE, "%.63s is about to move to %.63s, after a dry run of program %.31s there", vip->name,
-                 api_get_node_name(view->table, provider_get_dry_run_node(vip)), vip->settings.attach);
+    struct conditions list;
+    conditions_list_for_vip(view->core, slot, view->now, &list);
+    const struct condition *pending = conditions_find_for_view(&list, VIEW_WAIT);
+    if (pending != NULL) {
+        condition_describe(view->table, pending, VIEW_WAIT, why, WHY_SIZE);
         return false;
     }
     if (to != SLOT_NONE && vip->owner != to) {

@@ -6,6 +6,7 @@
 
 #include "api/api.h"
 #include "api/cluster/timing.h"
+#include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/problems/kernel_errors.h"
 #include "api/problems/reached.h"
@@ -25,7 +26,6 @@
 #include "ownership/view/standing.h"
 #include "placement/plan.h"
 #include "table/bgp.h"
-#include "table/refusal.h"
 #include "table/track.h"
 #include "wire/value.h"
 
@@ -41,43 +41,28 @@ struct plan_input api_make_plan_input(const struct api_view *view)
 
 /* ---------------------------------------------------------------------------------------------------------- explain */
 
-/* Returns whether the candidate was left out because a systemd unit of the VIP failed on it. */
-static bool has_unit_failed(const struct vip *vip, const struct plan_candidate *candidate)
-{
-    return (candidate->step == PLAN_REFUSED || candidate->step == PLAN_UNATTACHED) && has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), candidate->node);
-}
-
-/* Returns the code that belongs to the message of because(). */
-static const char *get_candidate_cause(const struct vip *vip, const struct plan_candidate *candidate)
-{
-    if (has_unit_failed(vip, candidate)) {
-        return api_event_cause_to_string(EVENT_CAUSE_UNIT_FAILED);
-    }
-    return plan_step_cause(candidate->step);
-}
-
 /* The step that decided, and which check when it is about one. */
 static struct value *because(const struct api_call *call, int slot, const struct plan_candidate *candidate)
 {
     const struct table *table = call->table;
     const struct vip *vip = &table->vips[slot];
-    bool fails = candidate->step == PLAN_CHECK_FAILS || candidate->step == PLAN_ALL_FAILED;
+    bool fails = candidate->step == CONDITION_CHECK_FAILS || candidate->step == CONDITION_LAST_RESORT;
     uint64_t checks = table_checks_of(table, vip) & table->required;
 
-    if (fails || candidate->step == PLAN_CHECK_UNKNOWN) {
+    if (fails || candidate->step == CONDITION_CHECK_UNKNOWN) {
         FOR_BITS(at, checks) {
             const struct check *check = &table->checks[at];
             if (has_bit(fails ? check->failing : ~check->passing, candidate->node)) {
-                return value_format(call->arena, "%s: %s", plan_step_text(candidate->step), check->spec.name);
+                return value_format(call->arena, "%s: %s", condition_get_message(candidate->step, VIEW_PLACEMENT), check->spec.name);
             }
         }
     }
     char name[DEV_SIZE];
-    if ((candidate->step == PLAN_TRACK_DOWN || candidate->step == PLAN_TRACK_UNKNOWN) &&
-        track_find_down_interface(table, vip, candidate->node, candidate->step == PLAN_TRACK_DOWN, name)) {
-        return value_format(call->arena, "%s: %s", plan_step_text(candidate->step), name);
+    if ((candidate->step == CONDITION_TRACKED_INTERFACE_DOWN || candidate->step == CONDITION_TRACKED_INTERFACE_UNKNOWN) &&
+        track_find_down_interface(table, vip, candidate->node, candidate->step == CONDITION_TRACKED_INTERFACE_DOWN, name)) {
+        return value_format(call->arena, "%s: %s", condition_get_message(candidate->step, VIEW_PLACEMENT), name);
     }
-    if (candidate->step == PLAN_NO_ROUTER) {
+    if (candidate->step == CONDITION_NO_BGP_ROUTER) {
         for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
             const char *missing = api_describe_missing_bgp_session(call, candidate->node, i);
             if (missing != NULL) {
@@ -85,11 +70,8 @@ static struct value *because(const struct api_call *call, int slot, const struct
             }
         }
     }
-    if (has_unit_failed(vip, candidate)) {
-        return value_string(call->arena, "a systemd unit of the VIP failed");
-    }
-    return value_string(call->arena, candidate->step == PLAN_UNREACHED && vip->settings.bgp ? "its router recently refused the route, or a firewall dropped its packets"
-                                                                                            : plan_step_text(candidate->step));
+    return value_string(call->arena, candidate->step == CONDITION_VIP_UNREACHABLE && vip->settings.bgp ? "its router recently refused the route, or a firewall dropped its packets"
+                                                                                            : condition_get_message(candidate->step, VIEW_PLACEMENT));
 }
 
 static void put_candidates(const struct api_call *call, struct value *result, int slot)
@@ -103,8 +85,8 @@ static void put_candidates(const struct api_call *call, struct value *result, in
         value_push(call->arena, rows,
                    value_row(call->arena, "node %s, owner %d, chosen %d, because %p, cause %s, vips %u, weight %jd",
                              api_get_node_name(call->table, candidates[i].node), candidates[i].node == call->table->vips[slot].owner,
-                             candidates[i].step == PLAN_CHOSEN || candidates[i].step == PLAN_ALL_FAILED, because(call, slot, &candidates[i]),
-                             get_candidate_cause(&call->table->vips[slot], &candidates[i]), candidates[i].load, (int64_t)candidates[i].weight));
+                             candidates[i].step == CONDITION_NONE || candidates[i].step == CONDITION_LAST_RESORT, because(call, slot, &candidates[i]),
+                             condition_get_code(candidates[i].step, VIEW_PLACEMENT), candidates[i].load, (int64_t)candidates[i].weight));
     }
     value_fill(call->arena, result, "nodes %p", rows);
     if (n > 0) {
@@ -136,38 +118,12 @@ static struct value *about_hosts(const struct api_call *call, int slot)
 {
     const struct vip *vip = &call->table->vips[slot];
     const char *owner = api_get_node_name(call->table, vip->owner);
-    char mac[MAC_TEXT_SIZE], why[192];
+    struct conditions list;
 
-    if (core_vip_refused(call->core, slot, why)) {
-        return value_format(call->arena, "%s; %s retries at least every %d s", why, owner, vip_is_attached(vip) ? 30 : 10);
-    }
-    enum conflict_kind kind = core_vip_conflict(call->core, slot, mac);
-    if (core_vip_shares_mac(call->core, slot)) {
-        return value_format(call->arena,
-                            "Address conflict: a VRRP or CARP router uses the virtual MAC address %s, so switches send the VIP's traffic to "
-                            "that router. To choose another number: vipctl vip set %s --vmac NUMBER",
-                            mac, vip->name);
-    }
-    switch (kind) {
-    case CONFLICT_TAKEN:
-        if (vip->first_probe != FIRST_PROBE_UNGUARDED && !core_vip_by_all(call->core, slot)) {
-            return value_format(call->arena,
-                                "Address conflict: host %s had the address when the VIP was added. %s does not take it, even if that host "
-                                "stops replying. Once that host has given up the address, run: vipctl vip set %s --when-free",
-                                mac, owner, vip->name);
-        }
-        return value_format(call->arena, "Address conflict: host %s has the address, or is about to take it. %s does not take it, and probes again every 5 s.%s", mac, owner,
-                            core_vip_by_all(call->core, slot)
-                                ? api_format(call, " That host replies for every address. To take the VIP anyway: vipctl vip set %s --probe no", vip->name)
-                                : "");
-    case CONFLICT_DEFENDED:
-        return value_format(call->arena, "Address conflict: host %s also announces the address. %s defends it by announcing it again.", mac, owner);
-    case CONFLICT_YIELDED:
-        return value_format(call->arena, "Address conflict: host %s announces the address. %s has released it until that host has been silent for 30 s. "
-                                         "To take it back now: vipctl vip set %s --conflict defend",
-                            mac, owner, vip->name);
-    case CONFLICT_NONE:
-        break;
+    conditions_list_for_vip(call->core, slot, call->now, &list);
+    const struct condition *obstacle = conditions_find_for_view(&list, VIEW_ADDRESS);
+    if (obstacle != NULL) {
+        return value_format(call->arena, "%s", api_describe_condition(call, obstacle, VIEW_ADDRESS));
     }
     if (vip_is_attached(vip)) {
         return value_format(call->arena, "Routing: the provider routes the VIP to its owner, as requested by program %s", vip->settings.attach);
@@ -202,14 +158,14 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
 }
 
 /* Appends a row that describes one requirement for holding VIPs, and whether the node meets it. */
-static PRINTF(5, 6) void add_requirement(const struct api_call *call, struct value *rows, enum requirement_cause cause, bool ok, const char *format, ...)
+static PRINTF(5, 6) void add_requirement(const struct api_call *call, struct value *rows, enum condition_kind cause, bool ok, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     const char *text = api_vformat(call, format, args);
     va_end(args);
-    value_push(call->arena, rows, value_row(call->arena, "ok %d, text %s, cause %s", ok, text, api_requirement_cause_to_string(cause)));
+    value_push(call->arena, rows, value_row(call->arena, "ok %d, text %s, cause %s", ok, text, condition_get_code(cause, VIEW_REQUIREMENT)));
 }
 
 /* What its health checks say; only what requires one is concerned. */
@@ -220,114 +176,142 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
             bool fails = at->failing >> node & 1;
             enum node_state state = api_get_node_state(call->view, node);
             if (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED) {
-                add_requirement(call, rows, REQUIREMENT_CAUSE_CHECK_UNKNOWN, false, "check %s is unknown while the node is %s", at->spec.name,
+                add_requirement(call, rows, CONDITION_CHECK_UNKNOWN, false, "check %s is unknown while the node is %s", at->spec.name,
                                 api_node_state_to_string(state));
             } else if (fails) {
-                add_requirement(call, rows, REQUIREMENT_CAUSE_CHECK_FAILS, false, "check %s fails: %s", at->spec.name,
+                add_requirement(call, rows, CONDITION_CHECK_FAILS, false, "check %s fails: %s", at->spec.name,
                                 at->spec.weight > 0 ? "the node is less preferred" : "VIPs that require it are not placed here");
             } else {
-                add_requirement(call, rows, REQUIREMENT_CAUSE_CHECK_FAILS, true, "check %s passes", at->spec.name);
+                add_requirement(call, rows, CONDITION_CHECK_FAILS, true, "check %s passes", at->spec.name);
             }
         }
     }
 }
 
-static void explain_membership(const struct api_call *call, struct value *rows, int slot)
+/* Returns the first condition that violates the requirement, or NULL. */
+static const struct condition *find_violation(const struct conditions *list, enum requirement requirement)
 {
-    const struct node *node = &call->table->nodes[slot];
-    uint32_t held_ms = core_hold_down_ms(call->core, slot, call->now);
-
-    if (held_ms > 0) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_HOLD_DOWN, false, "it failed repeatedly; its hold-down ends in %u s", (held_ms + 999) / 1000);
-    } else {
-        switch (node->status) {
-        case NODE_ADMITTED:
-            add_requirement(call, rows, REQUIREMENT_CAUSE_FENCED, true, "it is in service");
-            break;
-        case NODE_FENCED:
-            add_requirement(call, rows, REQUIREMENT_CAUSE_FENCED, false, "it is fenced: its heartbeats stopped, or it did not take or release a VIP in time");
-            break;
-        case NODE_CLEARED:
-            add_requirement(call, rows, REQUIREMENT_CAUSE_NOT_ADMITTED, false, "it is out of service until it is reachable and up to date");
-            break;
+    FOR_FIRST(condition, list->items, list->n) {
+        if (CONDITION_TYPES[condition->kind].requirement == requirement) {
+            return condition;
         }
     }
-    if (node->removing) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_REMOVING, false, "it is being removed from the cluster");
+    return NULL;
+}
+
+static void add_violation(const struct api_call *call, struct value *rows, const struct condition *condition)
+{
+    add_requirement(call, rows, condition->kind, false, "%s", api_describe_condition(call, condition, VIEW_REQUIREMENT));
+}
+
+/* Appends the row of a kind whose message has no placeholders. */
+static void add_plain_requirement(const struct api_call *call, struct value *rows, enum condition_kind kind, bool ok)
+{
+    add_requirement(call, rows, kind, ok, "%s", condition_get_message(kind, VIEW_REQUIREMENT));
+}
+
+static void explain_membership(const struct api_call *call, struct value *rows, const struct conditions *list)
+{
+    /* A requirement that is met gets a row with this message, if any, and with the code of this kind. */
+    static const struct
+    {
+        enum requirement requirement;
+        enum condition_kind kind;
+        const char *message;
+    } LINES[] = {
+        { REQUIREMENT_NO_WITNESS, CONDITION_WITNESS, "it is not a witness" },
+        { REQUIREMENT_IN_SERVICE, CONDITION_FENCED, "it is in service" },
+        { REQUIREMENT_MEMBER, CONDITION_REMOVING, NULL },
+        { REQUIREMENT_NO_DRAIN, CONDITION_DRAINED, "it is not drained" },
+        { REQUIREMENT_NO_SHUTDOWN, CONDITION_SHUTTING_DOWN, "it is not shutting down" },
+    };
+
+    FOR_FIRST(line, LINES, LENGTH(LINES)) {
+        const struct condition *violation = find_violation(list, line->requirement);
+
+        if (violation != NULL) {
+            add_violation(call, rows, violation);
+        } else if (line->requirement == REQUIREMENT_NO_DRAIN && maintenance_has(&call->table->maintenance, list->node)) {
+            add_plain_requirement(call, rows, CONDITION_MAINTENANCE, true);
+        } else if (line->message != NULL) {
+            add_requirement(call, rows, line->kind, true, "%s", line->message);
+        }
     }
 }
 
 /* Heard by the leader, with a lease, and doing what it is told. */
-static void explain_usable(const struct api_call *call, struct value *rows, int slot)
+static void explain_usable(const struct api_call *call, struct value *rows, const struct conditions *list)
 {
-    uint32_t lease_ms = core_node_lease_ms(call->core, slot, call->now);
-    enum node_state state = api_get_node_state(call->view, slot);
-    bool usable = api_get_usable_nodes(call->view) >> slot & 1, stuck = core_stuck(call->core, slot, call->now);
-    enum impairment impairment = standing_get_impairments(call->core, slot, call->now).as_holder;
-    bool has_lease = lease_ms > 0 && state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
+    uint32_t lease_ms = core_node_lease_ms(call->core, list->node, call->now);
+    enum condition_kind bar = conditions_find_bar(call->core, list->node, call->now);
+    bool has_lease = lease_ms > 0 && !conditions_include(list, CONDITION_HEARTBEAT_TIMEOUT);
 
-    if (has_lease && impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_ABSENT && impairment != IMPAIRMENT_FENCE) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_IMPAIRED, false, "it %s", impairment_to_string(impairment));
-    } else if (usable || (has_lease && impairment != IMPAIRMENT_NONE)) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_NO_LEASE, true, "it is reachable, and its lease is valid for another %u ms", lease_ms);
-    } else {
-        enum requirement_cause cause = REQUIREMENT_CAUSE_NO_LEASE;
-        const char *why = "it has no lease that the leader accepts";
-        if (state == NODE_STATE_FENCED) {
-            cause = REQUIREMENT_CAUSE_FENCED;
-            why = "its lease is not renewed, because it is fenced";
-        }
-        if (stuck) {
-            cause = REQUIREMENT_CAUSE_STUCK;
-            why = "it has not taken the VIPs that were assigned to it";
-        } else if (core_disk_late_ms(call->core, slot, call->now) > 0) {
-            cause = REQUIREMENT_CAUSE_DISK_STALLED;
-            why = "its disk does not respond";
-        } else if (state == NODE_STATE_DOWN) {
-            cause = REQUIREMENT_CAUSE_HEARTBEAT_TIMEOUT;
-            why = "its heartbeats have stopped";
-        } else if (lease_ms == 0) {
-            cause = REQUIREMENT_CAUSE_NO_LEASE;
-            why = "it has no lease, because no majority of the voters renews it";
-        }
-        add_requirement(call, rows, cause, false, "%s%s", why, api_format_peer_rejection(call, slot));
+    if (has_lease && CONDITION_TYPES[bar].requirement == REQUIREMENT_UNIMPAIRED) {
+        add_plain_requirement(call, rows, bar, false);
+        return;
     }
+    if (has_bit(api_get_usable_nodes(call->view), list->node) || (has_lease && bar != CONDITION_NONE)) {
+        add_requirement(call, rows, CONDITION_NO_LEASE, true, "it is reachable, and its lease is valid for another %u ms", lease_ms);
+        return;
+    }
+    const struct condition *violation = find_violation(list, REQUIREMENT_LEASE);
+    enum condition_kind kind = violation != NULL ? violation->kind : CONDITION_NO_LEASE;
+    add_requirement(call, rows, kind, false, "%s%s", condition_get_message(kind, VIEW_REQUIREMENT), api_format_peer_rejection(call, list->node));
 }
 
 /* What the table has of a node that is not heard is old; this node asks its own kernel. */
-static void explain_links(const struct api_call *call, struct value *rows, int slot)
+static void explain_links(const struct api_call *call, struct value *rows, const struct conditions *list)
 {
+    int slot = list->node;
     const struct node *node = &call->table->nodes[slot];
     const struct report *own = node->id == call->daemon->id ? core_report(call->core) : NULL;
     const struct link *links = own != NULL ? own->links : node->links;
     unsigned n_links = own != NULL ? own->n_links : node->n_links;
-    enum node_state state = api_get_node_state(call->view, slot);
 
-    if (own == NULL && (state == NODE_STATE_DOWN || state == NODE_STATE_FENCED)) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_INTERFACES_UNKNOWN, false, "the state of its interfaces is unknown, because it is unreachable");
+    if (own == NULL && conditions_include(list, CONDITION_HEARTBEAT_TIMEOUT)) {
+        add_plain_requirement(call, rows, CONDITION_INTERFACES_UNKNOWN, false);
         return;
     }
-    if (node_faults_include_packet_fence(&node->faults)) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_NO_PACKET_FENCE, false, "%s", node->faults.fence);
-        return;
-    }
-    if (node_faults_include_services(&node->faults)) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_CANNOT_FORWARD_SERVICES, false, "it is the last choice for VIPs with services: %s", node->faults.services);
+    FOR_FIRST(condition, list->items, list->n) {
+        if (CONDITION_TYPES[condition->kind].requirement != REQUIREMENT_HOST) {
+            continue;
+        }
+        add_violation(call, rows, condition);
+        if (condition_has_effect(condition->kind, EFFECT_BARS_HOLDING)) {
+            return; /* The node may report its interfaces as down for this reason. */
+        }
     }
     for (unsigned i = 0; i < node->n_tracked; i++) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_TRACKED_INTERFACE_DOWN, node->tracked[i].up, "interface %s, which VIPs track, is %s", node->tracked[i].name,
+        add_requirement(call, rows, CONDITION_TRACKED_INTERFACE_DOWN, node->tracked[i].up, "interface %s, which VIPs track, is %s", node->tracked[i].name,
                         node->tracked[i].up ? "up" : "down or missing, so those VIPs cannot be held here");
     }
     if (n_links == 0) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_NO_INTERFACE, false, "it has no interface that may carry VIPs");
+        add_plain_requirement(call, rows, CONDITION_NO_INTERFACE, false);
     }
     FOR_FIRST(link, links, n_links) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_INTERFACE_DOWN, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
+        add_requirement(call, rows, CONDITION_INTERFACE_DOWN, link->up, "interface %s is %s%s", link->name, link->up ? "up" : "down",
                         link->no_ipv6 ? ", without IPv6" : "");
         if (plan_link_is_dead(call->table, slot, link)) {
-            add_requirement(call, rows, REQUIREMENT_CAUSE_DEAD_LINK, false, "%s", api_describe_dead_link(call, slot, link));
+            add_requirement(call, rows, CONDITION_DEAD_LINK, false, "%s", api_describe_dead_link(call, slot, link));
         }
     }
+}
+
+/* Returns why the planner leaves the node out for every VIP, or CONDITION_NONE. */
+static enum condition_kind find_exclusion(const struct api_call *call, int slot)
+{
+    const struct node *node = &call->table->nodes[slot];
+    struct plan_input input = api_make_plan_input(call->view);
+    enum condition_kind step = plan_on_node(&input, slot);
+    enum condition_kind fault = node_faults_find_effect(&node->faults, EFFECT_BARS_HOLDING);
+
+    if (fault != CONDITION_NONE && (step == CONDITION_NONE || step == CONDITION_NO_LEASE)) {
+        return fault;
+    }
+    if (step == CONDITION_NONE && !node_has_link_up(node)) {
+        return CONDITION_INTERFACES_DOWN;
+    }
+    return step;
 }
 
 /* What a node needs to be given VIPs, one after the other; whether it can be is the planner's word (steps of plan_on_node()). */
@@ -338,48 +322,34 @@ static struct value *explain_node(const struct api_call *call, const char *name)
     if (slot == SLOT_NONE) {
         return NULL;
     }
-    const struct node *node = &call->table->nodes[slot];
-    struct plan_input input = api_make_plan_input(call->view);
     struct value *rows = value_array(call->arena);
-    enum plan_step step = plan_on_node(&input, slot);
-    bool up = api_node_has_link_up(node);
-    add_requirement(call, rows, REQUIREMENT_CAUSE_WITNESS, !node->witness, "%s", node->witness ? "it is a witness: it votes and never holds a VIP" : "it is not a witness");
-    explain_membership(call, rows, slot);
-    if (maintenance_has(&call->table->maintenance, slot)) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_MAINTENANCE, !node->draining, "it is under maintenance; see vipctl maintenance status");
-    } else if (node->draining) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_DRAINED, false, "it is drained; to use it again: vipctl undrain %s", node->name);
-    } else {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_DRAINED, true, "it is not drained");
-    }
-    add_requirement(call, rows, REQUIREMENT_CAUSE_SHUTTING_DOWN, !node->leaving, "%s", node->leaving ? "it is shutting down" : "it is not shutting down");
-    explain_usable(call, rows, slot);
-    explain_links(call, rows, slot);
+    struct conditions list;
+
+    api_list_node_conditions(call, slot, &list);
+    explain_membership(call, rows, &list);
+    explain_usable(call, rows, &list);
+    explain_links(call, rows, &list);
     for (unsigned i = 0; i < NEIGHBORS_MAX; i++) {
         const char *missing = api_describe_missing_bgp_session(call, slot, i);
         if (missing != NULL) {
-            add_requirement(call, rows, REQUIREMENT_CAUSE_NO_BGP_ROUTER, false, "it has %s", missing);
+            add_requirement(call, rows, CONDITION_NO_BGP_ROUTER, false, "it has %s", missing);
         }
     }
     explain_checks(call, rows, slot);
     const char *slows = api_describe_timing_slowdown(call, slot);
     if (slows != NULL) {
-        add_requirement(call, rows, REQUIREMENT_CAUSE_SLOWS_TIMING, false, "%s", slows);
+        add_requirement(call, rows, CONDITION_SLOWS_TIMING, false, "%s", slows);
     }
-    struct value *result = value_row(call->arena, "node %p, can_hold %d", api_make_node_row(call, slot), step == PLAN_CHOSEN && up);
-    if (node_faults_include_packet_fence(&node->faults) && (step == PLAN_CHOSEN || step == PLAN_NOT_USABLE)) {
-        value_fill(call->arena, result, "because %s, cause %s", plan_step_text(PLAN_NO_FENCE), plan_step_cause(PLAN_NO_FENCE));
-    } else if (step != PLAN_CHOSEN || !up) {
+    enum condition_kind step = find_exclusion(call, slot);
+    struct value *result = value_row(call->arena, "node %p, can_hold %d", api_make_node_row(call, slot), step == CONDITION_NONE);
+    if (step != CONDITION_NONE) {
         struct node_diagnosis trouble;
         api_diagnose_node(call, slot, &trouble);
-        const char *why = plan_step_text(step);
-        if (step == PLAN_CHOSEN) {
-            step = PLAN_LINK_DOWN;
-            why = "no interface is up";
-        } else if (step == PLAN_NOT_A_MEMBER && trouble.why != NULL) {
+        const char *why = condition_get_message(step, VIEW_PLACEMENT);
+        if (step == CONDITION_NOT_ADMITTED && trouble.why != NULL) {
             why = trouble.why;
         }
-        value_fill(call->arena, result, "because %s, cause %s", why, plan_step_cause(step));
+        value_fill(call->arena, result, "because %s, cause %s", why, condition_get_code(step, VIEW_PLACEMENT));
     }
     return value_fill(call->arena, result, "checks %p", rows);
 }

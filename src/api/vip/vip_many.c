@@ -135,7 +135,7 @@ static int choose_new_owner_for_vip(const struct api_view *view, int slot)
     drained.drained = owner == SLOT_NONE ? 0 : 1ull << owner;
     int n_candidates = plan_explain(&drained, &view->scratch->plan, slot, candidates);
     FOR_FIRST(candidate, candidates, n_candidates) {
-        if (candidate->step == PLAN_CHOSEN && candidate->node != owner) {
+        if (candidate->step == CONDITION_NONE && candidate->node != owner) {
             target = (int)candidate->node;
         }
     }
@@ -144,8 +144,8 @@ static int choose_new_owner_for_vip(const struct api_view *view, int slot)
     }
 
     int barred_vip;
-    enum plan_step step = plan_barred(&current, &view->scratch->plan, slot, target, &barred_vip);
-    if (step != PLAN_CHOSEN && barred_vip != slot) {
+    enum condition_kind step = plan_barred(&current, &view->scratch->plan, slot, target, &barred_vip);
+    if (step != CONDITION_NONE && barred_vip != slot) {
         return SLOT_NONE;
     }
     return target;
@@ -273,7 +273,7 @@ static bool build_bulk_move_command(const struct api_call *call, const struct va
                api_format(call, "vipctl explain vip %s shows the reason", name),
                "node %s cannot hold VIP %s now", call->table->nodes[barred->spec.settings.pinned].name, name);
     call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned,
-                                     &barred_vip) == PLAN_UNHEARD;
+                                     &barred_vip) == CONDITION_LINK_UNTESTED;
     return false;
 }
 

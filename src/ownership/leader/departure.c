@@ -54,7 +54,7 @@ static uint64_t find_staying_nodes(const struct core *core, int departing, time_
         if (!core_hears_node(core, slot, now) || is_node_stopping_or_drained(core, slot, now)) {
             continue;
         }
-        if (standing_get_impairments(core, slot, now).as_voter == IMPAIRMENT_NONE) {
+        if (standing_get_impairments(core, slot, now).as_voter == CONDITION_NONE) {
             staying |= 1ull << slot;
         }
     }

@@ -12,6 +12,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/leader/departure.h"
+#include "ownership/view/contact.h"
 #include "table/provider.h"
 #include "table/role.h"
 
@@ -30,15 +31,15 @@ static bool name_missing_voter(const struct core *core, int node, time_ns now, c
     uint64_t others = core->table->voters & ~(1ull << node);
 
     FOR_BITS(voter, others) {
-        enum impairment impairment = standing_get_impairments(core, voter, now).as_voter;
-        if (impairment != IMPAIRMENT_NONE) {
-            snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.40s %s", nodes[node].name, nodes[voter].name, impairment_to_string(impairment));
+        enum condition_kind impairment = standing_get_impairments(core, voter, now).as_voter;
+        if (impairment != CONDITION_NONE) {
+            snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.40s %s", nodes[node].name, nodes[voter].name, condition_get_message(impairment, VIEW_SUMMARY));
             return true;
         }
     }
     FOR_BITS(voter, others) {
         FOR_BITS(other, others) {
-            if (!standing_can_communicate(core, voter, other)) {
+            if (!contact_exists(core, voter, other)) {
                 snprintf(ret_why, 192, NO_MAJORITY_LEFT "%.30s and %.30s cannot exchange messages", nodes[node].name,
                          nodes[voter].name, nodes[other].name);
                 return true;
@@ -235,69 +236,72 @@ static bool is_check_unconfirmed(const struct core *core, int node, int slot, ti
     return in_set(check->passing, node) && now < core->lead.maintenance.since + time_to_fail;
 }
 
-static enum return_wait describe_pending_check(const struct check *check, char ret_why[192])
+/* Writes the message of a condition of the node under maintenance into `ret_why`. Returns `kind`. */
+static enum condition_kind describe_wait(enum condition_kind kind, const char *detail, char ret_why[192])
 {
-    snprintf(ret_why, 192, "check %.63s has not yet passed on the node", check->spec.name);
-    return RETURN_WAIT_CHECK_PENDING;
+    const struct placeholder placeholders[] = {{"{detail}", detail}, {NULL, NULL}};
+    struct buffer out = buffer_from_array(ret_why, 192);
+
+    condition_expand_template(condition_get_message(kind, VIEW_MAINTENANCE), placeholders, &out);
+    return kind;
 }
 
 /* The role that the node had may now be that of any one node. */
-static enum return_wait find_role_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
+static enum condition_kind find_role_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
 {
     const struct check *check = &core->table->checks[slot];
 
     if (!has_bit(core->table->maintenance.before.passing, slot)) {
-        return RETURN_WAIT_NONE;
+        return CONDITION_NONE;
     }
     if (is_role_wrong(core->table, check, ret_why)) {
-        return RETURN_WAIT_ROLE_NOT_UNIQUE;
+        return CONDITION_ROLE_NOT_UNIQUE;
     }
     if (!in_set(check->failing, node) && is_check_unconfirmed(core, node, slot, now)) {
-        return describe_pending_check(check, ret_why);
+        return describe_wait(CONDITION_CHECK_UNKNOWN, check->spec.name, ret_why);
     }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
 /* A check must pass, unless it was already failing when the node's turn came. */
-static enum return_wait find_ordinary_check_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
+static enum condition_kind find_ordinary_check_wait(const struct core *core, int node, int slot, time_ns now, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
     const struct check *check = &core->table->checks[slot];
 
     if (check->spec.name[0] == '\0' || !has_bit(m->before.passing | m->before.unknown, slot)) {
-        return RETURN_WAIT_NONE;
+        return CONDITION_NONE;
     }
     if (in_set(check->failing, node)) {
-        snprintf(ret_why, 192, "check %.63s is failing on the node", check->spec.name);
-        return RETURN_WAIT_CHECK_FAILING;
+        return describe_wait(CONDITION_CHECK_FAILS, check->spec.name, ret_why);
     }
     /* A check that has been redefined meanwhile may not apply to the node, and then never gets a result. */
     bool expects_result = has_bit(m->before.passing, slot) && check->changed <= m->run;
     if ((expects_result && !in_set(check->passing, node)) || is_check_unconfirmed(core, node, slot, now)) {
-        return describe_pending_check(check, ret_why);
+        return describe_wait(CONDITION_CHECK_UNKNOWN, check->spec.name, ret_why);
     }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
-static enum return_wait find_check_wait(const struct core *core, int node, time_ns now, char ret_why[192])
+static enum condition_kind find_check_wait(const struct core *core, int node, time_ns now, char ret_why[192])
 {
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        enum return_wait wait;
+        enum condition_kind wait;
 
         if (core->table->checks[slot].spec.role) {
             wait = find_role_wait(core, node, slot, now, ret_why);
         } else {
             wait = find_ordinary_check_wait(core, node, slot, now, ret_why);
         }
-        if (wait != RETURN_WAIT_NONE) {
+        if (wait != CONDITION_NONE) {
             return wait;
         }
     }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
 /* What it could carry before, it is to carry again. */
-static enum return_wait find_link_wait(const struct core *core, int node, char ret_why[192])
+static enum condition_kind find_link_wait(const struct core *core, int node, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
 
@@ -310,91 +314,81 @@ static enum return_wait find_link_wait(const struct core *core, int node, char r
         before = links_find(m->before.links, m->before.n_links, v);
         link = before && before->up ? table_link_for(core->table, node, v) : NULL;
         if (before && before->up && (!link || !link->up)) {
-            snprintf(ret_why, 192, "interface %.15s is %s on the node", before->name, link ? "down" : "missing");
-            return link ? RETURN_WAIT_INTERFACE_DOWN : RETURN_WAIT_INTERFACE_MISSING;
+            return describe_wait(link ? CONDITION_INTERFACE_DOWN : CONDITION_NO_INTERFACE, before->name, ret_why);
         }
     }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
 /* A kernel that came with the maintenance may refuse programs that the previous one accepted. */
-static enum return_wait find_new_fault(const struct core *core, int node, char ret_why[192])
+static enum condition_kind find_new_fault(const struct core *core, int node, char ret_why[192])
 {
     const struct maintenance_before *before = &core->table->maintenance.before;
     const struct node *n = &core->table->nodes[node];
 
-    if (node_faults_include_packet_fence(&n->faults) && !before->had_fence_fault && !n->witness) {
-        snprintf(ret_why, 192, "%.191s", n->faults.fence);
-        return RETURN_WAIT_NO_PACKET_FENCE;
+    for (size_t i = 0; i < NODE_FAULTS_N && !n->witness; i++) {
+        const struct node_fault_type *type = &NODE_FAULT_TYPES[i];
+
+        if (node_faults_include(&n->faults, type) && !before->had_faults[i]) {
+            return describe_wait(type->condition, node_faults_get_text(&n->faults, type), ret_why);
+        }
     }
-    if (node_faults_include_services(&n->faults) && !before->had_services_fault && !n->witness) {
-        snprintf(ret_why, 192, "%.191s", n->faults.services);
-        return RETURN_WAIT_CANNOT_FORWARD_SERVICES;
-    }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
-/* Copies `message` into `ret_why`. Returns `wait`. */
-static enum return_wait describe_wait(enum return_wait wait, const char *message, char ret_why[192])
-{
-    snprintf(ret_why, 192, "%s", message);
-    return wait;
-}
-
-/* Returns why the node's daemon is not fully back in the cluster, or RETURN_WAIT_NONE. */
-static enum return_wait find_daemon_wait(const struct core *core, int node, time_ns now, char ret_why[192])
+/* Returns why the node's daemon is not fully back in the cluster, or CONDITION_NONE. */
+static enum condition_kind find_daemon_wait(const struct core *core, int node, time_ns now, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
     const struct node *n = &core->table->nodes[node];
 
     if (!core_hears_node(core, node, now)) {
-        return describe_wait(RETURN_WAIT_HEARTBEAT_TIMEOUT, "the node is unreachable", ret_why);
+        return describe_wait(CONDITION_HEARTBEAT_TIMEOUT, "", ret_why);
     }
     if (m->restart && !has_restarted(core, node)) {
-        return describe_wait(RETURN_WAIT_NOT_RESTARTED, "vipd has not been restarted on the node yet", ret_why);
+        return describe_wait(CONDITION_NOT_RESTARTED, "", ret_why);
     }
     if (m->reboot && !has_rebooted(core, node)) {
-        return describe_wait(RETURN_WAIT_NOT_REBOOTED, "the node's host has not been rebooted yet", ret_why);
+        return describe_wait(CONDITION_NOT_REBOOTED, "", ret_why);
     }
     if (n->status == NODE_FENCED) {
-        return describe_wait(RETURN_WAIT_FENCED, "the node is fenced", ret_why);
+        return describe_wait(CONDITION_FENCED, "", ret_why);
     }
     if (n->status != NODE_ADMITTED) {
-        return describe_wait(RETURN_WAIT_NOT_ADMITTED, "the leader has not readmitted the node yet", ret_why);
+        return describe_wait(CONDITION_NOT_ADMITTED, "", ret_why);
     }
     if (n->leaving) {
-        return describe_wait(RETURN_WAIT_SHUTTING_DOWN, "vipd is shutting down on the node", ret_why);
+        return describe_wait(CONDITION_SHUTTING_DOWN, "", ret_why);
     }
     if (node != core->slot && core->hearing[node].last.applied < m->changed) {
-        return describe_wait(RETURN_WAIT_CATCHING_UP, "the node has not caught up with the leader yet", ret_why);
+        return describe_wait(CONDITION_CATCHING_UP, "", ret_why);
     }
     if (core_has_unreported_errors(core, node)) {
-        return describe_wait(RETURN_WAIT_REPORT_PENDING, "the node has not reported the state of its kernel yet", ret_why);
+        return describe_wait(CONDITION_REPORT_PENDING, "", ret_why);
     }
-    return RETURN_WAIT_NONE;
+    return CONDITION_NONE;
 }
 
-/* Returns the first reason why the node is not healthy, with a message in `ret_why`, or RETURN_WAIT_NONE. */
-static enum return_wait find_return_wait(const struct core *core, int node, time_ns now, char ret_why[192])
+/* Returns the first reason why the node is not healthy, with a message in `ret_why`, or CONDITION_NONE. */
+static enum condition_kind find_return_wait(const struct core *core, int node, time_ns now, char ret_why[192])
 {
-    enum return_wait wait = find_daemon_wait(core, node, now, ret_why);
-    if (wait != RETURN_WAIT_NONE) {
+    enum condition_kind wait = find_daemon_wait(core, node, now, ret_why);
+    if (wait != CONDITION_NONE) {
         return wait;
     }
     wait = find_new_fault(core, node, ret_why);
-    if (wait != RETURN_WAIT_NONE) {
+    if (wait != CONDITION_NONE) {
         return wait;
     }
-    enum impairment impairment = standing_get_impairments(core, node, now).as_holder;
-    if (impairment != IMPAIRMENT_NONE && impairment != IMPAIRMENT_FENCE) {
-        snprintf(ret_why, 192, "the node %s", impairment_to_string(impairment));
-        return RETURN_WAIT_IMPAIRED;
+    enum condition_kind impairment = standing_get_impairments(core, node, now).as_holder;
+    if (impairment != CONDITION_NONE && CONDITION_TYPES[impairment].requirement != REQUIREMENT_HOST) {
+        return describe_wait(impairment, "", ret_why);
     }
-    if (!core->table->nodes[node].witness && impairment == IMPAIRMENT_NONE && !in_set(core_usable(core, now), node)) {
-        return describe_wait(RETURN_WAIT_NO_LEASE, "the node has no lease yet", ret_why);
+    if (!core->table->nodes[node].witness && impairment == CONDITION_NONE && !in_set(core_usable(core, now), node)) {
+        return describe_wait(CONDITION_NO_LEASE, "", ret_why);
     }
     wait = find_check_wait(core, node, now, ret_why);
-    if (wait != RETURN_WAIT_NONE) {
+    if (wait != CONDITION_NONE) {
         return wait;
     }
     return find_link_wait(core, node, ret_why);
@@ -557,7 +551,7 @@ static bool lead_returning(struct core *core, int at, time_ns now, struct action
     const struct maintenance *m = &core->table->maintenance;
     char why[192];
 
-    if (find_return_wait(core, m->steps[at].node, now, why) == RETURN_WAIT_NONE) {
+    if (find_return_wait(core, m->steps[at].node, now, why) == CONDITION_NONE) {
         if (core->lead.maintenance.healthy == 0) {
             core->lead.maintenance.healthy = now;
         }
@@ -648,12 +642,12 @@ bool maintenance_lead(struct core *core, time_ns now, struct actions *actions)
     return false;
 }
 
-enum return_wait core_maintenance_waits(const struct core *core, time_ns now, char ret_why[192])
+enum condition_kind core_maintenance_waits(const struct core *core, time_ns now, char ret_why[192])
 {
     const struct maintenance *m = &core->table->maintenance;
 
     if (!maintenance_is_open(m) || m->at == SLOT_NONE || m->steps[m->at].state != STEP_RETURNING) {
-        return RETURN_WAIT_NONE;
+        return CONDITION_NONE;
     }
     return find_return_wait(core, m->steps[m->at].node, now, ret_why);
 }

@@ -199,7 +199,7 @@ uint64_t core_usable(const struct core *core, time_ns now)
         bool lease = i == core->slot ? has_own_lease : h->heard && h->last.lease_ms > 0 && h->last.gen == n->gen;
         if (lease && !core_stuck(core, i, now)) {
             usable |= 1ull << i;
-            bool is_impaired = standing_get_impairments(core, i, now).as_holder != IMPAIRMENT_NONE;
+            bool is_impaired = standing_get_impairments(core, i, now).as_holder != CONDITION_NONE;
             if (is_impaired || disk_late(core, i, now) || now < h->restart_until) {
                 late |= 1ull << i;
             }
@@ -226,7 +226,7 @@ static uint64_t usable_soon(const struct core *core, time_ns now)
 {
     uint64_t soon = 0;
     FOR_MEMBERS_OF(i, n, core) {
-        if (n->status == NODE_ADMITTED && !core_stuck(core, i, now) && standing_get_impairments(core, i, now).as_holder == IMPAIRMENT_NONE) {
+        if (n->status == NODE_ADMITTED && !core_stuck(core, i, now) && standing_get_impairments(core, i, now).as_holder == CONDITION_NONE) {
             soon |= 1ull << i;
         }
     }

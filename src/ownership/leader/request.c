@@ -106,15 +106,15 @@ static enum outcome_code refused_by_planner(struct core *core, int vip, int to, 
     int who;
 
     overview_plan_input(core, now, &input);
-    enum plan_step why = plan_barred(&input, &core->lead.scratch, vip, to, &who);
-    bool soon = why == PLAN_NOT_USABLE && !core_silent(core, to, now); /* admitted a moment ago */
-    if (why == PLAN_CHOSEN || soon) {
+    enum condition_kind why = plan_barred(&input, &core->lead.scratch, vip, to, &who);
+    bool soon = why == CONDITION_NO_LEASE && !core_silent(core, to, now); /* admitted a moment ago */
+    if (why == CONDITION_NONE || soon) {
         return OUTCOME_DONE;
     }
     bool other = who != vip;
     snprintf(ret_why, 192, "node %.30s cannot hold VIP %.30s%s%.30s: %.60s", table->nodes[to].name, table->vips[who].name,
-             other ? ", which moves with " : " now", other ? table->vips[vip].name : "", plan_step_text(why));
-    return why == PLAN_UNHEARD ? OUTCOME_STALE : OUTCOME_UNSAFE;
+             other ? ", which moves with " : " now", other ? table->vips[vip].name : "", condition_get_message(why, VIEW_PLACEMENT));
+    return why == CONDITION_LINK_UNTESTED ? OUTCOME_STALE : OUTCOME_UNSAFE;
 }
 
 static bool refused_by_maintenance(struct core *core, const struct event *event, time_ns now, char ret_why[192])

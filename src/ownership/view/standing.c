@@ -9,6 +9,8 @@
 
 #include "ownership/core_private.h"
 #include "ownership/pair/pair.h"
+#include "ownership/view/conditions.h"
+#include "ownership/view/contact.h"
 
 #define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
 
@@ -50,100 +52,19 @@ void standing_update(struct core *core, uint64_t unconnected, time_ns now)
     }
 }
 
-/*
- * Returns the nodes that `node` reports as unreachable: it receives nothing from them, or has no connection
- * to them.
- */
-static uint64_t get_unreachable_nodes(const struct core *core, int node)
-{
-    if (node == core->slot) {
-        return core->agent.missing | core->standing.unreachable;
-    }
-    return core->hearing[node].last.missing | core->hearing[node].last.unreachable;
-}
-
-bool standing_can_communicate(const struct core *core, int a, int b)
-{
-    return a == b ||
-           (!in_set(get_unreachable_nodes(core, a), b) && !in_set(get_unreachable_nodes(core, b), a));
-}
-
-/* Returns the subset of `voters` that can exchange messages with `node`. It includes `node` if that is in
- * `voters`. */
-static uint64_t find_voters_reachable_from(const struct core *core, int node, uint64_t voters)
-{
-    uint64_t in_contact = 0;
-
-    FOR_BITS(voter, voters) {
-        if (standing_can_communicate(core, node, voter)) {
-            in_contact |= 1ull << voter;
-        }
-    }
-    return in_contact;
-}
-
 static bool is_majority(const struct core *core, uint64_t voters)
 {
     return __builtin_popcountll(voters) >= majority_of(core->table->voters);
 }
 
-static enum impairment find_voter_impairment(const struct core *core, int node, time_ns now)
-{
-    const struct node *member = &core->table->nodes[node];
-    struct core_slew clock;
-
-    if (core_silent(core, node, now) || member->status == NODE_CLEARED || member->leaving) {
-        return IMPAIRMENT_ABSENT;
-    }
-    if (!is_majority(core, find_voters_reachable_from(core, node, core->table->voters))) {
-        return IMPAIRMENT_NO_MAJORITY;
-    }
-    core_node_slew(core, node, now, &clock);
-    if (clock.unfit) {
-        return IMPAIRMENT_CLOCK;
-    }
-    if (disk_cannot_write(core, node, now)) {
-        return IMPAIRMENT_DISK;
-    }
-    return IMPAIRMENT_NONE;
-}
-
 struct standing standing_get_impairments(const struct core *core, int node, time_ns now)
 {
-    enum impairment as_voter = find_voter_impairment(core, node, now);
+    struct standing standing = {.as_holder = conditions_find_bar(core, node, now)};
 
-    if (as_voter != IMPAIRMENT_NONE) {
-        return (struct standing){.as_voter = as_voter, .as_holder = as_voter};
+    if (condition_has_effect(standing.as_holder, EFFECT_BARS_VOTING)) {
+        standing.as_voter = standing.as_holder;
     }
-    if (core->lead.role == RAFT_ROLE_LEADER && core->slot != SLOT_NONE &&
-        !standing_can_communicate(core, node, core->slot)) {
-        return (struct standing){.as_holder = IMPAIRMENT_NO_LEADER};
-    }
-    if (node_faults_include_packet_fence(&core->table->nodes[node].faults)) {
-        return (struct standing){.as_holder = IMPAIRMENT_FENCE};
-    }
-    return (struct standing){0};
-}
-
-const char *impairment_to_string(enum impairment impairment)
-{
-    switch (impairment) {
-    case IMPAIRMENT_NONE:
-        return "is healthy";
-    case IMPAIRMENT_ABSENT:
-        return "is unreachable or shutting down";
-    case IMPAIRMENT_NO_MAJORITY:
-        return "cannot exchange messages with a majority of the voters";
-    case IMPAIRMENT_CLOCK:
-        return "has a clock that is being slewed too fast for a safe lease";
-    case IMPAIRMENT_DISK:
-        return "cannot write to its disk";
-    case IMPAIRMENT_NO_LEADER:
-        return "cannot exchange messages with the leader";
-    case IMPAIRMENT_FENCE:
-        return "cannot load the packet fence";
-    }
-    return "is in an unknown state";
+    return standing;
 }
 
 /* Returns the voters that could be the leader if only `voters` were left. If the current leader would keep
@@ -153,7 +74,7 @@ static uint64_t find_possible_leaders(const struct core *core, uint64_t voters)
     uint64_t leaders = 0;
 
     FOR_BITS(voter, voters) {
-        if (is_majority(core, find_voters_reachable_from(core, voter, voters))) {
+        if (is_majority(core, contact_find_reachable_voters(core, voter, voters))) {
             leaders |= 1ull << voter;
         }
     }
@@ -181,16 +102,16 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
             continue;
         }
         struct standing standing = standing_get_impairments(core, slot, now);
-        if (standing.as_voter == IMPAIRMENT_NONE && in_set(core->table->voters, slot)) {
+        if (standing.as_voter == CONDITION_NONE && in_set(core->table->voters, slot)) {
             voters |= 1ull << slot;
         }
-        if (standing.as_holder == IMPAIRMENT_NONE) {
+        if (standing.as_holder == CONDITION_NONE) {
             holders |= 1ull << slot;
         }
     }
     FOR_BITS(voter, voters) {
         survivors.n_voters =
-            MAX(survivors.n_voters, __builtin_popcountll(find_voters_reachable_from(core, voter, voters)));
+            MAX(survivors.n_voters, __builtin_popcountll(contact_find_reachable_voters(core, voter, voters)));
     }
     if (can_take_over_alone(core, voters)) {
         survivors.has_quorum = true;
@@ -200,7 +121,7 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
     uint64_t leaders = find_possible_leaders(core, voters);
     survivors.has_quorum = leaders != 0;
     FOR_BITS(slot, holders) {
-        uint64_t in_contact = find_voters_reachable_from(core, slot, voters);
+        uint64_t in_contact = contact_find_reachable_voters(core, slot, voters);
         if (is_majority(core, in_contact) && (leaders & ~in_contact) == 0) {
             survivors.holders |= 1ull << slot;
         }

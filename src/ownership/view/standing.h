@@ -16,26 +16,11 @@
 #include "ownership/core.h"
 #include "placement/plan.h"
 
-/* The reason why a node does not count as a voter, or as a holder of VIPs. */
-enum impairment
-{
-    IMPAIRMENT_NONE = 0,
-    IMPAIRMENT_ABSENT,      /* The node sends no heartbeats, or is shutting down. */
-    IMPAIRMENT_NO_MAJORITY, /* The node cannot exchange messages with a majority of the voters. */
-    IMPAIRMENT_CLOCK,       /* The node's clock is slewed by more than a lease allows. */
-    IMPAIRMENT_DISK,        /* The node cannot write to its disk. */
-    IMPAIRMENT_NO_LEADER,   /* The node cannot reach this leader, but may still vote for another one. */
-    /*
-     * The node's kernel rejects the eBPF program that enforces the lease (the packet fence). The node still
-     * votes.
-     */
-    IMPAIRMENT_FENCE,
-};
-
+/* The conditions for which a node does not count as a voter and as a holder of VIPs, or CONDITION_NONE. */
 struct standing
 {
-    enum impairment as_voter;
-    enum impairment as_holder;
+    enum condition_kind as_voter;
+    enum condition_kind as_holder;
 };
 
 /*
@@ -43,13 +28,6 @@ struct standing
  * table makes the member a voter is not considered.
  */
 struct standing standing_get_impairments(const struct core *core, int node, time_ns now);
-
-/* Returns whether heartbeats and Raft's messages pass between two nodes, of which at least one is a voter. */
-bool standing_can_communicate(const struct core *core, int a, int b);
-
-/* Returns a static string that describes the impairment and follows the node's name in a message, such as
- * "cannot write to its disk". */
-const char *impairment_to_string(enum impairment impairment);
 
 /* What is left of a cluster after the loss of some nodes. */
 struct survivors

@@ -33,6 +33,10 @@ void apply_add_timed_history_event(const struct apply *apply, enum history_kind 
 /* HISTORY_VIP_SET of a VIP of which `set` (enum vip_set) was given. */
 void apply_record_vip_attribute_change(const struct apply *apply, enum reason reason, const struct vip *vip, const char *was,
                                        uint32_t set);
+/* Stores the cause of the entry that was made last, if the format has causes. */
+void apply_set_history_cause(const struct apply *apply, struct stored_cause cause);
+/* Gives the VIP its new owner, and records the move with its cause in the history. */
+void apply_record_move(const struct apply *apply, struct vip *vip, const struct move *move);
 /* Gives the entry that was made last the text that history_has_was(). */
 void apply_set_history_detail(const struct apply *apply, const char *text);
 void apply_mark_table_changed(const struct apply *apply);

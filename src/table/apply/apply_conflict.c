@@ -63,8 +63,10 @@ static void record_refusal(const struct apply *apply, struct vip *vip, const str
 
     if (refusal->kind == REFUSAL_NONE && proves_end(apply, reported)) {
         add_event(apply, vip, REFUSAL_TYPES[vip->obstacles.refusal.kind].end_event, reported);
+        apply_set_history_cause(apply, (struct stored_cause){.kind = refusal_get_condition(vip, vip->obstacles.refusal.kind)});
     } else if (refusal->kind != REFUSAL_NONE && !refusal->is_long) {
         add_event(apply, vip, REFUSAL_TYPES[refusal->kind].begin_event, reported);
+        apply_set_history_cause(apply, (struct stored_cause){.kind = refusal_get_condition(vip, refusal->kind)});
     }
     vip->obstacles.refusal = *refusal;
     vip->refusal_ms = refusal->kind != REFUSAL_NONE ? apply->command->at_ms : 0;

@@ -123,8 +123,9 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
         if (apply->table->format >= 7) {
             m->before.unknown = find_checks_without_result(apply->table, step->node);
         }
-        m->before.had_fence_fault = node_faults_include_packet_fence(&node->faults);
-        m->before.had_services_fault = node_faults_include_services(&node->faults);
+        for (size_t i = 0; i < NODE_FAULTS_N; i++) {
+            m->before.had_faults[i] = node_faults_include(&node->faults, &NODE_FAULT_TYPES[i]);
+        }
         links_assign(m->before.links, &m->before.n_links, node->links, node->n_links);
     }
     set_draining(apply, node, true);

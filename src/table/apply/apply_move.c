@@ -64,9 +64,8 @@ uint32_t apply_moves(const struct apply *apply, const struct move *moves, uint32
         follow_pin(apply, vip, move);
         /* To where it is already: `prev` may still be unsettled and must not be lost. */
         if (vip->owner != move->to) {
-            apply_add_history_event(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
             vip->home = vip_home_after(vip, move, apply->table->format >= 2 && maintenance_has(&apply->table->maintenance, vip->owner));
-            apply_set_vip_owner(apply, vip, move->to, move->reason);
+            apply_record_move(apply, vip, move);
         }
         done++;
     }

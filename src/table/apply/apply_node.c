@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "table/apply/apply.h"
+#include "table/condition.h"
 #include "table/detail.h"
 #include "table/lookup.h"
 #include "table/bgp.h"
@@ -289,14 +290,13 @@ static void report_faults(const struct apply *apply, int slot)
     if (node_faults_equal(&node->faults, reported)) {
         return;
     }
-    bool needs_fence = !apply->command->report.witness;
-    if (needs_fence && node_faults_include_packet_fence(reported) != node_faults_include_packet_fence(&node->faults)) {
-        enum history_kind kind = node_faults_include_packet_fence(reported) ? HISTORY_FENCE_REFUSED : HISTORY_FENCE_LOADED;
-        apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
-    }
-    if (node_faults_include_services(reported) != node_faults_include_services(&node->faults)) {
-        enum history_kind kind = node_faults_include_services(reported) ? HISTORY_SERVICES_REFUSED : HISTORY_SERVICES_ACCEPTED;
-        apply_add_history_event(apply, kind, REASON_NEW, SLOT_NONE, slot, node->name);
+    FOR_FIRST(type, NODE_FAULT_TYPES, NODE_FAULTS_N) {
+        bool has_fault = node_faults_include(reported, type);
+        bool is_harmless = apply->command->report.witness && condition_has_effect(type->condition, EFFECT_BARS_HOLDING);
+
+        if (!is_harmless && has_fault != node_faults_include(&node->faults, type)) {
+            apply_add_history_event(apply, has_fault ? type->begin_event : type->end_event, REASON_NEW, SLOT_NONE, slot, node->name);
+        }
     }
     node->faults = *reported;
     apply_mark_table_changed(apply);

@@ -44,20 +44,15 @@ static bool try_pack_history_event(const struct apply *apply, enum history_kind 
     return history_try_pack_event(apply->table, &event, subject);
 }
 
-void apply_add_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
-                             int to, const char *subject)
+/* Adds an entry for a single event. */
+static void add_history_entry(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
+                              int to, const char *subject)
 {
-    /* For HISTORY_VIP_SET, apply_record_vip_attribute_change() has already tried to pack the event. */
-    if (kind != HISTORY_VIP_SET) {
-        if (try_pack_history_event(apply, kind, reason, from, to, subject, 0, false)) {
-            return;
-        }
-    }
     apply->table->n_history++;
     uint64_t position = get_newest_history_position(apply->table);
     struct history *entry = &apply->table->history[position];
 
-    if (history_has_was(entry->kind)) {
+    if (history_has_was(entry)) {
         memset(apply->table->history_was[position], 0, NAME_SIZE);
     }
     *entry = (struct history){
@@ -73,6 +68,50 @@ void apply_add_history_event(const struct apply *apply, enum history_kind kind, 
     apply->table->n_events++;
     TEXT_COPY(entry->subject, subject);
     TEXT_COPY(entry->who, apply->command->who);
+}
+
+void apply_add_history_event(const struct apply *apply, enum history_kind kind, enum reason reason, int from,
+                             int to, const char *subject)
+{
+    /* For HISTORY_VIP_SET, apply_record_vip_attribute_change() has already tried to pack the event. */
+    if (kind != HISTORY_VIP_SET) {
+        if (try_pack_history_event(apply, kind, reason, from, to, subject, 0, false)) {
+            return;
+        }
+    }
+    add_history_entry(apply, kind, reason, from, to, subject);
+}
+
+void apply_set_history_cause(const struct apply *apply, struct stored_cause cause)
+{
+    struct table *table = apply->table;
+
+    if (table->format < STORED_CAUSE_FORMAT) {
+        return;
+    }
+    table->history[get_newest_history_position(table)].cause = cause;
+    if (cause.check != 0) {
+        apply_set_history_detail(apply, table->checks[cause.check - 1].spec.name);
+    }
+}
+
+void apply_record_move(const struct apply *apply, struct vip *vip, const struct move *move)
+{
+    struct history event = {.index = apply->index,
+                            .kind = HISTORY_MOVE,
+                            .reason = move->reason,
+                            .from = vip->owner,
+                            .to = move->to};
+
+    if (apply->table->format >= STORED_CAUSE_FORMAT) {
+        event.cause = move->cause;
+    }
+    if (!history_try_pack_event(apply->table, &event, vip->name)) {
+        add_history_entry(apply, HISTORY_MOVE, move->reason, vip->owner, move->to, vip->name);
+        apply_set_history_cause(apply, event.cause);
+    }
+    apply_set_vip_owner(apply, vip, move->to, move->reason);
+    vip->cause = event.cause;
 }
 
 void apply_add_simple_history_event(const struct apply *apply, enum history_kind kind, const char *subject)
@@ -150,6 +189,7 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     vip->moved = apply->index;
     vip->moved_ms = apply->command->at_ms;
     vip->reason = reason;
+    vip->cause = (struct stored_cause){0};
     /* If the previous owner's probe found another host with the VIP's address, that owner never held the VIP.
      * So the next owner must probe for an address conflict too. */
     bool met_host =

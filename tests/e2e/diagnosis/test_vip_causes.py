@@ -75,6 +75,27 @@ def test_backend_without_listener_fails_its_check(cluster):
     assert cluster.any().vipctl("explain", "service", "web", "--client", "2001:db8::1")["cause"] == "no-vip-of-family"
 
 
+def test_past_move_keeps_its_cause_when_the_configuration_changes(cluster):
+    node, flag = cluster.any(), cluster.folder / "ready"
+    flag.touch()
+    node.vipctl("check", "add", "ready", "--file", str(flag), "--every", "1s", "--fall", "1", "--all-failed", "release")
+    add_held_vip(cluster, 5, "checked", "--nodes", "a", "--require", "ready")
+
+    def list_moves_for_faults():
+        rows = node.rows("history", "--vip", "checked")
+        return [(row["cause"], row["why"]) for row in rows if row.get("reason") == "health"]
+
+    flag.unlink()
+    wait_until(list_moves_for_faults, 30, "the release of the VIP", every=0.2)
+    [(cause, why)] = list_moves_for_faults()
+    assert cause == "check-failed" and "ready" in why
+
+    node.vipctl("vip", "set", "checked", "--require", "none", "--wait")
+    assert list_moves_for_faults() == [(cause, why)]
+    node.vipctl("check", "del", "ready")
+    assert list_moves_for_faults() == [(cause, why)]
+
+
 def test_failed_node_gives_causes_to_vips_and_events(cluster):
     add_held_vip(cluster, 3, "bound", "--nodes", "c")
     candidates = cluster.any().vipctl("explain", "vip", "bound")["nodes"]

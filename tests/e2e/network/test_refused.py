@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from cluster import CALM, TIMED_OUT, Cluster, wait_until
+from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 
 SOON = 20
 
@@ -80,3 +81,25 @@ def test_refused_by_some(cluster, good):
         assert cluster.owner("bad") is takes
         because = {row["node"]: row["because"] for row in cluster.any().vipctl("explain", "vip", "bad")["nodes"]}
         assert because[others[0].name] == "its kernel refused the address"
+
+
+@pytest.mark.slow
+@pytest.mark.limit(BUILD_S + 60)
+def test_refusals_pass_between_versions_and_outlast_the_upgrade():
+    old_vipd = build_vipd(LAST_RELEASE)
+    with Cluster(3, profile=CALM) as mixed:
+        a, b, c = (node.start(vipd=old_vipd) for node in mixed)
+        mixed.wait_formed()
+        upgrade_node(a)
+        bad = mixed.vip4(9)
+
+        def is_refused_everywhere():
+            return all(row["cause"] == "address-refused" for row in a.vipctl("explain", "vip", "bad")["nodes"])
+
+        with refusing(bad, *mixed):
+            a.vipctl("vip", "add", bad, "--name", "bad")
+            wait_until(is_refused_everywhere, SOON, "the refusals of both versions")
+            finish_upgrade(b, c)
+            wait_until(lambda: mixed.vip("bad").get("cause") == "address-refused", SOON, "the refusal in the new format")
+            assert {row["cause"] for row in a.rows("history") if row.get("reason") == "health"} == {"address-refused"}
+        mixed.wait_held("bad", timeout=SOON)

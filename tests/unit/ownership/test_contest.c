@@ -125,7 +125,9 @@ static void test_somebody_has_it(void **state)
     assert_true(bed_said(bed, LOG_TAKEN));
     assert_true(address_conflict_blocks_vip(bed->core, 0));
     assert_false(tenure_is_excused(bed->core, 0)); /* not before the table knows, too */
-    assert_int_equal(core_vip_conflict(bed->core, 0, mac), CONFLICT_TAKEN);
+    struct conflict conflict = core_get_vip_obstacles(bed->core, 0).conflict;
+    assert_int_equal(conflict.kind, CONFLICT_TAKEN);
+    mac_format(conflict.mac, mac);
     assert_string_equal(mac, "52:54:00:01:02:03");
     probed(bed, 0, bed->table->vips[0].moved, false); /* the probe's end says nothing more */
     assert_true(address_conflict_blocks_vip(bed->core, 0));
@@ -256,6 +258,20 @@ static void test_the_gate_closes_until_a_majority_speaks(void **state)
     bed_acked(bed, 1); /* and this one was sent because of the claim */
     assert_true(core_may_hold(bed->core, 0, bed->now));
     assert_int_equal(kind(bed, 0), CONFLICT_DEFENDED);
+}
+
+static void test_a_claim_is_recorded_while_a_unit_fails(void **state)
+{
+    struct bed *bed = *state;
+
+    held(bed);
+    bed_step(bed, (struct event){.type = EV_UNITS, .units.have_failed = true});
+    foreign(bed, 0, STRANGER);
+    assert_int_equal(kind(bed, 0), CONFLICT_DEFENDED);
+    assert_int_equal(core_get_vip_obstacles(bed->core, 0).refusal.kind, REFUSAL_UNIT);
+    bed_step(bed, (struct event){.type = EV_UNITS});
+    assert_int_equal(kind(bed, 0), CONFLICT_DEFENDED);
+    assert_int_equal(core_get_vip_obstacles(bed->core, 0).refusal.kind, REFUSAL_NONE);
 }
 
 static void test_a_claim_is_defended(void **state)
@@ -396,6 +412,7 @@ int main(void)
         cmocka_unit_test(test_intervals_of_probes),
         cmocka_unit_test_setup_teardown(test_a_restart_does_not_ask, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_gate_closes_until_a_majority_speaks, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_claim_is_recorded_while_a_unit_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_defended, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_yielded_to, setup, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_no_conflict, setup, teardown),

@@ -274,6 +274,7 @@ static void assert_only_move(int slot, int to, enum reason reason)
     assert_int_equal(moves[0].vip, slot);
     assert_int_equal(moves[0].to, to);
     assert_int_equal(moves[0].reason, reason);
+    assert_int_equal(moves[0].cause.kind, reason == REASON_HEALTH ? CONDITION_CHECK_FAILS : CONDITION_NONE);
 }
 
 /* ------------------------------------------------------------------ the table */
@@ -471,8 +472,8 @@ static void a_failing_check_moves_what_requires_it(void **state)
     assert_only_move(web, 2, REASON_HEALTH);
     assert_int_equal(table.vips[plain].owner, 0);
     assert_int_equal(plan_explain(&input, &scratch, web, candidates), 3);
-    assert_int_equal(candidates[0].step, PLAN_CHECK_FAILS);
-    assert_int_equal(candidates[2].step, PLAN_CHOSEN);
+    assert_int_equal(candidates[0].step, CONDITION_CHECK_FAILS);
+    assert_int_equal(candidates[2].step, CONDITION_NONE);
     assert_false(table_may_own(&table, 0, &table.vips[web]));
     assert_true(table_may_own(&table, 0, &table.vips[plain]));
 }
@@ -488,11 +489,11 @@ static void when_all_fail_it_stays(void **state)
     }
     assert_int_equal(plan(), 0);
     assert_int_equal(plan_explain(&input, &scratch, web, candidates), 3);
-    assert_int_equal(candidates[1].step, PLAN_ALL_FAILED);
+    assert_int_equal(candidates[1].step, CONDITION_LAST_RESORT);
     say(0, 0, 0); /* one that is not known is no place to go */
     assert_int_equal(plan(), 0);
     (void)plan_explain(&input, &scratch, web, candidates);
-    assert_int_equal(candidates[0].step, PLAN_CHECK_UNKNOWN);
+    assert_int_equal(candidates[0].step, CONDITION_CHECK_UNKNOWN);
     say(0, 1, 0);
     assert_only_move(web, 0, REASON_HEALTH);
 }
@@ -600,6 +601,7 @@ static void a_group_goes_together(void **state)
     assert_int_equal(plan(), 2);
     assert_true(moves[0].to == 1 && moves[1].to == 1);
     assert_true(moves[0].reason == REASON_HEALTH && moves[1].reason == REASON_HEALTH);
+    assert_true(moves[0].cause.check == 1 && moves[1].cause.check == 1);
     table.vips[v4].settings.checks = 0;
     table.groups[0].checks = 1; /* the group's own */
     assert_int_equal(plan(), 2);

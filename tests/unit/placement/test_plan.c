@@ -125,7 +125,7 @@ static void a_tracked_interface(void **state)
     assert_int_equal(plan(), 1);
     assert_move(0, 0, 1, REASON_HEALTH);
     assert_int_equal(plan_explain(&input, &scratch, 0, candidates), 3);
-    assert_true(candidates[0].step == PLAN_TRACK_DOWN && candidates[2].step == PLAN_TRACK_UNKNOWN);
+    assert_true(candidates[0].step == CONDITION_TRACKED_INTERFACE_DOWN && candidates[2].step == CONDITION_TRACKED_INTERFACE_UNKNOWN);
     table.nodes[1].tracked[0].up = false;
     assert_int_equal(plan(), 0); /* nowhere is it any better */
     table.nodes[0].n_tracked = 0; /* the owner's is not known: it stays */

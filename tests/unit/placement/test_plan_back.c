@@ -190,7 +190,7 @@ static void failback_after_a_while(void **state)
     assert_int_equal(plan(), 1);
     assert_move(0, 0, 2, REASON_PREFER); /* better than where it is */
     assert_int_equal(plan_explain(&input, &scratch, 0, candidates_of), 3);
-    assert_int_equal(candidates_of[1].step, PLAN_PREFERENCE);
+    assert_int_equal(candidates_of[1].step, CONDITION_LESS_PREFERRED);
     apply(1);
     assert_int_equal(plan(), 0);
     assert_int_equal(scratch.ripe_ms, 3000);
@@ -278,7 +278,7 @@ static void back_where_they_were(void **state)
     assert_int_equal(plan(), 0);
     input.usable = 7;
     assert_int_equal(plan_explain(&input, &scratch, 0, candidates_of), 3);
-    assert_true(candidates_of[2].step == PLAN_CHOSEN && candidates_of[0].step == PLAN_RETURN);
+    assert_true(candidates_of[2].step == CONDITION_NONE && candidates_of[0].step == CONDITION_RETURNING_ELSEWHERE);
     assert_int_equal(plan(), 6);
     for (int i = 0; i < 6; i++) {
         assert_move((uint32_t)i, i, 2, REASON_RETURN);
@@ -325,7 +325,7 @@ static void only_where_somebody_answers(void **state)
     assert_int_equal(plan(), 0); /* not yet: whether others are answered is not known */
     table.nodes[1].links[0].answered = table.nodes[2].links[0].answered = true;
     assert_int_equal(plan(), 0);
-    assert_int_equal(plan_barred(&input, &scratch, 0, 0, &who), PLAN_ALONE);
+    assert_int_equal(plan_barred(&input, &scratch, 0, 0, &who), CONDITION_DEAD_LINK);
     table.vips[0].settings.pinned = 0;
     assert_int_equal(plan(), 0);
     table.vips[0].owner = SLOT_NONE;
@@ -354,7 +354,7 @@ static void where_it_is_not_known_yet(void **state)
     table.nodes[1].links[0].answered = table.nodes[2].links[0].answered = true;
     assert_int_equal(plan(), 0);
     table.vips[0].settings.pinned = 0; /* it waits there, too */
-    assert_int_equal(plan_barred(&input, &scratch, 0, 0, &who), PLAN_UNHEARD);
+    assert_int_equal(plan_barred(&input, &scratch, 0, 0, &who), CONDITION_LINK_UNTESTED);
     assert_int_equal(plan(), 0);
     table.vips[0].settings.pinned = SLOT_NONE;
     table.nodes[1].draining = true;

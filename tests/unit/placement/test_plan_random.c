@@ -25,7 +25,7 @@ static void assert_explained(uint32_t n)
         int count = plan_explain(&input, &other, slot, ret);
 
         for (int i = 0; i < count; i++) {
-            if (ret[i].step == PLAN_CHOSEN) {
+            if (ret[i].step == CONDITION_NONE) {
                 assert_int_equal(ret[i].node, owner);
             } else if (ret[i].node == owner) {
                 assert_int_equal(owner, table.vips[slot].owner); /* unable, and nowhere to go */

@@ -146,6 +146,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     hash = digest_number(digest_number(hash, single_obstacle_get_error(&vip->obstacles)), vip->refused);
     hash = digest_number(hash, (uint64_t)vip_get_obstacle_time_ms(vip));
     if (table->format >= OBSTACLES_FORMAT) {
+        hash = fnv64_update(hash, &vip->cause, sizeof vip->cause);
         hash = digest_number(digest_number(hash, vip->obstacles.conflict.kind), vip->obstacles.refusal.kind);
         hash = fnv64_update(digest_number(hash, vip->obstacles.provider), vip->refused_for, sizeof vip->refused_for);
     }
@@ -211,6 +212,9 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     hash = digest_number(hash, (uint64_t)entry->set | (uint64_t)entry->enabled << 32);
     hash = digest_number(digest_number(digest_number(hash, entry->number), entry->n_names), entry->names_at);
     hash = entry->missed != 0 ? digest_number(hash, (uint64_t)entry->missed << 1 | entry->no_majority) : hash;
+    if (entry->cause.kind != CONDITION_NONE) { /* since format 7 */
+        hash = fnv64_update(hash, &entry->cause, sizeof entry->cause);
+    }
     return digest_text(digest_text(digest_text(hash, entry->subject), entry->who), table_history_was(table, at));
 }
 
@@ -233,8 +237,8 @@ static uint64_t digest_maintenance(uint64_t hash, const struct maintenance *m)
         }
     }
     hash = digest_links(digest_number(hash, m->before.passing), m->before.links, m->before.n_links);
-    if (m->before.had_fence_fault || m->before.had_services_fault) { /* since format 6 */
-        hash = digest_number(digest_number(hash, m->before.had_fence_fault), m->before.had_services_fault);
+    if (m->before.had_faults[0] || m->before.had_faults[1]) { /* since format 6 */
+        hash = digest_number(digest_number(hash, m->before.had_faults[0]), m->before.had_faults[1]);
     }
     if (m->reboot || m->before.unknown != 0) { /* since format 7 */
         hash = digest_number(digest_number(digest_number(hash, m->reboot), m->node_boot_id), m->before.unknown);

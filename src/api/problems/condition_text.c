@@ -1,0 +1,82 @@
+/* Turns conditions into the messages and findings of a reply. See condition_text.h. */
+
+#include "api/problems/condition_text.h"
+
+#include <assert.h>
+
+#include "api/problems/finding.h"
+#include "api/request/rows.h"
+
+#define MESSAGE_SIZE 1024
+
+void api_list_node_conditions(const struct api_call *call, int slot, struct conditions *ret)
+{
+    struct node_connection connection = {.is_established = has_bit(call->daemon->connected, slot)};
+
+    if (call->daemon->refusals != NULL) {
+        connection.rejection = call->daemon->refusals[slot];
+    }
+    conditions_list_for_node(call->core, slot, connection, call->now, ret);
+}
+
+static const char *format_duration_since(const struct api_call *call, int64_t since_ms)
+{
+    if (since_ms <= 0) {
+        return "";
+    }
+    int64_t seconds = MAX((call->view->wall_ms - since_ms) / 1000, 0);
+    if (seconds < 120) {
+        return api_format(call, " for %jds", seconds);
+    }
+    if (seconds < 7200) {
+        return api_format(call, " for %jdm", seconds / 60);
+    }
+    return api_format(call, " for %jdh", seconds / 3600);
+}
+
+/* Returns the filled-in template in the call's arena, or NULL if `template` is NULL. */
+static const char *format_text(const struct api_call *call, const struct condition *condition,
+                               const char *template)
+{
+    if (template == NULL) {
+        return NULL;
+    }
+    assert(condition->node != SLOT_NONE);
+    const struct placeholder extra[] = {
+        {"{state}", api_node_state_to_string(api_get_node_state(call->view, condition->node))},
+        {"{endpoint}", ENDPOINT_TEXT(&call->table->nodes[condition->node].at)},
+        {"{since}", api_format_since_time(call, condition->since_ms)},
+        {"{for}", format_duration_since(call, condition->since_ms)},
+        {NULL, NULL},
+    };
+    char text[MESSAGE_SIZE];
+    struct buffer out = buffer_from_array(text, sizeof text);
+
+    condition_write_text(call->table, condition, template, extra, &out);
+    return api_format(call, "%s", text);
+}
+
+const char *api_describe_condition(const struct api_call *call, const struct condition *condition,
+                                   enum condition_view view)
+{
+    return format_text(call, condition, condition_get_message(condition->kind, view));
+}
+
+void api_add_condition_problem(const struct api_call *call, const struct condition *condition)
+{
+    const struct condition_type *type = &CONDITION_TYPES[condition->kind];
+    struct finding finding = {
+        .check = type->problem.category,
+        .cause = type->problem.cause,
+        .since_ms = condition->since_ms,
+        .command = format_text(call, condition, type->problem.command),
+        .advice = format_text(call, condition, type->problem.advice),
+    };
+
+    if (condition->vip != SLOT_NONE) {
+        finding.vip = call->table->vips[condition->vip].name;
+    } else {
+        finding.node = call->table->nodes[condition->node].name;
+    }
+    api_add_finding(call, api_describe_condition(call, condition, VIEW_PROBLEM), &finding);
+}

@@ -1,0 +1,506 @@
+/*
+ * This is the table of the kinds of condition: their effects, codes, messages and advice. condition.h
+ * explains the columns. Scripts rely on the codes, so a released code never changes (docs/causes.md).
+ */
+
+#include "table/condition.h"
+
+/* clang-format off */
+/* This macro makes the columns of a condition that the leader derives from a running node's heartbeats. */
+#define IMPAIRMENT(predicate) \
+    .requirement = REQUIREMENT_UNIMPAIRED, \
+    .in[VIEW_SUMMARY] = {predicate}, \
+    .in[VIEW_REQUIREMENT] = {"it " predicate}, \
+    .in[VIEW_MAINTENANCE] = {"the node " predicate}
+
+#define CONFLICT_PROBLEM(predicate) \
+    .in[VIEW_PROBLEM] = {"VIP {vip} has an address conflict{since}: host {detail} " predicate}, \
+    .problem = {PROBLEM_ADDRESS_CONFLICT, "foreign", .command = "vipctl explain vip {vip}"}
+
+#define VMAC_CONFLICT \
+    .in[VIEW_ADDRESS] = {"Address conflict: a VRRP or CARP router uses the virtual MAC address {detail}, " \
+                         "so switches send the VIP's traffic to that router. To choose another number: " \
+                         "vipctl vip set {vip} --vmac NUMBER"}, \
+    CONFLICT_PROBLEM("uses the same virtual MAC address (choose another number with --vmac)")
+
+const struct condition_type CONDITION_TYPES[] = {
+    [CONDITION_NONE] = {
+        .code = "chosen",
+        .in[VIEW_PLACEMENT] = {"chosen"},
+    },
+    [CONDITION_HOLD_DOWN] = {
+        .code = "hold-down",
+        .requirement = REQUIREMENT_IN_SERVICE,
+        .in[VIEW_NODE] = {"failed repeatedly; its hold-down ends in {detail} s"},
+        .in[VIEW_REQUIREMENT] = {"it failed repeatedly; its hold-down ends in {detail} s"},
+        .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (failed repeatedly; its hold-down ends in "
+                             "{detail} s)"},
+        .problem = {PROBLEM_NODE_HOLD_DOWN, "node", .command = "journalctl -u vipd  # on {node}"},
+    },
+    [CONDITION_CONNECTION_REJECTED] = {
+        .code = "connection-rejected",
+        .in[VIEW_NODE] = {"{detail}"},
+        .in[VIEW_PROBLEM] = {"node {node} is {state}{since}: {detail}"},
+        .problem = {PROBLEM_NODE_REJECTED, "node", .command = "journalctl -u vipd  # on {node}"},
+    },
+    [CONDITION_SHUT_DOWN] = {
+        .code = "shut-down",
+        .in[VIEW_NODE] = {"shut down cleanly"},
+        .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (shut down cleanly)"},
+        .problem = {PROBLEM_NODE_STOPPED, "node", .command = "systemctl start vipd  # on {node}"},
+    },
+    [CONDITION_UDP_BLOCKED] = {
+        .code = "udp-blocked",
+        .in[VIEW_PROBLEM] = {"node {node} is {state}{since}: it is connected by TCP, but its UDP "
+                             "heartbeats do not arrive"},
+        .problem = {PROBLEM_UDP_BLOCKED, "node",
+                    .advice = "allow UDP to and from {endpoint} in the firewalls, and check that the node "
+                              "listens at that address"},
+    },
+    [CONDITION_HEARTBEAT_TIMEOUT] = {
+        .code = "heartbeat-timeout",
+        .in[VIEW_NODE] = {"no heartbeats{for}"},
+        .in[VIEW_MAINTENANCE] = {"the node is unreachable"},
+        .in[VIEW_PROBLEM] = {"node {node} is {state}{since} (no heartbeats{for})"},
+        .problem = {PROBLEM_NODE_DOWN, "node", .command = "journalctl -u vipd  # on {node}"},
+    },
+    [CONDITION_WITNESS] = {
+        .code = "witness",
+        .requirement = REQUIREMENT_NO_WITNESS,
+        .in[VIEW_REQUIREMENT] = {"it is a witness: it votes and never holds a VIP"},
+        .in[VIEW_PLACEMENT] = {"a witness never holds VIPs"},
+    },
+    [CONDITION_FENCED] = {
+        .code = "fenced",
+        .requirement = REQUIREMENT_IN_SERVICE,
+        .in[VIEW_REQUIREMENT] = {"it is fenced: its heartbeats stopped, or it did not take or release a "
+                                 "VIP in time"},
+        .in[VIEW_MAINTENANCE] = {"the node is fenced"},
+        .in[VIEW_VIP] = {"its owner {node} is fenced and no other node can hold it",
+                         .code = "owner-fenced"},
+    },
+    [CONDITION_NOT_ADMITTED] = {
+        .code = "not-admitted",
+        .requirement = REQUIREMENT_IN_SERVICE,
+        .in[VIEW_REQUIREMENT] = {"it is out of service until it is reachable and up to date"},
+        .in[VIEW_MAINTENANCE] = {"the leader has not readmitted the node yet"},
+        .in[VIEW_PLACEMENT] = {"down, or not in service yet", .code = "not-in-service"},
+    },
+    [CONDITION_REMOVING] = {
+        .code = "removing",
+        .requirement = REQUIREMENT_MEMBER,
+        .in[VIEW_REQUIREMENT] = {"it is being removed from the cluster"},
+    },
+    [CONDITION_MAINTENANCE] = {
+        .code = "maintenance",
+        .requirement = REQUIREMENT_NO_DRAIN,
+        .in[VIEW_NODE] = {"under maintenance"},
+        .in[VIEW_REQUIREMENT] = {"it is under maintenance; see vipctl maintenance status"},
+    },
+    [CONDITION_DRAINED] = {
+        .code = "drained",
+        .requirement = REQUIREMENT_NO_DRAIN,
+        .in[VIEW_NODE] = {"drained{detail}"},
+        .in[VIEW_REQUIREMENT] = {"it is drained; to use it again: vipctl undrain {node}"},
+        .in[VIEW_PLACEMENT] = {"drained or shutting down"},
+        .in[VIEW_PROBLEM] = {"node {node} is drained{since}{detail}"},
+        .problem = {PROBLEM_NODE_DRAINED, "drain", .command = "vipctl undrain {node}"},
+    },
+    [CONDITION_SHUTTING_DOWN] = {
+        .code = "shutting-down",
+        .requirement = REQUIREMENT_NO_SHUTDOWN,
+        .in[VIEW_NODE] = {"shutting down"},
+        .in[VIEW_REQUIREMENT] = {"it is shutting down"},
+        .in[VIEW_MAINTENANCE] = {"vipd is shutting down on the node"},
+    },
+    [CONDITION_NO_REPLIES] = {
+        .code = "no-lease",
+        .in[VIEW_NODE] = {"sends heartbeats, but receives no replies from a majority"},
+        .in[VIEW_PROBLEM] = {"node {node} can send heartbeats, but receives no replies from a quorum, so "
+                             "it cannot hold VIPs"},
+        .problem = {PROBLEM_NODE_CANNOT_RECEIVE, "node", .command = "vipctl doctor  # on {node}",
+                    .advice = "check that the node listens at {endpoint}, and that UDP to it is not blocked"},
+    },
+    [CONDITION_ABSENT] = {
+        .code = "impaired",
+        .effects = EFFECT_BARS_VOTING | EFFECT_BARS_HOLDING,
+        .in[VIEW_SUMMARY] = {"is unreachable or shutting down"},
+        .in[VIEW_MAINTENANCE] = {"the node is unreachable or shutting down"},
+    },
+    [CONDITION_NO_MAJORITY] = {
+        .code = "impaired",
+        .effects = EFFECT_BARS_VOTING | EFFECT_BARS_HOLDING,
+        IMPAIRMENT("cannot exchange messages with a majority of the voters"),
+    },
+    [CONDITION_CLOCK_SLEWED] = {
+        .code = "impaired",
+        .effects = EFFECT_BARS_VOTING | EFFECT_BARS_HOLDING,
+        IMPAIRMENT("has a clock that is being slewed too fast for a safe lease"),
+        .in[VIEW_VIP] = {"the clock of its owner {node} is being slewed too fast for a safe lease",
+                         .code = "clock-slewed"},
+    },
+    [CONDITION_DISK_UNWRITABLE] = {
+        .code = "impaired",
+        .effects = EFFECT_BARS_VOTING | EFFECT_BARS_HOLDING,
+        IMPAIRMENT("cannot write to its disk"),
+    },
+    [CONDITION_LEADER_UNREACHABLE] = {
+        .code = "impaired",
+        .effects = EFFECT_BARS_HOLDING,
+        IMPAIRMENT("cannot exchange messages with the leader"),
+    },
+    [CONDITION_NO_PACKET_FENCE] = {
+        .code = "no-packet-fence",
+        .effects = EFFECT_BARS_HOLDING,
+        .requirement = REQUIREMENT_HOST,
+        .in[VIEW_NODE] = {"cannot load the packet fence"},
+        .in[VIEW_REQUIREMENT] = {"{detail}"},
+        .in[VIEW_MAINTENANCE] = {"{detail}"},
+        .in[VIEW_PLACEMENT] = {"it cannot load the packet fence"},
+        .in[VIEW_VIP] = {"its owner {node} cannot load the packet fence, and no other node can hold it"},
+        .in[VIEW_MOVE] = {"{node} cannot load the packet fence"},
+    },
+    [CONDITION_CANNOT_FORWARD_SERVICES] = {
+        .code = "cannot-forward-services",
+        .effects = EFFECT_LAST_CHOICE_FOR_SERVICES,
+        .requirement = REQUIREMENT_HOST,
+        .in[VIEW_REQUIREMENT] = {"it is the last choice for VIPs with services: {detail}"},
+        .in[VIEW_MAINTENANCE] = {"{detail}"},
+        .in[VIEW_PLACEMENT] = {"it cannot forward the VIP's services"},
+        .in[VIEW_MOVE] = {"{node} cannot forward the VIP's services"},
+    },
+    [CONDITION_INTERFACES_DOWN] = {
+        .code = "interfaces-down",
+        .in[VIEW_NODE] = {"all of its interfaces for VIPs are down"},
+        .in[VIEW_PLACEMENT] = {"no interface is up", .code = "interface-down"},
+        .in[VIEW_PROBLEM] = {"node {node} cannot hold VIPs: all of its interfaces for VIPs are down"},
+        .problem = {PROBLEM_NODE_LINKS_DOWN, "links", .command = "vipctl node show {node}"},
+    },
+    [CONDITION_STUCK] = {
+        .code = "stuck",
+        .requirement = REQUIREMENT_LEASE,
+        .in[VIEW_REQUIREMENT] = {"it has not taken the VIPs that were assigned to it"},
+    },
+    [CONDITION_DISK_STALLED] = {
+        .code = "disk-stalled",
+        .requirement = REQUIREMENT_LEASE,
+        .in[VIEW_NODE] = {"its disk does not respond"},
+        .in[VIEW_REQUIREMENT] = {"its disk does not respond"},
+    },
+    [CONDITION_DOWN] = {
+        .code = "heartbeat-timeout",
+        .requirement = REQUIREMENT_LEASE,
+        .in[VIEW_REQUIREMENT] = {"its heartbeats have stopped"},
+        .in[VIEW_VIP] = {"its owner {node} is unreachable", .code = "owner-unreachable"},
+    },
+    [CONDITION_LEASE_EXPIRED] = {
+        .code = "no-lease",
+        .requirement = REQUIREMENT_LEASE,
+        .in[VIEW_REQUIREMENT] = {"it has no lease, because no majority of the voters renews it"},
+    },
+    [CONDITION_LEASE_NOT_RENEWED] = {
+        .code = "fenced",
+        .requirement = REQUIREMENT_LEASE,
+        .in[VIEW_REQUIREMENT] = {"its lease is not renewed, because it is fenced"},
+    },
+    [CONDITION_NO_LEASE] = {
+        .code = "no-lease",
+        .in[VIEW_REQUIREMENT] = {"it has no lease that the leader accepts"},
+        .in[VIEW_MAINTENANCE] = {"the node has no lease yet"},
+        .in[VIEW_PLACEMENT] = {"unreachable from the leader, or without a lease"},
+    },
+    [CONDITION_INTERFACES_UNKNOWN] = {
+        .code = "interfaces-unknown",
+        .in[VIEW_REQUIREMENT] = {"the state of its interfaces is unknown, because it is unreachable"},
+    },
+    [CONDITION_SLOWS_TIMING] = {
+        .code = "slows-timing",
+    },
+    [CONDITION_NOT_RESTARTED] = {
+        .code = "not-restarted",
+        .in[VIEW_MAINTENANCE] = {"vipd has not been restarted on the node yet"},
+    },
+    [CONDITION_NOT_REBOOTED] = {
+        .code = "not-rebooted",
+        .in[VIEW_MAINTENANCE] = {"the node's host has not been rebooted yet"},
+    },
+    [CONDITION_CATCHING_UP] = {
+        .code = "catching-up",
+        .in[VIEW_MAINTENANCE] = {"the node has not caught up with the leader yet"},
+    },
+    [CONDITION_REPORT_PENDING] = {
+        .code = "report-pending",
+        .in[VIEW_MAINTENANCE] = {"the node has not reported the state of its kernel yet"},
+    },
+    [CONDITION_ROLE_NOT_UNIQUE] = {
+        .code = "role-not-unique",
+    },
+    [CONDITION_NO_INTERFACE] = {
+        .code = "no-interface",
+        .in[VIEW_REQUIREMENT] = {"it has no interface that may carry VIPs"},
+        .in[VIEW_MAINTENANCE] = {"interface {detail} is missing on the node", .code = "interface-missing"},
+        .in[VIEW_PLACEMENT] = {"no interface for the address"},
+        .in[VIEW_VIP] = {"its owner {node} has no suitable interface that is up"},
+        .in[VIEW_MOVE] = {"an interface of {node} failed", .code = "interface-failed"},
+    },
+    [CONDITION_IPV6_DISABLED] = {
+        .code = "no-interface",
+        .in[VIEW_VIP] = {"its owner {node} has no suitable interface that is up: IPv6 is off on {detail} "
+                         "(disable_ipv6, or an MTU below 1280)"},
+    },
+    [CONDITION_INTERFACE_DOWN] = {
+        .code = "interface-down",
+        .in[VIEW_MAINTENANCE] = {"interface {detail} is down on the node"},
+        .in[VIEW_PLACEMENT] = {"its interface is down"},
+        .in[VIEW_MOVE] = {"an interface of {node} failed", .code = "interface-failed"},
+    },
+    [CONDITION_NO_BGP_ROUTER] = {
+        .code = "no-bgp-router",
+        .in[VIEW_PLACEMENT] = {"no BGP router accepts the route (see vipctl bgp)"},
+        .in[VIEW_VIP] = {"no router accepts the route from its owner {node} (vipctl bgp)"},
+        .in[VIEW_MOVE] = {"the BGP session of {node} failed", .code = "bgp-session-lost"},
+    },
+    [CONDITION_TRACKED_INTERFACE_DOWN] = {
+        .code = "tracked-interface-down",
+        .in[VIEW_PLACEMENT] = {"a tracked interface is down or missing"},
+        .in[VIEW_VIP] = {"no node can hold it now: the tracked interface {detail} is down or missing on "
+                         "every node (vipctl explain vip {vip})"},
+        .in[VIEW_MOVE] = {"an interface of {node} failed", .code = "interface-failed"},
+    },
+    [CONDITION_TRACKED_INTERFACE_UNKNOWN] = {
+        .code = "tracked-interface-unknown",
+        .in[VIEW_PLACEMENT] = {"the state of a tracked interface is not known yet"},
+    },
+    [CONDITION_CHECK_FAILS] = {
+        .code = "check-fails",
+        .in[VIEW_MAINTENANCE] = {"check {detail} is failing on the node", .code = "check-failing"},
+        .in[VIEW_PLACEMENT] = {"a required check fails"},
+        .in[VIEW_MOVE] = {"check {detail} failed on {node}", .code = "check-failed"},
+    },
+    [CONDITION_CHECK_UNKNOWN] = {
+        .code = "check-unknown",
+        .in[VIEW_MAINTENANCE] = {"check {detail} has not yet passed on the node", .code = "check-pending"},
+        .in[VIEW_PLACEMENT] = {"a required check has not passed yet"},
+    },
+    [CONDITION_ROLE_LOST] = {
+        .code = "role-lost",
+        .in[VIEW_MOVE] = {"{node} stopped passing role check {detail}"},
+    },
+    [CONDITION_DEAD_LINK] = {
+        .code = "dead-link",
+        .in[VIEW_PLACEMENT] = {"no host in the VIP's subnet replies to this node"},
+    },
+    [CONDITION_LINK_UNTESTED] = {
+        .code = "link-untested",
+        .in[VIEW_PLACEMENT] = {"no host in the VIP's subnet has replied to this node yet"},
+    },
+    [CONDITION_UNHEALTHY] = {
+        .code = "unhealthy",
+        .in[VIEW_MOVE] = {"an interface or a health check failed on {node}"},
+    },
+    [CONDITION_ADDRESS_REFUSED] = {
+        .code = "address-refused",
+        .effects = EFFECT_LAST_CHOICE,
+        .in[VIEW_PLACEMENT] = {"its kernel refused the address"},
+        .in[VIEW_VIP] = {"refused by the kernel of {detail}"},
+        .in[VIEW_ADDRESS] = {"refused by the kernel of {detail}; {node} retries at least every 10 s"},
+        .in[VIEW_MOVE] = {"{node} could not take the VIP"},
+    },
+    [CONDITION_ATTACHED_ADDRESS_REFUSED] = {
+        .code = "attach-failed",
+        .effects = EFFECT_LAST_CHOICE,
+        .in[VIEW_PLACEMENT] = {"the --attach program failed, or its kernel refused the address"},
+        .in[VIEW_VIP] = {"refused by the kernel of {detail}"},
+        .in[VIEW_ADDRESS] = {"refused by the kernel of {detail}; {node} retries at least every 10 s"},
+        .in[VIEW_MOVE] = {"{node} could not take the VIP", .code = "address-refused"},
+    },
+    [CONDITION_ATTACH_FAILED] = {
+        .code = "attach-failed",
+        .effects = EFFECT_LAST_CHOICE,
+        .in[VIEW_PLACEMENT] = {"the --attach program failed"},
+        .in[VIEW_VIP] = {"program {program} fails on {detail}"},
+        .in[VIEW_ADDRESS] = {"program {program} fails on {detail}; {node} retries at least every 30 s"},
+        .in[VIEW_MOVE] = {"{node} could not take the VIP", .code = "address-refused"},
+    },
+    [CONDITION_UNIT_FAILED] = {
+        .code = "unit-failed",
+        .effects = EFFECT_LAST_CHOICE,
+        .in[VIEW_PLACEMENT] = {"a systemd unit of the VIP failed"},
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} is not running there"},
+        .in[VIEW_MOVE] = {"a systemd unit of the VIP failed on {node}"},
+    },
+    [CONDITION_VIP_UNREACHABLE] = {
+        .code = "vip-unreachable",
+        .effects = EFFECT_LAST_CHOICE,
+        .in[VIEW_PLACEMENT] = {"the VIP was recently unreachable on this node"},
+        .in[VIEW_MOVE] = {"the VIP was unreachable on {node}"},
+    },
+    [CONDITION_VMAC_TAKEN] = {
+        .code = "vmac-conflict",
+        .in[VIEW_VIP] = {"a VRRP or CARP router uses its virtual MAC address {detail}, so {node} does not "
+                         "hold it (choose another number with --vmac)"},
+        VMAC_CONFLICT,
+    },
+    [CONDITION_VMAC_DEFENDED] = {
+        .code = "vmac-conflict",
+        VMAC_CONFLICT,
+    },
+    [CONDITION_ADDRESS_TAKEN] = {
+        .code = "address-conflict",
+        .in[VIEW_VIP] = {"address conflict: host {detail} has it, so {node} does not take it"},
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} has the address, or is about to take it. "
+                             "{node} does not take it, and probes again every 5 s."},
+        CONFLICT_PROBLEM("has the address (vipd waits until it is free)"),
+    },
+    [CONDITION_ADDRESS_TAKEN_FIRST] = {
+        .code = "address-conflict",
+        .in[VIEW_VIP] = {"address conflict: {detail} had it first; to let {node} take it: vipctl vip set "
+                         "{vip} --when-free"},
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} had the address when the VIP was added. "
+                             "{node} does not take it, even if that host stops replying. Once that host "
+                             "has given up the address, run: vipctl vip set {vip} --when-free"},
+        CONFLICT_PROBLEM("had the address first (vipd takes it only after vipctl vip set --when-free)"),
+    },
+    [CONDITION_EVERY_ADDRESS_TAKEN] = {
+        .code = "address-conflict",
+        .in[VIEW_VIP] = {"address conflict: host {detail} has it, so {node} does not take it (that host "
+                         "answers for every address: --probe no skips the probe)"},
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} has the address, or is about to take it. "
+                             "{node} does not take it, and probes again every 5 s. That host replies for "
+                             "every address. To take the VIP anyway: vipctl vip set {vip} --probe no"},
+        CONFLICT_PROBLEM("replies for every address (vipctl vip set --probe no takes it anyway)"),
+    },
+    [CONDITION_ADDRESS_YIELDED] = {
+        .code = "address-conflict",
+        .in[VIEW_VIP] = {"address conflict: host {detail} announces it, so {node} released it"},
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} announces the address. {node} has released "
+                             "it until that host has been silent for 30 s. To take it back now: vipctl vip"
+                             " set {vip} --conflict defend"},
+        CONFLICT_PROBLEM("announces the address (vipd has released it)"),
+    },
+    [CONDITION_ADDRESS_DEFENDED] = {
+        .code = "address-conflict",
+        .in[VIEW_ADDRESS] = {"Address conflict: host {detail} also announces the address. {node} defends "
+                             "it by announcing it again."},
+        CONFLICT_PROBLEM("announces the address (vipd defends it)"),
+    },
+    [CONDITION_NO_QUORUM] = {
+        .code = "no-quorum",
+        .effects = EFFECT_HIDES_STATE,
+        .in[VIEW_NODE] = {"unreachable from this node"},
+        .in[VIEW_VIP] = {"unknown: this node has no quorum"},
+    },
+    [CONDITION_OWNER_UNHEARD] = {
+        .code = "owner-unreachable",
+        .effects = EFFECT_HIDES_STATE,
+        .in[VIEW_VIP] = {"unknown: its owner {node} is unreachable"},
+    },
+    [CONDITION_OWNER_UNHEARD_WITHOUT_QUORUM] = {
+        .code = "no-quorum",
+        .effects = EFFECT_HIDES_STATE,
+        .in[VIEW_VIP] = {"unknown: its owner {node} is unreachable, and this node has no quorum"},
+    },
+    [CONDITION_NO_NODE_PASSES_CHECKS] = {
+        .code = "no-node-passes-checks",
+        .in[VIEW_VIP] = {"no node that passes its checks can hold it now (vipctl explain vip {vip})"},
+    },
+    [CONDITION_NO_ELIGIBLE_NODE] = {
+        .code = "no-eligible-node",
+        .in[VIEW_VIP] = {"no node can hold it now (vipctl explain vip {vip})"},
+    },
+    [CONDITION_CHOOSING_NODE] = {
+        .code = "choosing-node",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"the leader is choosing a node"},
+    },
+    [CONDITION_AWAITING_LONG_LEASE] = {
+        .code = "moving",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"waiting for the long lease of {detail} to expire; if that host is off: vipctl "
+                         "takeover {detail}"},
+    },
+    [CONDITION_AWAITING_UNIT_STOP] = {
+        .code = "moving",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"waiting for {detail} to stop {units} and release it"},
+    },
+    [CONDITION_AWAITING_RELEASE] = {
+        .code = "moving",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"waiting for {detail} to release it, or for its lease to expire"},
+    },
+    [CONDITION_AWAITING_HOOK] = {
+        .code = "moving",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"{node} is waiting for the before-take hook {detail}"},
+    },
+    [CONDITION_ATTACHING] = {
+        .code = "attaching",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"{node} is running {program} to make the provider route the VIP to it"},
+    },
+    [CONDITION_TAKING] = {
+        .code = "moving",
+        .effects = EFFECT_DELAYS_MOVE,
+        .in[VIEW_VIP] = {"{node} is taking it"},
+    },
+    [CONDITION_UNITS_STARTING] = {
+        .code = "moving",
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} is not active yet there"},
+    },
+    [CONDITION_AWAITING_PROVIDER] = {
+        .code = "attaching",
+        .in[VIEW_WAIT] = {"{vip} is held, but program {program} has not exited yet"},
+    },
+    [CONDITION_AWAITING_DRY_RUN] = {
+        .code = "moving",
+        .in[VIEW_WAIT] = {"{vip} is about to move to {detail}, after a dry run of program {program} there"},
+    },
+    [CONDITION_NOT_IN_NODES] = {
+        .code = "not-in-nodes",
+        .in[VIEW_PLACEMENT] = {"not in the VIP's list of nodes"},
+    },
+    [CONDITION_APART] = {
+        .code = "apart-from",
+        .in[VIEW_PLACEMENT] = {"has a VIP that this VIP must be kept apart from"},
+    },
+    [CONDITION_PINNED_ELSEWHERE] = {
+        .code = "pinned-elsewhere",
+        .in[VIEW_PLACEMENT] = {"the VIP is pinned to another node"},
+    },
+    [CONDITION_RETURNING_ELSEWHERE] = {
+        .code = "returning-elsewhere",
+        .in[VIEW_PLACEMENT] = {"the VIP returns to the node it had before the cluster restart or "
+                               "maintenance"},
+    },
+    [CONDITION_GROUP_ELSEWHERE] = {
+        .code = "group-elsewhere",
+        .in[VIEW_PLACEMENT] = {"the VIP's group is on another node"},
+    },
+    [CONDITION_GROUP_INELIGIBLE] = {
+        .code = "group-ineligible",
+        .in[VIEW_PLACEMENT] = {"cannot hold another VIP of the same group"},
+    },
+    [CONDITION_LESS_PREFERRED] = {
+        .code = "less-preferred",
+        .in[VIEW_PLACEMENT] = {"another node is preferred"},
+    },
+    [CONDITION_NO_REASON_TO_MOVE] = {
+        .code = "no-reason-to-move",
+        .in[VIEW_PLACEMENT] = {"eligible, but the VIP has no reason to move"},
+    },
+    [CONDITION_MORE_VIPS] = {
+        .code = "more-vips",
+        .in[VIEW_PLACEMENT] = {"another node has fewer VIPs"},
+    },
+    [CONDITION_TIE] = {
+        .code = "tie",
+        .in[VIEW_PLACEMENT] = {"equally suitable, but another node comes first"},
+    },
+    [CONDITION_LAST_RESORT] = {
+        .code = "last-resort",
+        .in[VIEW_PLACEMENT] = {"a required check fails, but no other node can hold the VIP"},
+    },
+};
+/* clang-format on */
+_Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");
