@@ -89,6 +89,7 @@ static void close_all(void *ud)
     hooks_close(modules->hooks, has_addresses_left);
     d->has_released_all = !d->context.is_restart && !has_addresses_left;
     notifications_close(modules->notifications);
+    move_cleanup_close(modules->move_cleanup);
     resets_close(modules->resets);
     socket_sync_close(modules->socket_sync);
     requests_close(modules->requests);

@@ -144,6 +144,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
     case ACT_ANNOUNCE:
         addresses_announce(modules->addresses, action->vip);
         tickles_schedule_acks(modules->tickles);
+        move_cleanup_record_arrival(modules->move_cleanup, action->vip);
         break;
     case ACT_SILENCE:
         addresses_stop_announcing(modules->addresses, action->vip);
@@ -462,6 +463,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
+        move_cleanup_poll(modules->move_cleanup);
         health_poll(modules->health);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

@@ -419,6 +419,7 @@ static void create_vip_modules(struct modules *modules)
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(context);
     modules->resets = resets_new(context);
+    modules->move_cleanup = move_cleanup_new(context, modules->resets);
     modules->health = health_new(context, modules->host);
 }
 
@@ -547,6 +548,7 @@ void modules_free(struct modules *modules)
     presence_free(modules->presence);
     prober_free(modules->prober);
     health_free(modules->health);
+    move_cleanup_free(modules->move_cleanup);
     resets_free(modules->resets);
     units_free(modules->units);
     owed_releases_free(modules->owed_releases);

@@ -48,6 +48,7 @@
 #include "daemon/vip/kernel.h"
 #include "daemon/vip/links.h"
 #include "daemon/programs/owed_releases.h"
+#include "daemon/connections/move_cleanup.h"
 #include "daemon/connections/resets.h"
 #include "daemon/vip/routes.h"
 #include "daemon/programs/units.h"
@@ -99,6 +100,7 @@ struct modules
     struct owed_releases *owed_releases;
     struct units *units;
     struct resets *resets;
+    struct move_cleanup *move_cleanup;
     struct health_checks *health;
     struct prober *prober;
     struct presence *presence;

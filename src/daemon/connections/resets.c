@@ -1,4 +1,4 @@
-/* Resets the connections of VIPs that are about to move away, as the core asks.
+/* Resets the connections of VIPs that are about to move away, as the core asks, and those that are left after a move.
  *
  * Happy path: what the core asked for in one iteration of the loop is one sweep over the sockets of the host, by a thread; when it is over
  * each VIP is reported, and the core has its address removed at once. Failure modes: this kernel cannot, or the sockets cannot
@@ -16,7 +16,7 @@
 struct asked
 {
     uint16_t vip;
-    uint64_t moved;
+    uint64_t moved; /* 0: the VIP has departed, and the core does not wait */
     struct addr addr;
 };
 
@@ -43,8 +43,14 @@ struct resets
 /* All of them, as one decision: the core looks once. What that leads to waits until they are told. */
 static void report(struct resets *r)
 {
+    uint32_t n_awaited = 0;
     FOR_FIRST(asked, r->at_work, r->n_at_work) {
-        POST_EVENT(r->context, EV_RESET, .reset = {.vip = asked->vip, .moved = asked->moved, .more = asked + 1 < r->at_work + r->n_at_work});
+        if (asked->moved != 0) {
+            r->at_work[n_awaited++] = *asked;
+        }
+    }
+    FOR_FIRST(asked, r->at_work, n_awaited) {
+        POST_EVENT(r->context, EV_RESET, .reset = {.vip = asked->vip, .moved = asked->moved, .more = asked + 1 < r->at_work + n_awaited});
     }
     r->n_at_work = 0;
 }
@@ -60,7 +66,7 @@ static void reset(void *data)
 static bool is_too_late(const struct resets *r)
 {
     for (uint32_t i = 0; i < r->n_at_work; i++) {
-        if (!netlink_has(r->context->netlink, &r->sweep.addrs[i])) {
+        if (r->at_work[i].moved != 0 && !netlink_has(r->context->netlink, &r->at_work[i].addr)) {
             return true;
         }
     }
@@ -86,13 +92,21 @@ static void on_done(void *ud)
     resets_poll(r);
 }
 
+static void queue_vip(struct resets *r, uint16_t vip, uint64_t moved)
+{
+    if (r->n_waiting < VIPS_MAX) {
+        r->waiting[r->n_waiting++] = (struct asked){.vip = vip, .moved = moved, .addr = r->context->table->vips[vip].address.addr};
+    }
+}
+
 void resets_queue(struct resets *r, const struct action *action)
 {
-    uint16_t vip = action->reset.vip;
-    if (r->n_waiting < VIPS_MAX) {
-        r->waiting[r->n_waiting++] =
-            (struct asked){.vip = vip, .moved = action->reset.moved, .addr = r->context->table->vips[vip].address.addr};
-    }
+    queue_vip(r, action->reset.vip, action->reset.moved);
+}
+
+void resets_queue_departed(struct resets *r, int slot)
+{
+    queue_vip(r, (uint16_t)slot, 0);
 }
 
 void resets_poll(struct resets *r)

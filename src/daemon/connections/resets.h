@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_VIP_RESETS_H
 #define VIPD_DAEMON_VIP_RESETS_H
 
-/* Resets the TCP connections of VIPs that are about to move away, so that their clients reconnect at once. */
+/* Resets the TCP connections of VIPs that move away, so that their clients reconnect at once. */
 
 #include "daemon/context.h"
 
@@ -21,6 +21,9 @@ void resets_close(struct resets *resets);
  * that scan is posted as EV_RESET.
  */
 void resets_queue(struct resets *resets, const struct action *action);
+
+/* Queues a VIP whose address has already left this host. No event is posted for it. */
+void resets_queue_departed(struct resets *resets, int slot);
 
 /*
  * Starts one scan of the host's sockets that resets the connections of all queued VIPs, unless one is

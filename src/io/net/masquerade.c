@@ -7,15 +7,13 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
-#include "base/file.h"
+#include "io/net/conntrack.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
 /* The bit of CTA_FILTER_ORIG_FLAGS that selects by destination address. The kernel's headers do not export
  * it. */
 #define FILTER_FLAG_DESTINATION 2
-
-#define CONNTRACK_COUNT_FILE "/proc/sys/net/netfilter/nf_conntrack_count"
 
 struct masquerade_search
 {
@@ -85,13 +83,8 @@ int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, vo
 {
     const struct nfgenmsg header = {.nfgen_family = socket_family(server->family), .version = NFNETLINK_V0};
     struct masquerade_search search = {.server = server, .cb = cb, .ud = ud};
-    char first_digit;
 
-    /*
-     * The dump is skipped if conntrack has no entries, because the request would load kernel modules, or
-     * walk an empty table with thousands of buckets.
-     */
-    if (file_read(CONNTRACK_COUNT_FILE, &first_digit, 1) != 1 || first_digit == '0') {
+    if (conntrack_is_empty()) {
         return 0;
     }
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,

@@ -1,0 +1,172 @@
+/*
+ * Tracks which VIPs arrive at this host and depart from it; see move_cleanup.h. A VIP has departed only when
+ * the table gives it to another node, so that connections survive a gap in the lease.
+ */
+
+#include "daemon/connections/move_cleanup.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/connections/stale_flows.h"
+
+struct flow_scan
+{
+    struct job job;
+    int err;
+    struct stale_flows_input input;
+};
+
+struct move_cleanup
+{
+    const struct context *context;
+    struct resets *resets;
+    uint64_t table_changed; /* table->changed at the last search for departures, or 0 */
+    bool awaits_removal;    /* A VIP of another node was still on an interface then. */
+    bool has_movements;
+    int last_err;
+    uint64_t was_here[VIPS_MAX / 64]; /* the VIP slots of which this host may have connections */
+    uint8_t movements[VIPS_MAX];      /* the enum vip_movement of each slot, for the next scan */
+    struct flow_scan scan;
+};
+
+/* The load balancer carries its flows to the next owner, and needs their conntrack entries for that. */
+static bool has_udp_service(const struct table *table, int slot)
+{
+    FOR_FIRST(service, table->services, table->services_end) {
+        for (int i = 0; i < service->n_vips; i++) {
+            if (service->vips[i] == slot && service->protocol != SERVICE_TCP) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void record_movement(struct move_cleanup *cleanup, int slot, enum vip_movement movement)
+{
+    bitset_assign(cleanup->was_here, slot, movement == MOVEMENT_ARRIVED);
+    if (!has_udp_service(cleanup->context->table, slot)) {
+        cleanup->movements[slot] = (uint8_t)movement;
+        cleanup->has_movements = true;
+    }
+}
+
+void move_cleanup_record_arrival(struct move_cleanup *cleanup, int slot)
+{
+    record_movement(cleanup, slot, MOVEMENT_ARRIVED);
+}
+
+/* Marks the VIPs that an earlier process may have held when it ended. */
+static void assume_vips_of_earlier_process(struct move_cleanup *cleanup)
+{
+    int self = context_own_slot(cleanup->context);
+
+    FOR_USED_VIPS(slot, vip, cleanup->context->table) {
+        if (self != SLOT_NONE && (vip->owner == self || vip->prev == self)) {
+            bitset_assign(cleanup->was_here, slot, true);
+        }
+    }
+}
+
+static void find_departures(struct move_cleanup *cleanup)
+{
+    const struct context *context = cleanup->context;
+
+    cleanup->awaits_removal = false;
+    FOR_USED_VIPS(slot, vip, context->table) {
+        if (vip->deleted) {
+            bitset_assign(cleanup->was_here, slot, false);
+        }
+        if (!bitset_test(cleanup->was_here, slot) || vip->owner == SLOT_NONE ||
+            context_owns_vip(context, vip)) {
+            continue;
+        }
+        if (context_host_has_vip(context, vip)) {
+            cleanup->awaits_removal = true;
+            continue;
+        }
+        record_movement(cleanup, slot, MOVEMENT_DEPARTED);
+        if (!vip->settings.no_reset) {
+            resets_queue_departed(cleanup->resets, slot);
+        }
+    }
+}
+
+static void start_flow_scan(struct move_cleanup *cleanup)
+{
+    const struct context *context = cleanup->context;
+    const struct mirror *mirror = netlink_mirror(context->netlink);
+    struct stale_flows_input *input = &cleanup->scan.input;
+
+    input->n_vips = 0;
+    FOR_USED_VIPS(slot, vip, context->table) {
+        input->vips[input->n_vips++] = (struct moved_vip){.addr = addr_without_zone(&vip->address.addr),
+                                                          .movement = cleanup->movements[slot]};
+        cleanup->movements[slot] = MOVEMENT_NONE;
+    }
+    input->n_host_addrs = 0;
+    FOR_FIRST(entry, mirror->addresses, mirror->end) {
+        input->host_addrs[input->n_host_addrs++] = entry->addr;
+    }
+    cleanup->has_movements = false;
+    worker_queue(context->workers[WORKER_TABLES], &cleanup->scan.job);
+}
+
+void move_cleanup_poll(struct move_cleanup *cleanup)
+{
+    const struct context *context = cleanup->context;
+
+    if (!context->caught_up || context_is_stopping(context)) {
+        return;
+    }
+    if (cleanup->table_changed == 0) {
+        assume_vips_of_earlier_process(cleanup);
+    }
+    if (cleanup->table_changed != context->table->changed || cleanup->awaits_removal) {
+        cleanup->table_changed = context->table->changed;
+        find_departures(cleanup);
+    }
+    if (cleanup->has_movements && !job_is_pending(&cleanup->scan.job)) {
+        start_flow_scan(cleanup);
+    }
+}
+
+static void run_flow_scan(void *data)
+{
+    struct flow_scan *scan = data;
+
+    scan->err = stale_flows_delete(&scan->input);
+}
+
+static void on_flow_scan_done(void *ud)
+{
+    struct move_cleanup *cleanup = ud;
+
+    if (cleanup->scan.err < 0 && cleanup->scan.err != cleanup->last_err) {
+        log_write(LOG_CONNTRACK_FAILED, "error=\"%s\"", strerror(-cleanup->scan.err));
+    }
+    cleanup->last_err = cleanup->scan.err;
+    move_cleanup_poll(cleanup);
+}
+
+struct move_cleanup *move_cleanup_new(const struct context *context, struct resets *resets)
+{
+    struct move_cleanup *cleanup = daemon_alloc(sizeof *cleanup);
+
+    cleanup->context = context;
+    cleanup->resets = resets;
+    cleanup->scan.job =
+        (struct job){.work = run_flow_scan, .data = &cleanup->scan, .done = on_flow_scan_done, .ud = cleanup};
+    return cleanup;
+}
+
+void move_cleanup_close(struct move_cleanup *cleanup)
+{
+    worker_cancel(cleanup->context->workers[WORKER_TABLES], &cleanup->scan.job);
+}
+
+void move_cleanup_free(struct move_cleanup *cleanup)
+{
+    free(cleanup);
+}

@@ -1,0 +1,34 @@
+#ifndef VIPD_DAEMON_CONNECTIONS_STALE_FLOWS_H
+#define VIPD_DAEMON_CONNECTIONS_STALE_FLOWS_H
+
+/* Deletes the conntrack entries of UDP flows that this host and its containers send to VIPs that have moved.
+ */
+
+#include "io/net/mirror.h"
+#include "table/limits.h"
+
+enum vip_movement
+{
+    MOVEMENT_NONE,
+    MOVEMENT_ARRIVED,  /* This host has begun to hold the VIP. */
+    MOVEMENT_DEPARTED, /* The VIP has gone to another node. */
+};
+
+struct moved_vip
+{
+    struct addr addr;
+    enum vip_movement movement;
+};
+
+struct stale_flows_input
+{
+    uint32_t n_vips;
+    uint32_t n_host_addrs;
+    struct moved_vip vips[VIPS_MAX]; /* all VIPs, because their subnets are not those of containers */
+    struct addr host_addrs[MIRROR_ADDRESSES_MAX];
+};
+
+/* Deletes the entries, and may reorder the input. Returns 0 or -errno. Only a worker may call it. */
+NODISCARD int stale_flows_delete(struct stale_flows_input *input);
+
+#endif
