@@ -17,6 +17,7 @@
 
 #include "base/buffer.h"
 #include "base/unit_message.h"
+#include "units/crash_loop.h"
 #include "units/peer.h"
 #include "units/systemd.h"
 
@@ -48,6 +49,7 @@ struct unit
     bool is_recorded; /* The unit has a file in STARTED_DIR. */
     bool is_start_queued;
     bool is_stop_queued;
+    struct crash_loop crash_loop;
 };
 
 struct server
@@ -270,6 +272,7 @@ static int start_unit_once(struct server *server, struct unit *unit)
     if (err < 0) {
         return err;
     }
+    unit->crash_loop = (struct crash_loop){0};
     unit->is_start_queued = true;
     unit->is_stop_queued = false;
     return 0;
@@ -292,6 +295,26 @@ static int stop_unit(struct server *server, struct unit *unit, const struct syst
     }
     unit->is_stop_queued = true;
     return 0;
+}
+
+/* Updates the state of a unit that systemd regards as running, or as about to run. */
+static void update_state_of_started_unit(struct unit *unit, const struct systemd_unit_status *status,
+                                         bool has_lease)
+{
+    bool is_active = is_in_state_without_pending_job(status, SYSTEMD_ACTIVE);
+    bool is_looping = crash_loop_record_status(&unit->crash_loop, status, get_now_ns() / NS_PER_MS);
+    bool has_failed = is_looping || (is_active && status->has_dead_server);
+
+    if (!has_lease || !has_failed) {
+        unit->state = is_active && !status->has_busy_part ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
+        return;
+    }
+    if (unit->state != UNIT_STATE_FAILED) {
+        fprintf(stderr, "%s has failed: %s\n", unit->name,
+                is_looping ? "its automatic restarts do not keep it running"
+                           : "a unit that is PartOf= it has ended");
+    }
+    unit->state = UNIT_STATE_FAILED;
 }
 
 /* Starts or stops the unit, depending on whether the daemon's lease for it is valid, and updates the unit's
@@ -320,6 +343,10 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
     }
     unit->is_enabled = status.is_enabled;
     if (is_in_state_without_pending_job(&status, SYSTEMD_INACTIVE)) {
+        if (!has_lease && status.has_busy_part) {
+            unit->state = UNIT_STATE_STOPPING; /* An umbrella stops at once, and its parts follow. */
+            return 0;
+        }
         enum unit_state state = has_lease ? UNIT_STATE_FAILED : UNIT_STATE_STOPPED;
         unit->state = status.is_loaded ? state : UNIT_STATE_MISSING;
         unit->is_stop_queued = false;
@@ -331,8 +358,7 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
     if (!has_lease && (unit->is_recorded || unit->order == UNIT_ORDER_STOP)) {
         return stop_unit(server, unit, &status);
     }
-    unit->state =
-        is_in_state_without_pending_job(&status, SYSTEMD_ACTIVE) ? UNIT_STATE_ACTIVE : UNIT_STATE_STARTING;
+    update_state_of_started_unit(unit, &status, has_lease);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #define MANAGER_INTERFACE "org.freedesktop.systemd1.Manager"
 #define UNIT_PATH_PREFIX "/org/freedesktop/systemd1/unit"
 #define UNIT_INTERFACE "org.freedesktop.systemd1.Unit"
+#define SERVICE_INTERFACE "org.freedesktop.systemd1.Service"
 #define CALL_TIMEOUT_US 1000000
 #define STATE_SIZE 32
 
@@ -146,15 +147,154 @@ static int read_unit_status(sd_bus *bus, const char *path, struct systemd_unit_s
     return 0;
 }
 
-int systemd_get_status(sd_bus *bus, const char *name, struct systemd_unit_status *ret)
+/* One unit, without its parts. */
+struct single_unit
+{
+    struct systemd_unit_status status;
+    bool is_umbrella;
+};
+
+static bool has_type(const char *name, const char *suffix)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot != NULL && streq(dot, suffix);
+}
+
+static int read_single_unit(sd_bus *bus, const char *name, const char *path, struct single_unit *unit)
+{
+    AUTO_FREE char *type = NULL;
+    char sub_state[STATE_SIZE];
+
+    int err = read_unit_status(bus, path, &unit->status);
+    if (err < 0) {
+        return err;
+    }
+    if (!has_type(name, ".service")) {
+        unit->is_umbrella = has_type(name, ".target");
+        return 0;
+    }
+    err = sd_bus_get_property_string(bus, DESTINATION, path, SERVICE_INTERFACE, "Type", NULL, &type);
+    if (err < 0) {
+        return err;
+    }
+    unit->is_umbrella = streq(type, "oneshot");
+    err = get_state_property(bus, path, "SubState", sub_state);
+    if (err < 0) {
+        return err;
+    }
+    unit->status.awaits_restart = streq(sub_state, "auto-restart");
+    err = sd_bus_get_property_trivial(bus, DESTINATION, path, SERVICE_INTERFACE, "NRestarts", NULL, 'u',
+                                      &unit->status.n_restarts);
+    return MIN(err, 0);
+}
+
+static void free_names(char ***names)
+{
+    for (char **name = *names; name != NULL && *name != NULL; name++) {
+        free(*name);
+    }
+    free(*names);
+}
+
+/* Returns 1 if starting the unit at `path` also starts the unit `name`, 0 if not, or -errno. */
+static int pulls_in_unit(sd_bus *bus, const char *path, const char *name)
+{
+    static const char *const PROPERTIES[] = {"Wants", "Requires"};
+
+    for (size_t i = 0; i < LENGTH(PROPERTIES); i++) {
+        CLEANUP(free_names) char **names = NULL;
+        int err =
+            sd_bus_get_property_strv(bus, DESTINATION, path, UNIT_INTERFACE, PROPERTIES[i], NULL, &names);
+        if (err < 0) {
+            return err;
+        }
+        for (char **other = names; other != NULL && *other != NULL; other++) {
+            if (streq(*other, name)) {
+                return 1;
+            }
+        }
+    }
+    return 0;
+}
+
+static int add_status_of_server(sd_bus *bus, const char *path, const struct systemd_unit_status *server,
+                                struct systemd_unit_status *umbrella)
+{
+    int is_condition_met = 0;
+
+    umbrella->n_restarts += server->n_restarts;
+    umbrella->awaits_restart |= server->awaits_restart;
+    if (server->activity != SYSTEMD_INACTIVE || server->has_job) {
+        return 0;
+    }
+    /* The result is false if a Condition...= has skipped the server, or it was added after the start. */
+    int err = sd_bus_get_property_trivial(bus, DESTINATION, path, UNIT_INTERFACE, "ConditionResult", NULL,
+                                          'b', &is_condition_met);
+    if (err < 0) {
+        return err;
+    }
+    umbrella->has_dead_server |= is_condition_met != 0;
+    return 0;
+}
+
+static int add_status_of_part(sd_bus *bus, const char *umbrella_path, const char *name,
+                              struct systemd_unit_status *umbrella)
 {
     AUTO_FREE char *path = NULL;
+    struct single_unit part = {0};
 
     int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
     if (err < 0) {
         return err;
     }
-    return read_unit_status(bus, path, ret);
+    err = read_single_unit(bus, name, path, &part);
+    if (err < 0) {
+        return err;
+    }
+    int is_pulled_in = pulls_in_unit(bus, umbrella_path, name);
+    if (is_pulled_in < 0) {
+        return is_pulled_in;
+    }
+    bool is_server = is_pulled_in == 1 && !part.is_umbrella;
+    bool is_busy = part.status.has_job || part.status.activity == SYSTEMD_ACTIVATING ||
+                   part.status.activity == SYSTEMD_DEACTIVATING;
+    /* A stop waits for all parts, but a start only for the servers. */
+    umbrella->has_busy_part |= is_busy && (is_server || umbrella->activity == SYSTEMD_INACTIVE);
+    if (!is_server) {
+        return 0;
+    }
+    return add_status_of_server(bus, path, &part.status, umbrella);
+}
+
+int systemd_get_status(sd_bus *bus, const char *name, struct systemd_unit_status *ret)
+{
+    AUTO_FREE char *path = NULL;
+    CLEANUP(free_names) char **parts = NULL;
+    struct single_unit unit = {0};
+
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    err = read_single_unit(bus, name, path, &unit);
+    if (err < 0) {
+        return err;
+    }
+    if (unit.is_umbrella) {
+        err = sd_bus_get_property_strv(bus, DESTINATION, path, UNIT_INTERFACE, "ConsistsOf", NULL, &parts);
+        if (err < 0) {
+            return err;
+        }
+    }
+    for (char **part = parts; part != NULL && *part != NULL; part++) {
+        err = add_status_of_part(bus, path, *part, &unit.status);
+        if (err < 0) {
+            return err;
+        }
+    }
+    *ret = unit.status;
+    return 0;
 }
 
 static int queue_unit_job(sd_bus *bus, const char *method, const char *name)

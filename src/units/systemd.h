@@ -19,12 +19,20 @@ enum systemd_activity
     SYSTEMD_DEACTIVATING,
 };
 
+/*
+ * An umbrella is a target or a one-shot service. Its parts are the units that are PartOf= it, and its servers
+ * are those parts that it starts, except one-shot services.
+ */
 struct systemd_unit_status
 {
     enum systemd_activity activity;
     bool has_job; /* A start or a stop is queued or under way. */
     bool is_loaded;
     bool is_enabled;
+    bool awaits_restart;  /* The unit or one of its servers has ended, and RestartSec= has not passed yet. */
+    uint32_t n_restarts;  /* the automatic restarts of the unit and of its servers */
+    bool has_busy_part;   /* A part is starting or stopping. */
+    bool has_dead_server; /* A server has ended, or could not be started. */
 };
 
 /* Connects to systemd. Returns 0 or -errno. The caller ends the connection with systemd_close(). */
@@ -43,7 +51,7 @@ int systemd_get_fd(struct sd_bus *bus);
 NODISCARD int systemd_read_signals(struct sd_bus *bus, void (*on_changed)(void *ud, const char *name),
                                    void *ud);
 
-/* Queries the state of a unit. Returns 0 or -errno. */
+/* Queries the state of a unit and of its parts. Returns 0 or -errno. */
 NODISCARD int systemd_get_status(struct sd_bus *bus, const char *name, struct systemd_unit_status *ret);
 
 /*

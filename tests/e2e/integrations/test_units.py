@@ -27,6 +27,15 @@ ExecStopPost=/root/note %N stopped
 [Install]
 WantedBy=multi-user.target
 """
+# These have the layouts of Debian's openvpn-server@.service, and of its postgresql.service with a server and two parts that are none.
+DEBIAN_UNITS = {
+    "looping": UNIT + "[Service]\nRestart=on-failure\nRestartSec=300ms\n",
+    "umbrella": "[Unit]\nWants=part.service skipped.service setup.service\n"
+    "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n",
+    "part": UNIT + "[Unit]\nPartOf=umbrella.service\nBefore=umbrella.service\n",
+    "skipped": UNIT + "[Unit]\nPartOf=umbrella.service\nConditionPathExists=/nonexistent\n",
+    "setup": "[Unit]\nPartOf=umbrella.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n",
+}
 VIP = "10.77.1.1"
 LEASE_S = 3  # of CALM
 
@@ -77,9 +86,9 @@ class Scene:
 
         wait_until(are_all_up, PATIENCE_S, "all nodes are up")
 
-    def add_vip_on_a(self, units="app"):
+    def add_vip_on_a(self, units="app", server="app"):
         self.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", units, "--wait")
-        assert self.find_hosts_running() == ["a"]
+        assert self.find_hosts_running(server) == ["a"]
 
     def count_fences(self):
         return sum(row["kind"] == "fence" for row in self.c.vipctl("history"))
@@ -98,7 +107,9 @@ def booted():
             host.write("/root/note", NOTE, mode=0o755)
             for unit in ("app", "data", "foreign"):
                 host.write(f"/etc/systemd/system/{unit}.service", UNIT)
-            for unit in ("app", "data"):
+            for unit, text in DEBIAN_UNITS.items():
+                host.write(f"/etc/systemd/system/{unit}.service", text)
+            for unit in ("app", "data", "looping", "umbrella"):
                 host.write(f"/etc/vipd/units.d/{unit}.service", "")
         yield Scene(cluster, hosts)
 
@@ -263,6 +274,30 @@ def test_a_unit_that_fails_moves_the_vip_and_is_retried_on_the_last_node(scene):
     scene.c.vipctl("drain", "c", "--wait")
     assert scene.find_hosts_running() == ["a"]
     scene.c.vipctl("undrain", "c", "--wait")
+
+
+def test_a_crash_loop_moves_the_vip(scene):
+    scene.add_vip_on_a("looping", server="looping")
+    scene.a.write("/root/looping.broken", "")
+    scene.a.systemctl("kill", "--signal=KILL", "looping")
+    scene.wait_runs_only_on("b", unit="looping")
+    assert scene.read_events().count(("a", "looping", "start", True)) >= 3, "systemd's first restarts move nothing"
+
+
+def test_an_umbrella_fails_with_its_server(scene):
+    scene.add_vip_on_a("umbrella", server="part")
+    scene.a.systemctl("kill", "part")
+    scene.wait_runs_only_on("b", unit="part")
+
+
+def test_a_move_waits_for_the_server_of_an_umbrella(scene):
+    scene.add_vip_on_a("umbrella", server="part")
+    scene.a.write("/root/part.slow-stop", "")
+    move = ("vip", "move", "web", "--to", "b", "--wait")
+    assert scene.c.run("vipctl", *move, "--timeout", "3s", check=False).returncode != 0
+    scene.a.path("/root/part.slow-stop").unlink()
+    scene.wait_runs_only_on("b", unit="part")
+    assert scene.read_events()[-2:] == [("a", "part", "stopped", True), ("b", "part", "start", True)]
 
 
 def test_a_node_where_the_unit_has_failed_is_better_than_none(scene):
