@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from cluster import PATIENCE_S, wait_until
-from test_translated import CLIENTS, GUEST4, GUEST6, SERVER_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
+from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
 
 PUBLISHED_PORT = 53
 
