@@ -122,7 +122,7 @@ layer(placement USES table)
 layer(ownership USES placement)
 layer(wire USES ownership ${MSGPACK})
 layer(client USES wire)
-layer(import USES table PkgConfig::EXPAT)
+layer(import USES table PkgConfig::EXPAT PkgConfig::YAML)
 
 include(src/io/bpf.cmake)
 layer(io/process USES wire PkgConfig::UV PkgConfig::CAPNG PkgConfig::SECCOMP)

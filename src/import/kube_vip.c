@@ -9,19 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "import/import_private.h"
+#include "import/manifest.h"
 
-#define BLANKS " \t"
 #define IPV4_BITS 32
 #define DEFAULT_API_PORT "6443"
 #define DEFAULT_BGP_AS 65000 /* kube-vip's default for its own AS number */
-
-struct manifest_variable
-{
-    struct place at;
-    const char *name;
-    const char *value;
-};
 
 #define ADVICE_BGP_SOURCE "a BGP session always uses the node's address in the router's subnet"
 #define ADVICE_BGP_TIMERS "vipd uses its own timers for BGP sessions"
@@ -42,129 +34,7 @@ struct bgp_peer
     const char *multihop;
 };
 
-struct manifest
-{
-    struct import *import;
-    struct manifest_variable *variables;
-    size_t n_variables;
-    struct manifest_variable
-        item; /* the keys `name` and `value` of the current list item, or NULL for each */
-};
-
 /* ------------------------------------------------------------------ environment variables */
-
-/* Parses a YAML value in quotes, which ends at the closing quote or with the line. *cursor points to the
- * opening quote, and is advanced past the value. Returns the value without its quotes. */
-static const char *parse_quoted_value(struct import *import, const char **cursor)
-{
-    char quote = **cursor;
-    const char *start = *cursor + 1;
-    size_t len = strcspn(start, quote == '"' ? "\"\n" : "'\n");
-
-    *cursor = start + len;
-    if (**cursor == quote) {
-        (*cursor)++;
-    }
-    return IMPORT_COPY(import, start, len);
-}
-
-/* Parses a YAML value without quotes, which ends at a comment, at one of `terminators`, or with the line.
- * Advances *cursor past the value. Returns the value without trailing blanks. */
-static const char *parse_plain_value(struct import *import, const char **cursor, const char *terminators)
-{
-    const char *start = *cursor;
-    size_t len = 0;
-
-    for (; start[len] != '\0' && start[len] != '\n'; len++) {
-        if (strchr(terminators, start[len]) != NULL) {
-            break;
-        }
-        if (start[len] == '#' && len > 0 && strchr(BLANKS, start[len - 1]) != NULL) {
-            break;
-        }
-    }
-    *cursor = start + len;
-    while (len > 0 && strchr(BLANKS, start[len - 1]) != NULL) {
-        len--;
-    }
-    return IMPORT_COPY(import, start, len);
-}
-
-static const char *parse_yaml_value(struct import *import, const char **cursor, const char *terminators)
-{
-    *cursor += strspn(*cursor, BLANKS);
-    if (**cursor == '"' || **cursor == '\'') {
-        return parse_quoted_value(import, cursor);
-    }
-    return parse_plain_value(import, cursor, terminators);
-}
-
-/* Stores an environment variable as soon as a list item has the keys `name` and `value`, in either order. */
-static void collect_env_variable(struct manifest *manifest, const char *key, const char *value,
-                                 struct place at)
-{
-    struct manifest_variable *item = &manifest->item;
-
-    if (streq(key, "name")) {
-        if (item->name != NULL) {
-            item->value = NULL;
-        }
-        item->name = value;
-    } else if (streq(key, "value")) {
-        if (item->name != NULL && item->value != NULL) {
-            import_add_note(manifest->import, IMPORT_WARNING, at, item->name,
-                            "this variable has more than one value, so the import uses the last one");
-        }
-        item->value = value;
-        item->at = at;
-    } else {
-        *item = (struct manifest_variable){0};
-    }
-    if (item->name != NULL && item->value != NULL) {
-        APPEND(manifest->import, manifest->variables, manifest->n_variables, *item);
-    }
-}
-
-/* Parses a line such as "- name: x", "value: y" or "- {name: x, value: y}", or the same in JSON. */
-static void parse_manifest_line(struct manifest *manifest, const char *line, struct place at)
-{
-    line += strspn(line, BLANKS);
-    if (*line == '-' || *line == '{' || *line == '}') {
-        manifest->item = (struct manifest_variable){0};
-    }
-    line += strspn(line, BLANKS "-");
-    bool is_flow_map = *line == '{';
-
-    if (is_flow_map) {
-        line++;
-    }
-    do {
-        const char *colon = strpbrk(line, ":#\n");
-
-        if (colon == NULL || *colon != ':') {
-            return;
-        }
-        line += strspn(line, BLANKS ",\"");
-        size_t key_len = (size_t)(colon - line);
-        if (key_len > 0 && colon[-1] == '"') {
-            key_len--;
-        }
-        const char *key = IMPORT_COPY(manifest->import, line, key_len);
-        line = colon + 1;
-        const char *value = parse_yaml_value(manifest->import, &line, is_flow_map ? ",}" : "");
-        collect_env_variable(manifest, key, value, at);
-    } while (is_flow_map && *line == ',');
-}
-
-static void parse_manifest(struct manifest *manifest, const struct import_source *source)
-{
-    struct place at = {source->path, 0};
-
-    for (const char *line = source->bytes; *line != '\0'; line = string_skip_past(line, '\n')) {
-        at.line++;
-        parse_manifest_line(manifest, line, at);
-    }
-}
 
 /* Returns the last non-empty environment variable called `name` or `old_name`, or NULL if there is none.
  * `old_name` is the variable's name in older versions of kube-vip, and may be NULL. */
@@ -541,7 +411,9 @@ static void import_manifest(struct import *import, const struct import_source *s
     struct place whole_file = {source->path, 0};
     int node = DRAFT_NO_NODE;
 
-    parse_manifest(&manifest, source);
+    if (!manifest_read_variables(&manifest, source)) {
+        return;
+    }
     if (source->node != NULL) {
         node = draft_find_or_add_node(import, source->node, true, whole_file);
     }

@@ -87,7 +87,7 @@ THIRD_PARTY = {
     r"raft\.h|raft/.*": ("libraft", re.compile(r"^(io/raft/[a-z_]+|wire/raft_message)\.[ch]$")),
     r"msgpack.*": ("msgpack-c", re.compile(r"^wire/")),
     r"sqlite3\.h": ("SQLite", None),
-    r"yaml\.h": ("libyaml", None),
+    r"yaml\.h": ("libyaml", re.compile(r"^(document/document|import/manifest)\.c$")),
     r"expat\.h": ("expat", None),
     r"zlib\.h": ("zlib", None),
     r"cap-ng\.h": ("libcap-ng", None),
@@ -126,7 +126,7 @@ COMPILER = re.compile(
 )
 SYMBOLS = {layer: LIBC_PURE | (LIBC_MEMORY if layer == "wire" else set()) for layer in PURE}
 SYMBOLS["import"] = LIBC_PURE | LIBC_MEMORY | {"strpbrk", "strcasecmp", "strtok_r", "qsort_r"}
-PARSER = {"wire": re.compile(r"^msgpack_\w+$"), "import": re.compile(r"^XML_\w+$")}
+PARSER = {"wire": re.compile(r"^msgpack_\w+$"), "import": re.compile(r"^(XML|yaml)_\w+$")}
 
 NAMELESS = re.compile(r"(^|_)(utils?|common|misc|helpers?|stuff)(_|\.|$)")
 LONG = 500
