@@ -53,6 +53,7 @@ struct draft_check
 struct draft_placement
 {
     uint32_t prefer[NODES_MAX]; /* preference of each node, or 0 for none */
+    uint32_t prefer_all;        /* one preference for all nodes, if their names are unknown; or 0 */
     const char **require;       /* names of the required health checks */
     size_t n_require;
     int64_t failback_ms; /* one of DRAFT_FAILBACK_*, or the delay before the failback */

@@ -92,6 +92,9 @@ static const char *format_preferred_nodes(struct import *import, const struct dr
 {
     struct text map = {.arena = &import->arena};
 
+    if (placement->prefer_all != 0) {
+        return IMPORT_PRINT(import, "{\"*\": %u}", placement->prefer_all);
+    }
     for (int i = 0; i < import->draft.n_nodes; i++) {
         if (placement->prefer[i] != 0) {
             text_append_format(&map, "%s%s: %u", map.len == 0 ? "{" : ", ",

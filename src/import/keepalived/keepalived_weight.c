@@ -383,6 +383,25 @@ static void convert_ineffective_weight(const struct unit_priorities *priorities,
 }
 
 /*
+ * Converts a weighted object if only one node's file is known, and that file tracks further objects. They
+ * cannot all become required, because no node may pass all of them. So all nodes get the same preference,
+ * which is higher than the sum of the weights.
+ */
+static void convert_weight_for_equal_nodes(const struct unit_priorities *priorities,
+                                           const struct tracked_object *object, int node,
+                                           struct draft_placement *placement)
+{
+    import_add_note(priorities->unit->import, IMPORT_NOTE, object->tracked.at, object->tracked.name,
+                    "the import assumes that all nodes have the same priority, so the weights decide which "
+                    "node holds the VIP. For an exact result, import the files of all nodes (a=FILE b=FILE)");
+    add_required_check(priorities, object, object->weight[node], placement);
+    if (placement->prefer_all == 0) {
+        placement->prefer_all = priorities->nodes[node].base;
+    }
+    placement->prefer_all = MIN(placement->prefer_all + (uint32_t)object->weight[node], UINT16_MAX);
+}
+
+/*
  * Converts a tracked script or process to an entry of the attribute `require`, with a weight that moves the
  * VIP as keepalived would.
  */
@@ -405,6 +424,10 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
     }
     if (object->weight[node] == 0) {
         add_required_check(priorities, object, 0, placement);
+        return;
+    }
+    if (!priorities->unit->has_preference && priorities->n_objects > 1) {
+        convert_weight_for_equal_nodes(priorities, object, node, placement);
         return;
     }
     if (!priorities->unit->has_preference) {
@@ -522,6 +545,8 @@ void failover_unit_convert_priorities(const struct failover_unit *unit, struct d
     if (unit->has_preference) {
         set_node_preferences(&priorities, ret_placement);
         report_election_differences(&priorities, master);
+    }
+    if (unit->has_preference || ret_placement->prefer_all != 0) {
         ret_placement->failback_ms = convert_preemption_to_failback(&priorities.nodes[master]);
     }
 }

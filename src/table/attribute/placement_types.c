@@ -214,11 +214,38 @@ int cluster_compare_prefers(const void *a, const void *b)
     return ((const struct prefer *)a)->node - ((const struct prefer *)b)->node;
 }
 
+static const struct attribute WEIGHT_RANGE = {.type = &ATTRIBUTE_NUMBER, .min = 1, .max = UINT16_MAX};
+
+/* Resolves a key of `prefer` to a set of nodes. The key "*" stands for all nodes that can hold VIPs. */
+static int resolve_preferred_nodes(struct config_reader *reader, const struct document_node *key,
+                                   uint64_t *ret)
+{
+    const struct table *table = cluster_of(reader)->table;
+    uint64_t nodes = 0;
+
+    if (!streq(key->text, "*")) {
+        int node;
+
+        int err = cluster_read_node(reader, key, &node);
+        if (err != 0) {
+            return err;
+        }
+        *ret = 1ull << node;
+        return 0;
+    }
+    FOR_NODES(node, table) {
+        if (!table->nodes[node].witness) {
+            nodes |= 1ull << node;
+        }
+    }
+    *ret = nodes;
+    return 0;
+}
+
 /* Parses the attribute `prefer`, a map of node names to weights. The entries are stored sorted by node slot.
  */
 static int parse_preferences(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    static const struct attribute WEIGHT_RANGE = {.type = &ATTRIBUTE_NUMBER, .min = 1, .max = UINT16_MAX};
     const struct attribute *row = reader->key->attribute;
     struct prefer prefers[PREFERS_MAX] = {{0}};
     uint8_t n_prefers = 0;
@@ -228,9 +255,9 @@ static int parse_preferences(struct config_reader *reader, const struct document
     }
     FOR_VALUES(item, value) {
         uint32_t weight = 0;
-        int node;
+        uint64_t nodes = 0;
 
-        int err = cluster_read_node(reader, item->key, &node);
+        int err = resolve_preferred_nodes(reader, item->key, &nodes);
         if (err != 0) {
             return err;
         }
@@ -243,13 +270,21 @@ static int parse_preferences(struct config_reader *reader, const struct document
             return err;
         }
         FOR_FIRST(prefer, prefers, n_prefers) {
-            if (prefer->node == node) {
-                return config_refuse(reader, item->key, "node '%s' is listed twice", item->key->text);
+            if (has_bit(nodes, prefer->node)) {
+                return config_refuse(reader, item->key, "node '%s' is listed twice",
+                                     cluster_of(reader)->table->nodes[prefer->node].name);
             }
         }
-        prefers[n_prefers].node = (int8_t)node;
-        prefers[n_prefers].weight = (uint16_t)weight;
-        n_prefers++;
+        FOR_BITS(node, nodes) {
+            if (n_prefers == PREFERS_MAX) {
+                return config_refuse(reader, item->key,
+                                     "'*' stands for too many nodes: expected the names of at most %d",
+                                     PREFERS_MAX);
+            }
+            prefers[n_prefers].node = (int8_t)node;
+            prefers[n_prefers].weight = (uint16_t)weight;
+            n_prefers++;
+        }
     }
     qsort(prefers, n_prefers, sizeof prefers[0], cluster_compare_prefers);
     memcpy(attribute_get_parsed_field(reader, object), prefers, sizeof prefers);

@@ -1,0 +1,53 @@
+"""Tests that imported VIPs are held, and behave as they did in the program that they come from."""
+
+import pytest
+
+from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, run, wait_until
+
+INSTANCE = """vrrp_instance db {{
+    interface eth0
+    virtual_router_id 51
+    priority 100
+    virtual_ipaddress {{
+        10.77.9.1/16
+    }}
+    {tracks}
+}}
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster(3, profile=CALM) as made:
+        yield made.start().wait_formed()
+
+
+def import_text(folder, text):
+    (folder / "input").write_text(text)
+    return run(VIPCTL, "import", folder / "input")
+
+
+def apply_import(cluster, folder, text):
+    (folder / "cluster.yaml").write_text(import_text(folder, text).stdout)
+    cluster["a"].vipctl("apply", "-f", str(folder / "cluster.yaml"), "--force")
+
+
+def wait_for_holder(cluster, name):
+    def is_held():
+        return [(vip["state"], vip["owner"]) for vip in cluster["a"].rows("vip", "list")] == [("held", name)]
+
+    wait_until(is_held, PATIENCE_S, f"{name} holds the VIP")
+
+
+def test_weights_of_one_file_choose_the_node_if_none_passes_all_checks(cluster, tmp_path):
+    """A check passes on the node that has the address which it pings."""
+    scripts = ""
+    for script, node, address in (("replica", "c", "10.77.8.1"), ("primary", "b", "10.77.8.2")):
+        scripts += f'vrrp_script {script} {{\n script "ping -c 1 {address}"\n}}\n'
+        for other in cluster:
+            other.run("ip", "route", "add", "blackhole", address)
+        cluster[node].run("ip", "address", "add", address, "dev", "lo")
+    apply_import(cluster, tmp_path, scripts + INSTANCE.format(tracks="track_script {\nreplica weight 10\nprimary weight 5\n}"))
+    wait_for_holder(cluster, "c")
+    cluster["c"].run("ip", "address", "del", "10.77.8.1/32", "dev", "lo")
+    wait_for_holder(cluster, "b")
