@@ -114,6 +114,10 @@ const char *virtual_server_format_key(struct import *import, const struct ka_sta
 
 /* ------------------------------------------------------------------ keepalived_script.c */
 
+/* Adds a warning if a command that runs in the daemon's sandbox names a path that it cannot see there. */
+void script_warn_of_hidden_path(struct import *import, const char *command, struct place at,
+                                const char *keyword);
+
 /*
  * Sets the kind and the target of `check` so that the check is equivalent to a shell command. If no built-in
  * kind of check is equivalent, this generates a script for an `exec` check, which runs as `user` unless that

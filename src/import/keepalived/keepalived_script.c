@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hidden_path.h"
 #include "import/keepalived/keepalived_config.h"
 
 #define SHELL_SPECIAL_CHARS "$`|&;<>()*?'\"\\\n" /* characters that make a command need a shell */
@@ -292,11 +293,22 @@ const char *script_format_last_command(struct import *import, const char *comman
                         shell_quote_word(&import->arena, command));
 }
 
+void script_warn_of_hidden_path(struct import *import, const char *command, struct place at,
+                                const char *keyword)
+{
+    const char *directory = hidden_path_find(command);
+
+    if (directory != NULL) {
+        import_add_note(import, IMPORT_WARNING, at, keyword, HIDDEN_PATH_WARNING, directory);
+    }
+}
+
 static void convert_to_exec_check(struct import *import, const char *command, const char *user,
                                   struct place at, struct draft_check *check)
 {
     if (user == NULL) {
         command = replace_pkill_by_pgrep(import, command);
+        script_warn_of_hidden_path(import, command, at, "script");
     }
     if (user == NULL && strstr(command, "kill") != NULL && strstr(command, " -0 ") != NULL) {
         import_add_note(
@@ -336,6 +348,7 @@ void script_add_generated_check_program(struct import *import, const char *code,
     const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n%s\n", at.file, at.line,
                                       script_format_last_command(import, code));
 
+    script_warn_of_hidden_path(import, code, at, check->name);
     check->kind = CHECK_EXEC;
     check->target = draft_add_program(import, "checks.d", check->name, script);
     import_add_note(import, IMPORT_NOTE, at, check->name,
@@ -417,6 +430,7 @@ void script_convert_to_check(struct import *import, const char *command, const c
 {
     if (convert_known_command(import, command, check)) {
         report_options_lost_in_builtin_check(import, command, at, check);
+        script_warn_of_hidden_path(import, check->target, at, "script");
         return;
     }
     if (convert_dev_tcp_command(import, command, check)) {

@@ -51,3 +51,18 @@ def test_weights_of_one_file_choose_the_node_if_none_passes_all_checks(cluster, 
     wait_for_holder(cluster, "c")
     cluster["c"].run("ip", "address", "del", "10.77.8.1/32", "dev", "lo")
     wait_for_holder(cluster, "b")
+
+
+@pytest.mark.parametrize(("definition", "tracks"), [
+    ('vrrp_script x {{\n script "/usr/bin/test -f {}"\n}}\n', "track_script {\nx\n}"),
+    ('vrrp_script x {{\n script "/bin/grep -q yes {}"\n}}\n', "track_script {\nx\n}"),
+    ("track_file x {{\n file {}\n}}\n", "track_file {\nx weight 0\n}"),
+])
+def test_import_warns_of_files_that_the_unit_hides(tmp_path, definition, tracks):
+    for path, is_hidden in (("/var/tmp/ready", True), ("/root/ready", True), ("/srv/tmp/ready", False), ("/tmpfs/x", False)):
+        notes = import_text(tmp_path, definition.format(path) + INSTANCE.format(tracks=tracks)).stderr
+        assert ("vipd.service" in notes) == is_hidden, notes
+
+
+def test_check_add_warns_of_a_file_that_the_unit_hides(cluster):
+    assert "/var/tmp" in cluster["a"].vipctl_raw("check", "add", "ready", "--file", "/var/tmp/ready").stderr
