@@ -263,6 +263,7 @@ static void write_vip_line(struct import *import, const struct draft_vip *vip)
     add_attribute(&line, "rule", format_string_list(import, vip->rules.of, vip->rules.n));
     add_number_if_nonzero(&line, "vmac", vip->vmac);
     add_attribute(&line, "source", vip->is_source ? "true" : NULL);
+    add_attribute(&line, "source-subnet", vip->is_source ? "true" : NULL);
     add_attribute(&line, "bgp", vip->is_bgp ? "true" : NULL);
     add_attribute(&line, "apart-from", format_string_list(import, vip->apart, vip->n_apart));
     add_attribute(&line, "enabled", vip->is_disabled ? "false" : NULL);

@@ -159,6 +159,7 @@ enum vip_set
     VIP_SET_EVERY_NODE = 1 << 22,
     VIP_SET_UNIT = 1 << 23,
     VIP_SET_COMMUNITY = 1 << 24,
+    VIP_SET_SOURCE_SUBNET = 1 << 25,
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 

@@ -92,6 +92,25 @@ static void list_default_route(const struct vip *vip, vip_object_fn *callback, v
     callback(ud, &object);
 }
 
+/* Lists a route to the VIP's subnet that has the VIP as its source, and hides the host's own route. */
+static void list_subnet_route_with_source(const struct vip *vip, vip_object_fn *callback, void *ud)
+{
+    const struct addr *addr = &vip->address.addr;
+    struct vip_object object;
+
+    if (vip->address.len == addr_bits(addr) || addr_zone(addr) != 0) {
+        return;
+    }
+    init_route_or_rule(&object, VIP_OBJECT_ROUTE, "source-subnet");
+    object.route.to = prefix_network(vip->address);
+    object.route.scope = VIP_SCOPE_UNSPECIFIED;
+    object.route.source = *addr;
+    object.route.priority = addr->family == 6 ? 1 : 0; /* This is the best metric of each family. */
+    object.route.n_hops = 1;
+    object.route.hops[0].weight = 1;
+    callback(ud, &object);
+}
+
 static void list_bgp_route_and_blackhole(const struct vip_objects_input *input, vip_object_fn *callback,
                                          void *ud)
 {
@@ -202,6 +221,9 @@ void vip_objects_list(const struct vip_objects_input *input, vip_object_fn *call
         list_configured_routes(vip, routes, callback, ud);
     } else if (vip->settings.source) {
         list_default_route(vip, callback, ud);
+    }
+    if (vip->settings.source_subnet) {
+        list_subnet_route_with_source(vip, callback, ud);
     }
 
     if (vip->settings.bgp && !vip_is_everywhere(vip)) {

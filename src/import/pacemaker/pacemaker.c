@@ -207,7 +207,28 @@ static void add_vips_for_failover_unit(struct cib *cib, const struct cib_unit *u
     }
 }
 
-/* An IPsrcaddr resource makes a VIP the source address of the node's packets, like `source: true` in vipd. */
+/* Warns if the VIP will be the source address of other routes than those that the resource changes. */
+static void report_source_differences(struct cib *cib, const struct cib_resource *resource,
+                                      const struct draft_vip *vip)
+{
+    struct place at = cib_get_element_file_and_line(cib, resource->element);
+    const char *destination = cib_get_parameter(cib, resource, "destination");
+
+    if (vip->address.len == addr_bits(&vip->address.addr)) {
+        import_add_note(cib->import, IMPORT_WARNING, at, resource->name,
+                        "the VIP's subnet is unknown, so the VIP is the source address only for the default "
+                        "route. Give the VIP the prefix length of its subnet");
+    }
+    if ((destination[0] != '\0' && !streq(destination, "0.0.0.0/0")) ||
+        cib_get_parameter(cib, resource, "table")[0] != '\0') {
+        import_add_note(cib->import, IMPORT_WARNING, at, resource->name,
+                        "`destination` and `table` are not converted, so the VIP is the source address for "
+                        "the default route. To choose other routes, list them in the VIP's `route`");
+    }
+}
+
+/* An IPsrcaddr resource makes a VIP the source address of the node's default route and of its subnet's route.
+ */
 static void read_ipsrcaddr_resource(struct cib *cib, const struct cib_resource *resource)
 {
     const char *ip = cib_get_parameter(cib, resource, "ipaddress");
@@ -223,6 +244,9 @@ static void read_ipsrcaddr_resource(struct cib *cib, const struct cib_resource *
         return;
     }
     vip->is_source = !is_resource_stopped(cib, resource);
+    if (vip->is_source) {
+        report_source_differences(cib, resource, vip);
+    }
 }
 
 static void convert_cib_to_draft(struct cib *cib)

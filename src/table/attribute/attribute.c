@@ -69,6 +69,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "a program in each node's hooks-dir that makes a cloud provider route the VIP to its owner; the VIP then need not be in a subnet of the nodes; \"none\" removes the program"},
     {"unit", VIP_SET_UNIT, &ATTRIBUTE_UNITS, STRING_FIELD(unit), .since = 6, .value = "UNIT,..",
      .help = "systemd units that run only on the node that holds the VIP, in start order; \"none\" clears the list"},
+    {"source-subnet", VIP_SET_SOURCE_SUBNET, &ATTRIBUTE_BOOL, SETTING_FIELD(source_subnet), .since = 7, .value = "yes|no",
+     .help = "use the VIP as the source address for the hosts in its own subnet (default: no)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);

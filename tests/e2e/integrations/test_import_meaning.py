@@ -66,3 +66,19 @@ def test_import_warns_of_files_that_the_unit_hides(tmp_path, definition, tracks)
 
 def test_check_add_warns_of_a_file_that_the_unit_hides(cluster):
     assert "/var/tmp" in cluster["a"].vipctl_raw("check", "add", "ready", "--file", "/var/tmp/ready").stderr
+
+
+def test_ipsrcaddr_makes_the_vip_the_source_in_its_subnet(cluster, tmp_path):
+    def is_source(node, vip, neighbour):
+        return f"src {vip} " in cluster[node].run("ip", "route", "get", neighbour).stdout
+
+    apply_import(cluster, tmp_path, "primitive web IPaddr2 params ip=10.77.9.2 cidr_netmask=16\n"
+                                    "primitive src IPsrcaddr params ipaddress=10.77.9.2\ngroup both web src\n")
+    cluster["a"].vipctl("vip", "add", "fd77::9:2/64", "--source-subnet", "yes", "--wait")
+    for vip, neighbour in (("10.77.9.2", "10.77.7.7"), ("fd77::9:2", "fd77::7:7")):
+        for owner, other in ("ab", "ba"):
+            cluster["a"].vipctl("vip", "move", vip, "--to", owner, "--wait")
+            wait_until(lambda: is_source(owner, vip, neighbour), PATIENCE_S, "the VIP is the source")
+            assert not is_source(other, vip, neighbour)
+        cluster["a"].vipctl("vip", "set", vip, "--source-subnet", "no", "--wait")
+        wait_until(lambda: not is_source("b", vip, neighbour), PATIENCE_S, "the host's own route applies again")
