@@ -23,6 +23,8 @@
 /* The clocks of this node and of Alertmanager are assumed to differ by at most this much. */
 #define CLOCK_SKEW_MAX_MS 60000
 
+#define ZERO_WIDTH_SPACE "\u200b"
+#define ESCAPED_CHAR_BYTES_MAX (sizeof "&amp;" - 1)
 #define HOUR_MS 3600000
 #define TIMESTAMP_SIZE 32
 
@@ -276,17 +278,42 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     return alerts;
 }
 
+/* Appends text so that a chat shows it literally. Slack needs entities for three characters. A zero-width
+ * space between backticks keeps them from ending the code block. */
+static void append_escaped_for_chat(struct buffer *out, const char *text)
+{
+    for (const char *c = text; *c != '\0'; c++) {
+        if (*c == '&') {
+            buffer_append(out, "&amp;");
+        } else if (*c == '<') {
+            buffer_append(out, "&lt;");
+        } else if (*c == '>') {
+            buffer_append(out, "&gt;");
+        } else if (c[0] == '`' && c[1] == '`') {
+            buffer_append(out, "`" ZERO_WIDTH_SPACE);
+        } else {
+            buffer_append_bytes(out, c, 1);
+        }
+    }
+}
+
 /* Returns the message as Markdown for chats: the title in bold, then the body as a code block. The message
  * may be longer than the 1023 bytes at which value_format() truncates. */
 static struct value *make_chat_text(const struct api_call *call, const struct notice *notice)
 {
-    size_t size = strlen(notice->title) + strlen(notice->text.bytes) + sizeof "**\n```\n```";
+    size_t size =
+        ESCAPED_CHAR_BYTES_MAX * (strlen(notice->title) + strlen(notice->text.bytes)) + sizeof "**\n```\n```";
     char *markdown = value_arena_take(call->arena, size);
 
     if (markdown == NULL) {
         return NULL;
     }
-    snprintf(markdown, size, "*%s*\n```\n%s```", notice->title, notice->text.bytes);
+    struct buffer text = buffer_from_array(markdown, size);
+    buffer_append(&text, "*");
+    append_escaped_for_chat(&text, notice->title);
+    buffer_append(&text, "*\n```\n");
+    append_escaped_for_chat(&text, notice->text.bytes);
+    buffer_append(&text, "```");
     return value_string(call->arena, markdown);
 }
 
@@ -318,7 +345,6 @@ void notice_write_json(const struct notice *notice, bool alerts_only, struct buf
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
-    char *json = out->bytes + out->used;
 
     if (alerts_only) {
         value_json(make_alert_list(&call, notice, CLOCK_SKEW_MAX_MS), out);
@@ -327,9 +353,4 @@ void notice_write_json(const struct notice *notice, bool alerts_only, struct buf
     }
 
     buffer_append(out, "\n");
-
-    /* Slack would interpret the characters <, > and & as markup for links. */
-    for (char *c = strpbrk(json, "<>&"); c != NULL; c = strpbrk(c, "<>&")) {
-        *c = '\'';
-    }
 }

@@ -587,6 +587,24 @@ static void test_long_message_reaches_chat_untruncated(void **state)
     free(table);
 }
 
+static void test_only_the_chat_text_is_escaped(void **state)
+{
+    struct table *table = make_two_node_table();
+    struct receiver receiver = {.name = "ops", .severity = SEVERITY_INFO};
+    char bytes[8192] = "";
+    struct buffer json = {.bytes = bytes, .size = sizeof bytes};
+    struct notice *notice = compose_test_notification(table, &receiver);
+
+    TEXT_COPY(notice->title, "lag > 30s && free < 5");
+    buffer_append(&notice->text, "a```b");
+    notice_write_json(notice, false, &json);
+    assert_non_null(strstr(bytes, "\"title\": \"lag > 30s && free < 5\""));
+    assert_non_null(strstr(bytes, "*lag &gt; 30s &amp;&amp; free &lt; 5*"));
+    assert_null(strstr(bytes, "a```b"));
+    free(notice);
+    free(table);
+}
+
 static bool parse_delivery_request(const char *text, struct delivery_request *ret)
 {
     static char bytes[1024];
@@ -732,6 +750,7 @@ int main(void)
         cmocka_unit_test(test_recovery_of_one_backend_does_not_resolve_failure_of_another),
         cmocka_unit_test(test_largest_json_message_is_not_truncated),
         cmocka_unit_test(test_long_message_reaches_chat_untruncated),
+        cmocka_unit_test(test_only_the_chat_text_is_escaped),
         cmocka_unit_test(test_smtp_greeting_uses_fully_qualified_host_name),
         cmocka_unit_test(test_passwords_are_sent_only_over_tls_or_loopback),
         cmocka_unit_test(test_webhook_url_is_masked_in_server_responses),
