@@ -17,12 +17,14 @@
 #define CURL_DISABLE_DEPRECATION
 #include <curl/curl.h>
 
+#include "base/heap.h"
 #include "base/file.h"
 #include "base/file_text.h"
 #include "notify/delivery_request.h"
 
 #define REQUEST_BYTES_MAX (256 << 10)
 #define CREDENTIALS_BYTES_MAX (256u << 10)
+#define CERTIFICATES_BYTES_MAX (8u << 20)
 #define CONNECT_TIMEOUT_MS 8000L
 #define TRANSFER_TIMEOUT_MS 25000L /* vipd waits a little longer than this for the program to exit. */
 #define RESOLVER_TIMEOUT_S 1
@@ -280,6 +282,43 @@ static struct curl_slist *configure_webhook_transfer(CURL *curl, const struct de
     return headers;
 }
 
+/* Appends a file of certificates and a line break to `fd`. Returns 0 or a negative errno. */
+static int append_certificates(int fd, const char *path)
+{
+    int err = 0;
+    AUTO_FREE char *text = file_read_as_utf8(path, CERTIFICATES_BYTES_MAX, NULL, &err);
+
+    if (text == NULL) {
+        return err;
+    }
+    err = file_write(fd, text, strlen(text));
+    if (err != 0) {
+        return err;
+    }
+    return file_write(fd, "\n", 1);
+}
+
+/* libcurl reads only one file of authorities. Returns `copy_path`, which then names a file in memory with
+ * both `path` and the host's bundle. If either is unreadable, returns `path`, whose error libcurl reports. */
+static const char *join_with_host_authorities(const char *path, char copy_path[FD_PATH_SIZE])
+{
+    const char *bundle = curl_version_info(CURLVERSION_NOW)->cainfo;
+
+    if (bundle == NULL) {
+        return path;
+    }
+    int fd = memfd_create("authorities", MFD_CLOEXEC);
+    if (fd < 0) {
+        return path;
+    }
+    if (append_certificates(fd, path) != 0 || append_certificates(fd, bundle) != 0) {
+        close(fd);
+        return path;
+    }
+    snprintf(copy_path, FD_PATH_SIZE, "/proc/self/fd/%d", fd);
+    return copy_path;
+}
+
 /* Sets the libcurl options that mails and webhooks share. libcurl writes its error message to `curl_error`.
  */
 static void configure_common_options(CURL *curl, struct transfer *transfer, char curl_error[CURL_ERROR_SIZE])
@@ -301,8 +340,10 @@ static void configure_common_options(CURL *curl, struct transfer *transfer, char
     curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, record_smtp_error_reply);
     curl_easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
     if (request->ca != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, request->ca);
+        char copy_path[FD_PATH_SIZE];
+
         /* The host's own CA certificates stay trusted too, because webhooks usually go to public servers. */
+        curl_easy_setopt(curl, CURLOPT_CAINFO, join_with_host_authorities(request->ca, copy_path));
         curl_easy_setopt(curl, CURLOPT_CAPATH, "/etc/ssl/certs");
     }
     if (request->credentials != NULL && delivery_may_send_password(request)) {

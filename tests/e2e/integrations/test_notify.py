@@ -190,14 +190,18 @@ def test_self_signed_relay_is_trusted_only_with_its_ca_file(tmp_path):
         def handle_error(self, *_):
             pass
 
-    def deliver_mail_with_ca_file(ca):
+    def deliver_mail_with_ca_file(ca, *wrapper):
         url = f"smtps://127.0.0.1:{relay.server_address[1]}"
         order = f"url {url}\nfrom a@example.com\nto b@example.com\nca {ca}\n\nSubject: x\r\n\r\nx\r\n"
-        return run(VIPCTL.with_name("vipd-notify"), input=order, check=False)
+        return run(*wrapper, VIPCTL.with_name("vipd-notify"), input=order, check=False)
 
     with Relay(("127.0.0.1", 0), SmtpHandler) as relay:
         threading.Thread(target=relay.serve_forever, daemon=True).start()
         assert deliver_mail_with_ca_file(own).returncode == 0
+        # The host's authorities stay trusted if they are only a bundle, without hashed names.
+        (tmp_path / "ca-certificates.crt").write_text(own.read_text())
+        with_bundle = ("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$1"', tmp_path)
+        assert deliver_mail_with_ca_file(other, *with_bundle).returncode == 0
         refused = deliver_mail_with_ca_file(other)
         assert refused.returncode == 1 and "ca-file" in refused.stdout, refused
         relay.shutdown()
