@@ -370,6 +370,12 @@ static void collect_notice_items(struct notice *notice)
             add_event_to_notice(notice, &event);
         }
     }
+}
+
+static void describe_notice_items(struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+
     FOR_FIRST(item, notice->items, notice->n_items) {
         if (item->entry->kind == HISTORY_MOVE) {
             describe_move_item(table, item);
@@ -385,7 +391,7 @@ static void collect_notice_items(struct notice *notice)
     }
 }
 
-struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
+static struct notice *allocate_notice(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = calloc(1, sizeof *notice + NOTICE_BODY_SIZE);
 
@@ -397,7 +403,40 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
     notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = NOTICE_BODY_SIZE};
     TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
                receiver->name, receiver->told, receiver->end);
+    return notice;
+}
+
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice_collect_open_problems(notice);
+    describe_notice_items(notice);
+    /* VIPs that are down are repeated only after a message about them, because only then is their return
+     * reported. */
+    if (receiver->unheld > 0) {
+        count_vips_by_state(notice);
+        write_current_cluster_state(notice, &notice->text);
+    }
+    if (notice->n_items == 0 && notice->unheld == 0) {
+        free(notice);
+        return NULL;
+    }
+    return notice;
+}
+
+struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
     collect_notice_items(notice);
+    describe_notice_items(notice);
     count_vips_by_state(notice);
     set_notice_severity_and_flags(notice);
     write_event_list(notice, &notice->text);

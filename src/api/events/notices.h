@@ -146,6 +146,14 @@ struct notice
  * frees the message, which points to `view` and `receiver`. */
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);
 
+/* Fills the items of `notice`, without their texts, with the problems that began before receiver->told and
+ * have not ended. */
+void notice_collect_open_problems(struct notice *notice);
+
+/* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
+ * memory ran out. The caller frees the message. */
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
+
 /* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
 void notice_write_mail(const struct notice *notice, struct buffer *out);
 

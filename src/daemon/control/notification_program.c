@@ -92,6 +92,17 @@ static bool ends_with(const char *string, const char *suffix)
     return len > suffix_len && streq(string + len - suffix_len, suffix);
 }
 
+bool notification_program_is_for_alertmanager(const struct receiver *receiver)
+{
+    const char *url = receiver->target;
+
+    if (receiver->way != RECEIVER_WEBHOOK) {
+        return false;
+    }
+    return ends_with(url, ALERTMANAGER_PORT) || ends_with(url, ALERTMANAGER_PORT "/") ||
+           ends_with(url, ALERTMANAGER_PATH);
+}
+
 static void write_webhook_request(const struct config_notify *config, const struct notice *notice,
                                   struct buffer *input)
 {
@@ -109,7 +120,7 @@ static void write_webhook_request(const struct config_notify *config, const stru
         buffer_print(input, "proxy %s\n", config->proxy);
     }
     buffer_print(input, "url %s%s\n\n", url, missing_path);
-    notice_write_json(notice, missing_path[0] != '\0' || ends_with(url, ALERTMANAGER_PATH), input);
+    notice_write_json(notice, notification_program_is_for_alertmanager(notice->receiver), input);
 }
 
 /* ---------------------------------------------------------------- Starting the notification program */

@@ -17,6 +17,9 @@
 /* Finds vipd-notify in the directory of the daemon's executable, as after a build, or in ../libexec/vipd. */
 void notification_program_find(char ret_path[PATH_MAX]);
 
+/* Returns whether the receiver is a webhook whose URL is that of an Alertmanager. */
+bool notification_program_is_for_alertmanager(const struct receiver *receiver);
+
 struct notification_job
 {
     const struct notice *notice;

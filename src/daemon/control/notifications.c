@@ -37,6 +37,7 @@
 #define BURST_WINDOW_MS 600000u
 #define BURST_GATHER_MS 60000u
 
+#define REPEAT_ALERTS_MS 30000u
 #define RETRY_FIRST_MS 5000u
 #define RETRY_MAX_MS 600000u
 #define REJECTED_ATTEMPTS_MAX 8 /* attempts to deliver a message that the receiver rejects */
@@ -62,6 +63,8 @@ struct receiver_state
     uint64_t next_recovery_poll_ms;
     uint64_t message_ms[BURST_MESSAGES]; /* a ring with the times at which the last messages began */
     unsigned n_messages;
+
+    uint64_t next_repetition_ms; /* when an Alertmanager gets the firing alerts again */
 
     /* The delivery of the current message. */
     struct child *child;
@@ -326,6 +329,38 @@ static void attempt_delivery(struct receiver_state *state)
     }
 }
 
+static void on_repetition_ended(void *ud, const struct child_result *result)
+{
+    struct receiver_state *state = ud;
+
+    state->child = NULL; /* A failure needs no retry, because the next repetition follows. */
+}
+
+/* Sends the firing alerts to an Alertmanager again, which forgets them when it restarts. Returns whether a
+ * repetition was due. */
+static bool repeat_firing_alerts(struct receiver_state *state, uint64_t now_ms)
+{
+    static const struct child_ops OPS = {.ended = on_repetition_ended};
+    struct notifications *notifications = state->notifications;
+
+    if (now_ms < state->next_repetition_ms ||
+        !notification_program_is_for_alertmanager(get_receiver(state))) {
+        return false;
+    }
+    state->next_repetition_ms = now_ms + REPEAT_ALERTS_MS;
+
+    struct api_view view = view_make(notifications->view, false);
+    AUTO_FREE struct notice *notice = notice_compose_repetition(&view, get_receiver(state));
+    if (notice != NULL) {
+        const struct notification_job job = {.notice = notice, .notify_path = notifications->notify_path};
+
+        if (notification_program_start(notifications->context, &job, &OPS, state, &state->child) != 0) {
+            state->next_repetition_ms = now_ms + RETRY_FIRST_MS;
+        }
+    }
+    return true;
+}
+
 /*
  * Returns whether to wait before sending a message that a former leader has begun. That node may have
  * delivered the message already, and gets some time to report that.
@@ -368,7 +403,7 @@ static bool poll_receiver(struct receiver_state *state, uint64_t now_ms)
     if (receiver->end == 0) {
         state->foreign_since_ms = 0;
         if (!gather_events(state, now_ms)) {
-            return false;
+            return repeat_firing_alerts(state, now_ms);
         }
         finish_gathering_events(state, now_ms);
         return true;

@@ -605,6 +605,35 @@ static void test_only_the_chat_text_is_escaped(void **state)
     free(table);
 }
 
+/* Appends an event that counts as delivered. Returns the number of alerts that would be repeated. */
+static unsigned count_alerts_after(struct table *table, enum history_kind kind, int8_t node,
+                                   const char *subject)
+{
+    append_history_entry(table, kind, node, subject);
+    table->history[(table->n_history - 1) % HISTORY_MAX].number = table->n_events++;
+    const struct receiver receiver = {.name = "ops", .severity = SEVERITY_WARNING, .told = table->n_history};
+    const struct api_view view = {.table = table};
+    AUTO_FREE struct notice *notice = notice_compose_repetition(&view, &receiver);
+
+    return notice != NULL ? notice->n_items : 0;
+}
+
+static void test_only_open_problems_are_repeated(void **state)
+{
+    struct table *table = make_two_node_table();
+
+    assert_int_equal(count_alerts_after(table, HISTORY_FENCE, 1, "b"), 1);
+    assert_int_equal(count_alerts_after(table, HISTORY_ADMIT, 0, "a"), 1);
+    assert_int_equal(count_alerts_after(table, HISTORY_ROLE_MISSING, SLOT_NONE, "db"), 2);
+    assert_int_equal(count_alerts_after(table, HISTORY_ADMIT, 1, "b"), 1);
+    assert_int_equal(count_alerts_after(table, HISTORY_VIP_DELETE, SLOT_NONE, "db"), 1);
+    assert_int_equal(count_alerts_after(table, HISTORY_CHECK_DELETE, SLOT_NONE, "db"), 0);
+    assert_int_equal(count_alerts_after(table, HISTORY_SERVICE_DOWN, SLOT_NONE, "gone"), 0);
+    table->nodes[1].used = false;
+    assert_int_equal(count_alerts_after(table, HISTORY_FENCE, 1, "b"), 0);
+    free(table);
+}
+
 static bool parse_delivery_request(const char *text, struct delivery_request *ret)
 {
     static char bytes[1024];
@@ -750,6 +779,7 @@ int main(void)
         cmocka_unit_test(test_recovery_of_one_backend_does_not_resolve_failure_of_another),
         cmocka_unit_test(test_largest_json_message_is_not_truncated),
         cmocka_unit_test(test_long_message_reaches_chat_untruncated),
+        cmocka_unit_test(test_only_open_problems_are_repeated),
         cmocka_unit_test(test_only_the_chat_text_is_escaped),
         cmocka_unit_test(test_smtp_greeting_uses_fully_qualified_host_name),
         cmocka_unit_test(test_passwords_are_sent_only_over_tls_or_loopback),
