@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "client/client_private.h"
+#include "table/author.h"
 
 static const struct vipd_options NO_OPTIONS;
 
@@ -73,6 +74,17 @@ static int next_id(struct vipd_client *client, uint64_t *ret)
     return 0;
 }
 
+/* Returns the name of the user who has started this program with sudo, or NULL. */
+static const char *find_sudo_user(void)
+{
+    const char *user = secure_getenv("SUDO_USER");
+
+    if (user == NULL || !author_is_valid_user(user) || streq(user, "root")) {
+        return NULL;
+    }
+    return user;
+}
+
 static int fill_request(struct vipd_client *client, const char *op, const struct vipd_args *args, const struct vipd_options *options,
                         struct control_request *ret)
 {
@@ -86,7 +98,7 @@ static int fill_request(struct vipd_client *client, const char *op, const struct
     }
     int r = next_id(client, &id);
     *ret = (struct control_request){ .id = id, .args = args == NULL ? NULL : args->root, .force = options->force,
-                                     .dry_run = options->dry_run };
+                                     .dry_run = options->dry_run, .sudo_user = find_sudo_user() };
     strcpy(ret->op, op);
     return r;
 }

@@ -80,6 +80,9 @@ int control_request_encode(const struct control_request *request, void **ret, si
     if (request->timeout_ms != 0) {
         value_put_uint(&arena, envelope, "timeout_ms", request->timeout_ms);
     }
+    if (request->sudo_user != NULL) {
+        value_put_string(&arena, envelope, "sudo_user", request->sudo_user);
+    }
     if (request->has_since) {
         value_put_uint(&arena, envelope, "since", request->since);
     }
@@ -153,6 +156,7 @@ static const char *request_read(const struct value *envelope, const struct value
         .args = args != NULL ? args : nothing,
         .force = value_get_bool(envelope, "force", false),
         .dry_run = value_get_bool(envelope, "dry_run", false),
+        .sudo_user = value_get_string(envelope, "sudo_user", NULL),
         .timeout_ms = (uint32_t)MIN(timeout_ms, CONTROL_TIMEOUT_MAX_MS),
     };
     ret->has_since = value_is(value_get(envelope, "since"), VALUE_UINT);

@@ -52,6 +52,7 @@ struct control_request
     uint32_t timeout_ms; /* how long the client waits for the reply; 0 = not said */
     bool has_since;
     uint64_t since; /* an index that the log had when the request was first sent: it was not done before */
+    const char *sudo_user; /* the user behind sudo, as the client claims it, or NULL; it grants nothing */
 };
 
 struct control_reply

@@ -81,6 +81,7 @@ def end_in_order(_number, _frame):
 
 
 def pytest_configure(config):
+    os.environ.pop("SUDO_USER", None)  # The history would name whoever runs the tests.
     config.addinivalue_line("markers", "slow: takes more than a few seconds; left out by tests/run --quick")
     config.addinivalue_line("markers", "release: tests/run runs it only with --release")
     config.addinivalue_line("markers", f"limit(seconds): fails after it, instead of after {LIMIT_S} s")

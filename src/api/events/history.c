@@ -18,6 +18,7 @@
 #include "api/request/object.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "table/author.h"
 #include "table/history.h"
 #include "wire/value.h"
 
@@ -105,7 +106,8 @@ static struct value *history_row(const struct api_call *call, const struct histo
     if (history_has_backend(entry->kind)) {
         value_fill(call->arena, row, "backend %s", was);
     }
-    return value_fill(call->arena, row, "who %s?", entry->who);
+    const struct author author = author_split(entry->who);
+    return value_fill(call->arena, row, "who %s?, sudo_user %s?", author.who, author.sudo_user);
 }
 
 #define NAMES_MAX 16 /* names that a VIP had, of which its history is told; older ones are left out */

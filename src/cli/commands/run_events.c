@@ -59,6 +59,9 @@ static void show_line(struct cli *cli, struct lines *lines, const struct vipd_va
     if (who != NULL) {
         say(cli, ", by %s", CLEAN(who));
     }
+    if (vipd_get(row, "sudo_user") != NULL) {
+        say(cli, " (%s)", CLEAN(get_text(row, "sudo_user")));
+    }
     say(cli, "\n");
 }
 

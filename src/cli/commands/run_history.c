@@ -69,6 +69,9 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (streq(key, "change")) {
         return change_of(row, buf);
     }
+    if (streq(key, "who") && vipd_get(row, "sudo_user") != NULL) {
+        return text_format(buf, TEXT_SIZE, "%s (%s)", get_text(row, "who"), get_text(row, "sudo_user"));
+    }
     if (streq(key, "took")) {
         return took_of(row, buf);
     }

@@ -249,6 +249,7 @@ bool call_forward(struct call *call, uint64_t to, const struct control_request *
     call->latest_ms = instead ? call->begun_ms + CALL_READ_PATIENCE_MS : call->until_ms;
     value_arena_close(&call->arena); /* while it waits for another node, the bytes are enough */
     call->request.args = NULL;
+    call->request.sudo_user = NULL;
     call->open = false;
     return true;
 }

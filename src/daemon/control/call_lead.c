@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/buffer.h"
+#include "table/author.h"
 #include "wire/command.h"
 
 /*
@@ -110,16 +111,18 @@ static int make_command(struct call *call, const struct api_view *view, struct v
                         struct command *ret, struct control_reply *ret_reply)
 {
     char who[WHO_SIZE];
-    struct buffer who_text = buffer_from_array(who, sizeof who);
 
     value_arena_close(&call->note_arena);
     call->note.changes = NULL;
     call->note.wait = NULL;
     call->note.effects = (struct api_effects){0};
     if (call->uid == CALL_GUEST) {
-        buffer_print(&who_text, "invitation on %.15s", call_origin(call));
+        TEXT_PRINT(who, "invitation on %.15s", call_origin(call));
     } else {
-        buffer_print(&who_text, "uid %u on %.15s", call->uid, call_origin(call));
+        /* Older versions would show the user as a part of the key `who`. */
+        const char *sudo_user = view->table->format >= SUDO_USER_FORMAT ? call->request.sudo_user : NULL;
+
+        author_format(call->uid, call_origin(call), sudo_user, who);
     }
     int result = api_command(view, &call->request, who, arena, ret, ret_reply);
     ret->at_ms = view->wall_ms;

@@ -223,3 +223,15 @@ def test_announce_from_any_node(cluster):
     a.vipctl("vip", "disable", "web", "--wait")
     for node in cluster:
         assert "disabled" in node.vipctl("vip", "announce", "web", code=UNSAFE)["error"]
+
+
+def test_history_names_the_user_behind_sudo(cluster, monkeypatch):
+    """At least two of the nodes forward their request to the leader."""
+    for name, user, recorded in (("a", "alice", "alice"), ("b", "b" * 40, "b" * 18), ("c", "not (a) name", None)):
+        monkeypatch.setenv("SUDO_USER", user)
+        cluster[name].vipctl("drain", name)
+        cluster[name].vipctl("undrain", name)
+        (event,) = [row for row in cluster[name].rows("history", "--node", name) if row["kind"] == "drain"]
+        assert (event["who"], event.get("sudo_user")) == (f"uid 0 on {name}", recorded)
+    for command in ("history", "events"):
+        assert "alice" in cluster["a"].vipctl_raw(command, "--node", "a").stdout
