@@ -478,5 +478,7 @@ int history_args(struct cli *cli, struct vipd_args **ret);
 /* The newest `limit` events of these arguments, as cli_list(). Where there are none, what --vip and --node name has to
  * exist. */
 int history_rows(struct cli *cli, struct vipd_args *args, uint32_t limit, struct vipd_reply **ret);
+/* Reports on standard error that the limit was reached, if the user gave --since and no --limit. */
+void history_warn_of_default_limit(struct cli *cli);
 
 #endif

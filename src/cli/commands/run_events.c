@@ -160,8 +160,8 @@ static void show_cause(struct cli *cli, struct lines *lines, const struct vipd_v
     show_line(cli, lines, row, line.bytes);
 }
 
-/* The last `max` of these lines; 0: all. */
-static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_value *rows, uint32_t max)
+/* The last `max` of these lines; 0: all. Returns whether older lines were left out. */
+static bool show_causes(struct cli *cli, struct lines *lines, const struct vipd_value *rows, uint32_t max)
 {
     const struct vipd_value *move;
     uint32_t n = 0;
@@ -169,6 +169,7 @@ static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_
     for (const struct vipd_value *row = vipd_first(rows); row != NULL; row = end_of(row, &move)) {
         n++;
     }
+    bool is_cut = max != 0 && n > max;
     for (const struct vipd_value *row = vipd_first(rows), *end; row != NULL; row = end) {
         end = end_of(row, &move);
         bool is_too_old = max != 0 && n > max;
@@ -182,6 +183,7 @@ static void show_causes(struct cli *cli, struct lines *lines, const struct vipd_
             show_event(cli, lines, row);
         }
     }
+    return is_cut;
 }
 
 static void show_missed(struct cli *cli, uint64_t missed)
@@ -303,16 +305,21 @@ int run_events(struct cli *cli)
         vipd_args_free(args);
         return r;
     }
-    r = history_rows(cli, args, !is_json(cli) && !has_option(cli, "limit") ? PAGE_MAX : newest, &reply);
+    uint32_t limit = !is_json(cli) && !has_option(cli, "limit") ? PAGE_MAX : newest;
+    r = history_rows(cli, args, limit, &reply);
     if (r != 0) {
         return r;
     }
+    bool is_cut = vipd_count(vipd_reply_result(reply)) == limit;
     if (is_json(cli)) {
         print_rows(cli, vipd_reply_result(reply));
     } else if (vipd_count(vipd_reply_result(reply)) == 0) {
         say(cli, "no matching events\n");
     } else {
-        show_causes(cli, &(struct lines){ .day = "" }, vipd_reply_result(reply), newest);
+        is_cut |= show_causes(cli, &(struct lines){ .day = "" }, vipd_reply_result(reply), newest);
+    }
+    if (is_cut) {
+        history_warn_of_default_limit(cli);
     }
     return 0;
 }

@@ -169,6 +169,14 @@ static void tell_missed(const struct vipd_reply *reply)
     }
 }
 
+void history_warn_of_default_limit(struct cli *cli)
+{
+    if (has_option(cli, "since") && !has_option(cli, "limit")) {
+        fflush(cli->out);
+        fputs("vipctl: the output is limited to the newest events; --limit 0 shows all since that time\n", stderr);
+    }
+}
+
 int run_history(struct cli *cli)
 {
     struct vipd_args *args = NULL;
@@ -193,6 +201,9 @@ int run_history(struct cli *cli)
         say(cli, "no matching events%s\n", vipd_reply_missed(reply) > 0 ? " are left in the history" : "");
     } else {
         show_history(cli, vipd_reply_result(reply), false);
+    }
+    if (vipd_count(vipd_reply_result(reply)) == limit) {
+        history_warn_of_default_limit(cli);
     }
     tell_missed(reply);
     return 0;

@@ -235,3 +235,13 @@ def test_history_names_the_user_behind_sudo(cluster, monkeypatch):
         assert (event["who"], event.get("sudo_user")) == (f"uid 0 on {name}", recorded)
     for command in ("history", "events"):
         assert "alice" in cluster["a"].vipctl_raw(command, "--node", "a").stdout
+
+
+def test_since_says_when_events_are_left_out(cluster):
+    def list_events(*options):
+        return cluster["a"].vipctl_raw("events", "--since", "1h", *options)
+
+    for i in range(21):
+        cluster["a"].vipctl("vip", "add", f"10.77.2.{i + 1}/16", "--name", f"v{i}", "--disabled")
+    assert "--limit 0" in list_events().stderr and "--limit 0" in list_events("-o", "json").stderr
+    assert list_events("--limit", "0").stderr == list_events("--vip", "v0").stderr == ""
