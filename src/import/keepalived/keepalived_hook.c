@@ -276,6 +276,8 @@ static const char *add_hook_program(const struct failover_unit *unit, const stru
     }
     if (program.user != NULL) {
         prologue = user_program_format_prologue(import, &program);
+    } else {
+        script_warn_of_hidden_path(import, commands, first->at, "notify");
     }
     const char *script = IMPORT_PRINT(import, "#!/bin/sh\n# %s:%d\n" DETACH_PROLOGUE "%s%s", first->at.file,
                                       first->at.line, prologue, commands);

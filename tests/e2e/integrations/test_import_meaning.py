@@ -45,11 +45,11 @@ def test_weights_of_one_file_choose_the_node_if_none_passes_all_checks(cluster, 
     for script, node, address in (("replica", "c", "10.77.8.1"), ("primary", "b", "10.77.8.2")):
         scripts += f'vrrp_script {script} {{\n script "ping -c 1 {address}"\n}}\n'
         for other in cluster:
-            other.run("ip", "route", "add", "blackhole", address)
-        cluster[node].run("ip", "address", "add", address, "dev", "lo")
+            other.exec("ip", "route", "add", "blackhole", address)
+        cluster[node].exec("ip", "address", "add", address, "dev", "lo")
     apply_import(cluster, tmp_path, scripts + INSTANCE.format(tracks="track_script {\nreplica weight 10\nprimary weight 5\n}"))
     wait_for_holder(cluster, "c")
-    cluster["c"].run("ip", "address", "del", "10.77.8.1/32", "dev", "lo")
+    cluster["c"].exec("ip", "address", "del", "10.77.8.1/32", "dev", "lo")
     wait_for_holder(cluster, "b")
 
 
@@ -70,7 +70,7 @@ def test_check_add_warns_of_a_file_that_the_unit_hides(cluster):
 
 def test_ipsrcaddr_makes_the_vip_the_source_in_its_subnet(cluster, tmp_path):
     def is_source(node, vip, neighbour):
-        return f"src {vip} " in cluster[node].run("ip", "route", "get", neighbour).stdout
+        return f"src {vip} " in cluster[node].exec("ip", "route", "get", neighbour).stdout
 
     apply_import(cluster, tmp_path, "primitive web IPaddr2 params ip=10.77.9.2 cidr_netmask=16\n"
                                     "primitive src IPsrcaddr params ipaddress=10.77.9.2\ngroup both web src\n")
