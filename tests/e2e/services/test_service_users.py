@@ -148,7 +148,7 @@ def test_protocol_names_are_case_insensitive(node):
 def test_health_check_on_another_port_is_shown(node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--check-port", "8080")
     assert "check: port 8080 every 1s" in node.vipctl_raw("service", "show", "shop", "-o", "table").stdout
-    assert "timeout must not be longer than" in run_expecting_error(node, USAGE, "service", "set", "shop", "--time", "2s")
+    assert "up to the interval" in run_expecting_error(node, USAGE, "service", "set", "shop", "--time", "2s")
 
 
 def test_history_can_be_filtered_by_service(node):
@@ -198,7 +198,7 @@ def test_service_change_warns_of_failing_backends_at_once(node):
     change = ["service", "set", "shop"]
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     assert node.vipctl_raw(*change, "--check-port", "8080", "--wait").stderr == ""
-    done = node.vipctl_raw(*change, "--check-port", "82", "--wait", "--timeout", "60s")
+    done = node.vipctl_raw(*change, "--check-port", "82", "--fall", "100", "--wait", "--timeout", "60s")
     assert done.returncode == DONE and "backend 10.77.0.201 and 1 more: its last check failed: connection refused" in done.stderr, done
 
     # vipctl waits only briefly for the warning about the missing program, because the change itself is
