@@ -761,7 +761,7 @@ static void out_of_range_is_not_decoded(void **state)
     command.move.n_moves = 1;
     command.move.moves = mem.moves;
     len = encode(&command);
-    end = mem.bytes + len - 2; /* before the cause */
+    end = mem.bytes + len;
     assert_int_equal(end[-1], 4);
     assert_int_equal(end[-2], REASON_MANUAL);
     assert_int_equal(end[-3], 2);
@@ -826,7 +826,7 @@ static void a_move_of_every_vip_is_small(void **state)
     }
     command.fence.n_moves = VIPS_MAX;
     len = encode(&command);
-    assert_in_range(len, VIPS_MAX * 14, VIPS_MAX * 16 + 100);
+    assert_in_range(len, VIPS_MAX * 12, VIPS_MAX * 14 + 100);
     assert_int_equal(decode(mem.bytes, len, &got), 0);
     assert_int_equal(got.fence.n_moves, VIPS_MAX);
     assert_same_arrays(&command, &got);
