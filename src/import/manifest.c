@@ -89,7 +89,7 @@ static void read_alias(struct manifest_reader *reader, const char *anchor)
 {
     size_t index = name_index_find(&reader->anchors, "", anchor);
 
-    read_node(reader, index != NAME_INDEX_NONE ? reader->anchored[index] : NULL);
+    read_node(reader, index < reader->n_anchored ? reader->anchored[index] : NULL);
 }
 
 static void begin_collection(struct manifest_reader *reader, bool is_map)

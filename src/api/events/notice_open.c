@@ -130,7 +130,7 @@ void notice_collect_open_problems(struct notice *notice)
         const struct event_kind *kind = &EVENT_KINDS[entry->kind];
 
         if (get_deleted_label(entry->kind) != NULL) {
-            remove_superseded_items(notice, &(struct notice_item){.event = *entry});
+            remove_superseded_items(notice, &(struct notice_item){.event = *entry, .backend = ""});
         } else if (kind->alert != NULL && (kind->flags & (EVENT_BEGINS_PROBLEM | EVENT_ENDS_PROBLEM)) != 0) {
             replay_problem_entry(notice, number);
         }
