@@ -264,7 +264,8 @@ const char *vipd_version(void);
  *       arbiter (none, gateway, a program), long_lease_ms, rebalance (never, auto), pair_voters (both, one), when_free (off, on),
  *       timing (a profile, {profile?, interval_ms?, suspect_ms?, promise_ms?, margin_ms?, election_ms?},
  *       or {profile: "auto", fastest?, slowest?}), voters: {count?, replace_ms?}: all or none -> the same
- *   takeover: peer (a node that is off) -> {changed, node, peer, long_lease?}
+ *   takeover: peer (a node that is off), peers? (all of them) -> {changed, node, peer, long_lease?, peers?, last_event_ms?}
+ *   takeover.report -> between nodes only: the end of the sender's log
  *   node.add: node, address, credential? -> the same
  *   node.set: node, name? (a new one), address?, role? (auto, voter, spare) -> the same
  *   node.remove: node -> the same

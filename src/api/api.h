@@ -130,6 +130,7 @@ struct api_daemon
     const char *data;      /* its data directory, and the room on that disk; NULL = not known */
     uint64_t free_bytes, disk_bytes;
     struct api_pair pair;
+    uint64_t unconnected; /* the other members, by slot, with which this node has no connection */
     const void *reports_ud;
     const struct value *(*report)(const void *ud, int node); /* what another node last said of itself, or NULL; NULL = none did */
 };

@@ -19,6 +19,8 @@
 /* The name of the configuration that the loser of a split brain saves. `time` is a string literal that stands
  * for the Unix time, such as a conversion of printf() or a pattern of fnmatch(). */
 #define DATA_FILE_SPLIT_BRAIN(time) "split-brain-" time ".yaml"
+/* The same for a node whose last log entries are replaced after a takeover. */
+#define DATA_FILE_SUPERSEDED(time) "superseded-" time ".yaml"
 
 struct data_file
 {

@@ -107,6 +107,7 @@ X(ARBITER, LOG_NOTE, "the other node of the pair is unreachable, so this node qu
 X(ARBITER_FAILED, LOG_WARN, "the arbiter did not answer, so this node does not take over", "repair the arbiter; if the other node is off, run vipctl takeover NODE here")
 X(CLAIM_OWED, LOG_WARN, "the arbiter has not recorded the takeover by this node, and could let the other node take over too", "repair the arbiter, and keep the other node off until then")
 X(TAKEOVER, LOG_WARN, "this node is taking over, and becomes the only voter", "")
+X(SUPERSEDED, LOG_WARN, "another node took over without the last entries of this node's log", "look for lost changes with vipctl diff -f FILE")
 X(SPLIT_BRAIN, LOG_ERROR, "split brain: both nodes of the pair took over, and may have held the same VIPs", "the node that yields saves its cluster configuration in its data directory; compare it with vipctl diff -f FILE")
 X(UNIT_START, LOG_NOTE, "starting a systemd unit that follows a VIP", "")
 X(UNIT_STOP, LOG_NOTE, "stopping a systemd unit that follows a VIP", "")

@@ -14,6 +14,7 @@
 #include "daemon/context.h"
 #include "daemon/dispatch.h"
 #include "daemon/modules.h"
+#include "daemon/pair/split_brain.h"
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
 #include "io/peers/openssl.h"
@@ -214,7 +215,12 @@ static int start_raft(struct daemon *d)
             fsm_reserve_vips(d->modules.fsm, n_adopted);
         }
     }
-    return log_error(LOG_FATAL, "raft", fsm_start(d->modules.fsm, state));
+    int err = fsm_start(d->modules.fsm, state);
+    if (err == -ESTALE) {
+        split_brain_yield_at_start(&d->context, d->modules.storage, state);
+        return err;
+    }
+    return log_error(LOG_FATAL, "raft", err);
 }
 
 /* From where this node knows who it is. */

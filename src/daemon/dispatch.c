@@ -193,7 +193,12 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         (void)arbiter_take_over(modules->arbiter, action->number, PAIR_GATEWAY_ARBITER);
         break;
     case ACT_YIELD:
-        split_brain_discard_takeover_and_stop(dispatcher->context, modules->storage, modules->raft);
+        if (action->number != 0) {
+            split_brain_yield_to_epoch(dispatcher->context, modules->storage,
+                                       fsm_get_stored_table(modules->fsm), (uint32_t)action->number);
+        } else {
+            split_brain_discard_takeover_and_stop(dispatcher->context, modules->storage, modules->raft);
+        }
         break;
     case ACT_LOG:
         core_log_write(modules, action);

@@ -2,6 +2,8 @@
 
 #include <errno.h>
 
+#include "daemon/pair/split_brain.h"
+
 /* ---------------------------------------------------------------- Callbacks of cluster/ */
 
 static int on_raft_write_done(void *ud, struct consensus_job *job, int status)
@@ -107,6 +109,13 @@ static void on_read_confirmed(void *ud, uint64_t round)
     requests_round_confirmed(modules->requests, round);
 }
 
+static void on_entries_superseded(void *ud)
+{
+    struct modules *modules = ud;
+
+    split_brain_save_superseded(modules->context, fsm_get_stored_table(modules->fsm));
+}
+
 static void on_node_removed(void *ud)
 {
     struct modules *modules = ud;
@@ -198,6 +207,7 @@ static const struct fsm_ops FSM_OPS = {
     .renamed = on_own_node_renamed,
     .role_changed = on_role_changed,
     .read_confirmed = on_read_confirmed,
+    .entries_superseded = on_entries_superseded,
 };
 
 static const struct channels_ops CHANNELS_OPS = {
@@ -479,6 +489,7 @@ static void create_control_modules(struct modules *modules)
 
     modules->view =
         view_source_new(context, &(struct view_deps){.own_report = modules->own_report,
+                                                     .fsm = modules->fsm,
                                                      .storage = modules->storage,
                                                      .members = modules->members,
                                                      .keys = modules->keys,

@@ -2,6 +2,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/lease/roll_call.h"
 #include "ownership/pair/pair.h"
@@ -41,6 +42,13 @@ void core_init(struct core *core, uint64_t self, uint64_t run, const struct tabl
         core->hearing[i].since = now;
     }
     note_ends(core);
+}
+
+void core_assume_silent(struct core *core, uint64_t nodes)
+{
+    FOR_BITS(node, nodes) {
+        core->hearing[node].since = 0;
+    }
 }
 
 void core_replace_table(struct core *core, const struct table *table)
@@ -102,6 +110,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     core->agent.dirty = core->settle_dirty = true;
     core->lead.plan_dirty = core->lead.plan_dirty || !core->lead.n_planned || table->changed != core->lead.own;
     core->lead.calm_at = now + 2 * core_promise(core);
+    epoch_table_changed(core);
     agent_table_changed(core);
     tenure_handle_table_change(core, now);
     dry_run_table_changed(core);
@@ -242,6 +251,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_PRESENCE:
         pair_handle_presence_event(core, event);
+        return;
+    case EV_EPOCH:
+        epoch_handle_event(core, event);
         return;
     case EV_SHUTDOWN:
         core->agent.shutdown = core->agent.dirty = true;

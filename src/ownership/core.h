@@ -181,6 +181,8 @@ bool core_has_quorum(const struct core *core, time_ns now); /* this node's lease
 /* core_is_leader, and likely still the only one: it hears a majority, and its lease is running (as far as it may have one).
  * After it was stopped what it has heard is old, whatever time it was read; the lease knows. */
 bool core_speaks(const struct core *core, time_ns now);
+/* Makes a core that only serves views treat the set `nodes` as silent. */
+void core_assume_silent(struct core *core, uint64_t nodes);
 bool core_caught_up(const struct core *core);
 /* At the start: when an earlier run last had a majority, Unix ms; 0 = never, or not known. */
 void core_set_last_majority_time(struct core *core, int64_t alive_ms);

@@ -293,6 +293,14 @@ struct core
         time_ns ends_at;      /* 0 until the network is up */
     } roll_call;
 
+    struct /* epoch.c */
+    {
+        uint32_t applied;        /* the table's epoch when the table was last examined */
+        uint32_t begun_alone;    /* the epoch that this process has begun while all other members were off, or 0 */
+        uint32_t winner;         /* the epoch to which this node yields, or 0 */
+        time_ns outdated_until;  /* A member has recently reported a higher epoch. */
+    } epoch;
+
     struct /* voter.c */
     {
         time_ns promised[NODES_MAX]; /* and slew_wait() longer */

@@ -46,6 +46,7 @@ enum event_type
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
+    EV_EPOCH,     /* this node begins a new epoch alone, or its table contradicts the log of a higher one */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
 };
 
@@ -202,6 +203,11 @@ struct event
         {
             bool is_gateway; /* Otherwise the reply is from an address or a VIP of the other node. */
         } presence;
+        struct
+        {
+            uint32_t number;
+            bool must_yield;
+        } epoch;
     };
 };
 

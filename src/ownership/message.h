@@ -119,6 +119,7 @@ struct heartbeat
     struct release_set partial; /* what it has released beyond `released`; the index is 0 if there is nothing */
     uint64_t unconfirmed; /* the checks that have yet to pass after its maintenance command (health.c) */
     uint64_t boot_id;     /* a hash of its kernel's boot id, or 0 if it cannot read that */
+    uint32_t epoch;       /* the epoch of its table (table/epoch.h) */
 };
 
 #define ANSWER_REPORTS_MAX 64
@@ -147,6 +148,7 @@ struct answer
     uint64_t applied; /* the voter's; one snapshot with the reports */
     uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent; 0 = not told (format 1) */
     uint64_t long_lease_index; /* Since format 6: the grant under which the ack is also a long promise, or 0. */
+    uint32_t epoch; /* Since format 7: the epoch of the voter's table. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

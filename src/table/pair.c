@@ -26,6 +26,8 @@ void pair_update_takeover_terms(struct pair_terms *terms, uint64_t index, const 
         memset(terms, 0, sizeof *terms);
         break;
     case PAIR_RECORD_SPLIT_BRAIN:
+    case PAIR_BEGIN_EPOCH:
+    case PAIR_CONFIRM_EPOCH:
         break;
     }
 }
@@ -37,6 +39,29 @@ static void add_takeover_event(const struct apply *apply, enum history_kind kind
     if (slot != SLOT_NONE) {
         apply_add_history_event(apply, kind, REASON_CRASH, SLOT_NONE, slot, apply->table->nodes[slot].name);
     }
+}
+
+/* The entry before this command has made one node the only voter. */
+static void begin_epoch(const struct apply *apply)
+{
+    const struct pair_command *command = &apply->command->pair;
+    struct table *table = apply->table;
+
+    if (table->format < EPOCH_FORMAT || command->epoch <= table->epoch.number ||
+        __builtin_popcountll(table->voters) != 1) {
+        return;
+    }
+    int voter = __builtin_ctzll(table->voters);
+    table->epoch = (struct epoch){.number = command->epoch, .index = apply->index};
+    FOR_EACH_NODE(slot, node, table) {
+        if (slot != voter && node->listed && !has_bit(command->off, slot)) {
+            table->epoch.awaited |= 1ull << slot;
+        }
+    }
+    table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE, .index = apply->index};
+    table->takeover.is_in_history = true;
+    apply_add_history_event(apply, HISTORY_TAKEOVER, REASON_CRASH, SLOT_NONE, voter,
+                            table->nodes[voter].name);
 }
 
 void apply_pair(const struct apply *apply)
@@ -54,6 +79,14 @@ void apply_pair(const struct apply *apply)
     case PAIR_RECORD_SPLIT_BRAIN:
         add_takeover_event(apply, HISTORY_SPLIT_BRAIN);
         table->takeover.had_split_brain = true;
+        break;
+    case PAIR_BEGIN_EPOCH:
+        begin_epoch(apply);
+        break;
+    case PAIR_CONFIRM_EPOCH:
+        if (apply->command->pair.epoch == table->epoch.number) {
+            table->epoch.awaited = 0;
+        }
         break;
     }
     apply_mark_table_changed(apply);

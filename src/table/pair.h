@@ -52,12 +52,17 @@ enum pair_action
     PAIR_SET_TERMS = 0,
     PAIR_WITHDRAW_TERMS,
     PAIR_RECORD_SPLIT_BRAIN,
+    /* The following actions are for clusters of any size, since format 7 (table/epoch.h). */
+    PAIR_BEGIN_EPOCH,
+    PAIR_CONFIRM_EPOCH, /* All awaited members have entered the epoch. */
 };
 
 struct pair_command
 {
     enum pair_action action;
     struct pair_terms terms; /* for PAIR_SET_TERMS; the number is ignored */
+    uint32_t epoch;          /* for PAIR_BEGIN_EPOCH and PAIR_CONFIRM_EPOCH */
+    uint64_t off;            /* for PAIR_BEGIN_EPOCH: the members, by slot, that are switched off */
 };
 
 /* Returns the kind of arbiter that the pair's takeover terms name. Returns ARBITER_NONE for `arbiter=gateway`

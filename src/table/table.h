@@ -8,6 +8,7 @@
  * protocol (docs/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
 #include "base/error_cause.h"
+#include "table/epoch.h"
 #include "table/kernel_error.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
@@ -250,6 +251,7 @@ struct table
     struct voting voting;
     struct pair_terms pair;
     struct takeover takeover;
+    struct epoch epoch;
     struct long_lease long_lease;
     uint64_t next_id; /* of the next node that is added: no id is ever used twice */
     int8_t next_slot; /* slots are given out in turn: a deleted node's name stays in its slot, for history */

@@ -150,8 +150,10 @@ static FIELDS(ALARM,
 static FIELDS(LONG_LEASE, UINT(command, long_lease.index));
 
 static FIELDS(PAIR,
-    UINT_UPTO(command, pair.action, PAIR_RECORD_SPLIT_BRAIN),
-    STRUCT(command, pair.terms, PAIR_TERMS_FIELDS));
+    UINT_UPTO(command, pair.action, PAIR_CONFIRM_EPOCH),
+    STRUCT(command, pair.terms, PAIR_TERMS_FIELDS),
+    UINT_UPTO(command, pair.epoch, EPOCH_MAX, .since = 7),
+    UINT(command, pair.off, .since = 7));
 
 static FIELDS(TUNE,
     UINT(command, tune.index),

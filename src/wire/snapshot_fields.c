@@ -31,6 +31,11 @@ static FIELDS(TAKEOVER,
     BOOL(takeover, is_in_history),
     BOOL(takeover, had_split_brain));
 
+static FIELDS(EPOCH,
+    UINT_UPTO(epoch, number, EPOCH_MAX),
+    UINT(epoch, index),
+    UINT(epoch, awaited));
+
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),
     UINT(table, cluster_id),
@@ -51,7 +56,8 @@ FIELDS(SNAPSHOT_HEAD,
     STRUCT(table, tuned, TUNED_FIELDS, .since = 2),
     STRUCT(table, pair, PAIR_TERMS_FIELDS, .since = 6),
     STRUCT(table, takeover, TAKEOVER, .since = 6),
-    STRUCT(table, long_lease, LONG_LEASE, .since = 6));
+    STRUCT(table, long_lease, LONG_LEASE, .since = 6),
+    STRUCT(table, epoch, EPOCH, .since = 7));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),

@@ -302,7 +302,7 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
         pair_take_over(node, action->number);
         break;
     case ACT_YIELD:
-        world_violated(VIOLATION_SAFETY, "both nodes took over");
+        takeovers_yield(node, (uint32_t)action->number);
         break;
     case ACT_LOG:
         say(node, action);

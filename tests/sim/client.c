@@ -588,6 +588,13 @@ void client_role(struct sim_node *node)
 
 /* ------------------------------------------------------------------ in the end */
 
+void client_forget_changes(void)
+{
+    for (int i = 0; i < ADDRS; i++) {
+        client.exists[i] = DOUBTFUL;
+    }
+}
+
 void client_check(const struct table *table)
 {
     for (int i = 0; i < ADDRS; i++) {

@@ -287,6 +287,13 @@ static void on_confirmed(void *ud, uint64_t round)
     reader_confirm_round(ud, round);
 }
 
+static void on_superseded(void *ud, uint32_t epoch, bool must_yield)
+{
+    if (must_yield) {
+        node_event(ud, &(struct event){.type = EV_EPOCH, .epoch = {.number = epoch, .must_yield = true}});
+    }
+}
+
 static void on_fatal(void *ud, int error, const char *what)
 {
     struct sim_node *node = ud;
@@ -310,6 +317,7 @@ const struct consensus_ops FSM_OPS = {
     .disk = on_disk,
     .known = on_known,
     .confirmed = on_confirmed,
+    .superseded = on_superseded,
     .fatal = on_fatal,
 };
 
@@ -346,7 +354,9 @@ void fsm_start(struct sim_node *node)
         rv = consensus_start(node->consensus, &state, clock_own(node) / MS);
     }
     node->started_raft = true;
-    if (rv != 0) {
+    if (rv == -ESTALE) {
+        takeovers_yield(node, epoch_from_term(disk->term));
+    } else if (rv != 0) {
         world_violated(VIOLATION_BUG, "%c cannot start from its disk (%d)", 'a' + node->slot, rv);
     }
     free(entries);

@@ -35,6 +35,7 @@ static const char *USAGE =
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
+    "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
     "  --long-leases      voters stay away until no further one may fail, and the others get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
@@ -300,6 +301,7 @@ int main(int argc, char **argv)
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
+        {"takeovers", no_argument, NULL, 'O'},
         {NULL, 0, NULL, 0},
     };
     struct options options = {.faults = 200};
@@ -365,6 +367,9 @@ int main(int argc, char **argv)
             break;
         case 'p':
             options.pair = true;
+            break;
+        case 'O':
+            options.takeovers = true;
             break;
         case 'G':
             options.long_leases = true;

@@ -355,6 +355,9 @@ static void on_input(struct sim_node *node)
     case INPUT_PAIR:
         pair_handle_input(node, &input);
         break;
+    case INPUT_TAKEOVER:
+        takeovers_handle_input(node);
+        break;
     case INPUT_GONE:
         node->gone = true;
         node_stop(node);
@@ -500,7 +503,7 @@ static void open_process(struct sim_node *node)
 
 void node_start(struct sim_node *node)
 {
-    if (node->alive || node->id == 0 || (node->lost && world.calm)) {
+    if (node->alive || node->id == 0 || (node->lost && world.calm) || !takeovers_prepare_start(node)) {
         return;
     }
     open_process(node);

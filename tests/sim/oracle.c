@@ -43,6 +43,9 @@ void oracle_applied(const struct sim_node *node)
     world.newest = index > world.newest ? index : world.newest;
     keeper_check(node);
     prober_check_unreachable_vips(node);
+    if (!takeovers_is_in_newest_epoch(node)) {
+        return;
+    }
     if (index % 4 != 0) {
         return; /* a table that differs goes on to differ: a digest costs as much as all else about an entry */
     }

@@ -241,7 +241,7 @@ static void take_over_manually_if_peer_is_off(struct sim_node *node)
     struct pair_terms terms = replica_find_latest_takeover_terms(node->consensus, node->table);
     int peer = members_host(consensus_get_other_voter(node->consensus));
 
-    if (terms.number == 0 || peer < 0 || !world.nodes[peer].is_off ||
+    if (world.takeovers || terms.number == 0 || peer < 0 || !world.nodes[peer].is_off ||
         state.taken_number[peer] >= terms.number || pair_get_arbiter_kind(&terms) == ARBITER_PROGRAM) {
         return;
     }

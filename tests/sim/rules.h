@@ -85,6 +85,11 @@
     X(P5_WAIT, "a node takes over before the other one's lease from the gateway has ended")                            \
     X(P5_LEASE, "a node whose lease has ended takes over by the gateway")                                              \
     X(PLANNED_STOP, "the voters stay as they are when one of them is stopped in order")                                \
+    X(T1, "a new epoch has leases before all running members have entered it")                                         \
+    X(T2_LEASE, "a node that knows of a higher epoch has a lease")                                                     \
+    X(T2_DATAGRAM, "heartbeats and answers of another epoch count")                                                    \
+    X(T3_YIELD, "a node keeps applied entries that a higher epoch lacks")                                              \
+    X(T3_ELECTION, "a node stands for election in an epoch that its log has not reached")                              \
     X(DELETE, "a deleted address is forgotten with whoever it waits for")
 
 enum sim_rule

@@ -78,7 +78,7 @@ static void choose_nodes(struct chance *c)
         shape = FIRST_PAIR_SHAPE + shape % N_PAIR_SHAPES;
     }
     members = (unsigned)(SHAPES[shape].voters + SHAPES[shape].others);
-    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted;
+    world.roster = chance_below(c, 2) == 0 && !world.all_live && !world.scripted && !world.takeovers;
     if (world.pair && world.roster) {
         world.roster = chance_below(c, 2) == 0; /* Most pairs keep their members. */
     }
@@ -176,6 +176,9 @@ static void dispatch(struct timer *timer)
     case TIMER_LONG_LEASE:
         long_leases_handle_timer(timer);
         break;
+    case TIMER_TAKEOVER:
+        takeovers_handle_timer();
+        break;
     case TIMER_STRANGER:
         foreign_timer((int)timer->a, timer->b);
         break;
@@ -250,7 +253,7 @@ static void loop(uint64_t calm_at, bool no_calm)
 
     while (world.violation == VIOLATION_NONE && !world.script_done && world_take(&timer)) {
         world.stats->events++;
-        if (!world.calm && (world.now >= calm_at || faulty_member_became_voter())) {
+        if (!world.calm && !takeovers_is_in_progress() && (world.now >= calm_at || faulty_member_became_voter())) {
             if (no_calm) {
                 free(timer.input.data);
                 return;
@@ -305,6 +308,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
     world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
+    world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -350,6 +354,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     if (world.long_leases) {
         long_leases_start_mode();
     }
+    takeovers_start_mode();
     prober_start_mode();
     reader_start_mode();
     world_say(-1, "seed %llu: %d nodes, interval %u suspect %u promise %u margin %u election %u",

@@ -196,6 +196,7 @@ enum input_kind
     INPUT_TERM,    /* SIGTERM */
     INPUT_REACHED, /* there is a connection to a peer */
     INPUT_LOST,    /* and none any more */
+    INPUT_TAKEOVER, /* an administrator's takeover (takeovers.c) */
     INPUT_PAIR,    /* a reply of an arbiter, or a person's command (pair.c) */
     INPUT_GONE,    /* a member says that this node is none any more */
 };
@@ -408,6 +409,7 @@ struct world
     struct chance net, disk, work, client, keeper, prober, reader, liar, slow;
     bool slow_disks, survival; /* the file of that name runs the seed */
     bool scripted, script_done; /* one of them does, and has finished */
+    bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
     bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
     bool slow_kernel; /* it keeps some additions waiting, and delays the attaching of the fence */
@@ -487,6 +489,7 @@ enum timer_kind
     TIMER_SCRIPT,
     TIMER_PAIR,
     TIMER_LONG_LEASE,
+    TIMER_TAKEOVER,
 };
 struct timer
 {
@@ -540,6 +543,15 @@ uint32_t disk_sync_ms(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* takeovers.c */
+void takeovers_start_mode(void);
+void takeovers_handle_timer(void);
+void takeovers_handle_input(struct sim_node *node);
+void takeovers_yield(struct sim_node *node, uint32_t epoch);
+bool takeovers_prepare_start(struct sim_node *node); /* Returns whether the host may start. */
+bool takeovers_is_in_newest_epoch(const struct sim_node *node);
+bool takeovers_is_in_progress(void);
 
 /* long_leases.c */
 void long_leases_start_mode(void);
@@ -630,6 +642,7 @@ void client_applied(struct sim_node *node, uint64_t index, uint64_t request, con
 void client_role(struct sim_node *node);
 bool client_keeps_rules(void);  /* groups, apart-from and preferences stay in force to the end */
 bool client_calm(void);         /* the final changes are through */
+void client_forget_changes(void); /* A takeover may lose what was acknowledged until now. */
 void client_check(const struct table *table); /* acknowledged changes survive */
 
 /* keeper.c: session SESSIONS of the clients */
@@ -730,7 +743,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, restarts, pair, long_leases, takeovers;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */
     unsigned loss; /* percent, and no other fault: a fence is a false alarm; 0 = faults */

@@ -216,7 +216,7 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_WARNING,
     },
     [HISTORY_TAKEOVER] = {
-        .message = "node $ took over: it is the only voter until the other node returns",
+        .message = "node $ took over: it is the only voter until other nodes return",
         .flags = EVENT_NOTIFIED,
         .severity = SEVERITY_WARNING,
     },

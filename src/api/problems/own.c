@@ -90,6 +90,33 @@ static const char *describe_effect_of_silent_voters(const struct api_call *call,
         names, n_silent == 1 ? "is" : "are", n_silent == 1 ? "it" : "them");
 }
 
+/* Adds the command that ends the wait for the `absent` nodes, and what it may cost. */
+static void advise_takeover(const struct api_call *call, uint64_t absent, struct finding *finding)
+{
+    if (call->table->format < EPOCH_FORMAT) {
+        return;
+    }
+    const char *command = api_format_takeover_command(call, absent);
+    finding->command = api_format(call, "%s  # only if switched off", command);
+    finding->advice = api_format(call,
+                                 "%s A takeover brings the VIPs up without these nodes, but loses the "
+                                 "changes that only they have stored.",
+                                 finding->advice);
+}
+
+static void add_unfinished_takeover_problem(const struct api_call *call, struct finding *finding)
+{
+    finding->effect = "All VIPs are down.";
+    finding->advice = "Start the nodes that are down, or repair the network.";
+    advise_takeover(call, call->daemon->unconnected, finding);
+    api_add_finding(
+        call,
+        api_format(call, "%s has no quorum: a takeover is waiting for %s", call->daemon->node,
+                   api_join_node_names(call, call->table->epoch.awaited & call->daemon->unconnected,
+                                       LISTED_SILENT_NODES_MAX)),
+        finding);
+}
+
 /* Adds the problem that this node has no quorum: how many voters are missing, what that means for the VIPs,
  * and the way out. `others` are the slots of all other nodes. If this node listens at the wrong address, or
  * only UDP is blocked, another problem already gives the remedy. */
@@ -106,6 +133,10 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
 
     if (api_is_pair_peer_silent(call)) {
         api_add_silent_peer_problem(call, since_ms);
+        return;
+    }
+    if ((call->table->epoch.awaited & daemon->unconnected) != 0) {
+        add_unfinished_takeover_problem(call, &finding);
         return;
     }
     if (n_reached >= n_needed) {
@@ -131,6 +162,7 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
         finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
                          "and UDP to vipd's port (7400 by default). If the voters are lost for good, create "
                          "a cluster of one node with vipd --recover (see docs/recovery.md).";
+        advise_takeover(call, silent | daemon->unconnected, &finding);
     }
     api_add_finding(call,
                     api_format(call, "%s has no quorum%s: it reaches %d of %d voters, and needs %d",
@@ -187,7 +219,8 @@ static void diagnose_lost_quorum(const struct api_call *call)
     if (daemon->dead_link != NULL) {
         add_cluster_link_problem(call);
     }
-    add_no_quorum_problem(call, others, since_ms, has_wrong_address);
+    add_no_quorum_problem(call, others, core_caught_up(call->core) ? since_ms : daemon->started_ms,
+                          has_wrong_address);
 }
 
 /*

@@ -97,15 +97,26 @@ static const char *describe_effect_of_silent_peer(const struct api_call *call, b
     return api_format(call, "This node holds no VIP. If %s is down, all VIPs are down.", peer);
 }
 
+const char *api_format_takeover_command(const struct api_call *call, uint64_t off)
+{
+    const char *command = "vipctl takeover";
+
+    FOR_BITS(slot, off) {
+        command = api_format(call, "%s %s", command, call->table->nodes[slot].name);
+    }
+    return command;
+}
+
 static const char *format_advice_for_silent_peer(const struct api_call *call)
 {
     const struct api_pair *pair = &call->daemon->pair;
 
-    /*
-     * While the arbiter refuses, `vipctl takeover` would be rejected too, so the advice does not suggest it.
-     */
+    /* While the arbiter refuses, `vipctl takeover` is rejected unless it has --force. */
     if (pair->state == API_ARBITER_REFUSED) {
-        return api_format(call, "Start vipd on %s, or repair the network between the nodes.", pair->peer);
+        return api_format(call,
+                          "Start vipd on %s, or repair the network between the nodes. If %s is off, or its "
+                          "vipd is stopped and stays so, run vipctl takeover %s --force here.",
+                          pair->peer, pair->peer, pair->peer);
     }
     return api_format(call, "Start %s, or repair the network. If %s is off, run vipctl takeover %s here.",
                       pair->peer, pair->peer, pair->peer);
@@ -113,6 +124,7 @@ static const char *format_advice_for_silent_peer(const struct api_call *call)
 
 void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
 {
+    const struct api_pair *pair = &call->daemon->pair;
     bool is_leased = core_is_leased(call->core, call->now);
     char reason[REASON_SIZE];
 
@@ -130,6 +142,8 @@ void api_add_silent_peer_problem(const struct api_call *call, int64_t since_ms)
                                  describe_effect_of_silent_peer(call, is_leased),
                                  describe_why_no_takeover(&call->daemon->pair, is_leased, reason)),
             .advice = format_advice_for_silent_peer(call),
+            .command = api_format(call, "vipctl takeover %s%s  # only if %s is off", pair->peer,
+                                  pair->state == API_ARBITER_REFUSED ? " --force" : "", pair->peer),
         });
 }
 

@@ -91,6 +91,7 @@ static const struct api_operation OPERATIONS[] = {
     { "notify.list", API_READ, .read = api_list_objects },
     { "notify.show", API_READ, .read = api_show_object },
     { "notify.report", .kind = API_REPORT },
+    { "takeover.report", .kind = API_REPORT },
     { "node.report", .kind = API_REPORT },
     { "notify.add", API_CHANGE, .translate = api_add_object },
     { "notify.set", API_CHANGE, .translate = api_change_object },

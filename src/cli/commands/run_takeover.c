@@ -1,21 +1,39 @@
-/* `vipctl takeover NODE` lets the cluster continue without NODE, after the user has confirmed that NODE is
- * powered off. */
+/* `vipctl takeover NODE...` lets the cluster continue without these nodes, after the user has confirmed that
+ * they are powered off. */
 
+#include "base/buffer.h"
 #include "cli/cli.h"
 
-static bool confirm_that_node_is_off(struct cli *cli, const char *node)
-{
-    char question[TEXT_SIZE];
+#define NAMES_SIZE 4096
 
-    TEXT_PRINT(question, "If %.63s still runs, both nodes may hold the same VIPs. Is %.63s switched off?",
-               CLEAN(node), CLEAN(node));
+static const char *join_named_nodes(const struct cli *cli, char ret[NAMES_SIZE])
+{
+    struct buffer text = buffer_from_array(ret, NAMES_SIZE);
+
+    for (int i = 0; i < cli->n_args; i++) {
+        buffer_print(&text, "%s%.63s", i > 0 ? ", " : "", CLEAN(cli->args[i]));
+    }
+    return ret;
+}
+
+static bool confirm_that_nodes_are_off(struct cli *cli)
+{
+    char names[NAMES_SIZE];
+    char question[2 * NAMES_SIZE];
+
+    TEXT_PRINT(question,
+               "Changes that no running node has stored will be lost.\n"
+               "If a named node still runs, two nodes may hold the same VIPs. %s %s switched off?",
+               cli->n_args > 1 ? "Are" : "Is", join_named_nodes(cli, names));
     return confirm(cli, question);
 }
 
 static void print_takeover_result(struct cli *cli, const struct vipd_value *result)
 {
     const char *self = get_text(result, "node");
-    const char *peer = get_text(result, "peer");
+    char names[NAMES_SIZE];
+    const char *peer = cli->n_args > 1 ? join_named_nodes(cli, names) : get_text(result, "peer");
+    int64_t last_event_ms = get_int(result, "last_event_ms");
 
     if (get_bool(result, "long_lease")) {
         say(cli, "The cluster %s waiting for the long lease of %s.\n",
@@ -26,19 +44,31 @@ static void print_takeover_result(struct cli *cli, const struct vipd_value *resu
         say(cli, "Node %s would take over from %s (--dry-run).\n", self, peer);
     } else {
         say(cli, "Node %s is now the only voter, and takes over the VIPs of %s.\n", self, peer);
-        say(cli, "When %s starts again, it rejoins automatically.\n", peer);
+        if (cli->n_args > 1) {
+            say(cli, "Start them one at a time, and only where they reach %s. They rejoin automatically.\n",
+                self);
+        } else {
+            say(cli, "Start %s only where it reaches %s. It rejoins automatically.\n", peer, self);
+        }
+    }
+    if (last_event_ms != 0) {
+        say(cli, "Node %s may lack changes that were made after %s.\n", self, TIME(last_event_ms));
+        say(cli, "A node that returns with such changes saves them in its data directory.\n");
     }
 }
 
 int run_takeover(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    const char *node = cli->args[0];
 
-    if (!cli->options.dry_run && !confirm_that_node_is_off(cli, node)) {
+    if (!cli->options.dry_run && !confirm_that_nodes_are_off(cli)) {
         return complain(cli, ERROR_NOT_CONFIRMED, NULL, "nothing was changed");
     }
-    int err = cli_call(cli, "takeover", args_texts("peer", node, NULL), &reply);
+    struct vipd_args *args = args_texts("peer", cli->args[0], NULL);
+    if (cli->n_args > 1) {
+        args_put_texts(args, "peers", cli->args, cli->n_args);
+    }
+    int err = cli_call(cli, "takeover", args, &reply);
     if (err != 0) {
         return err;
     }

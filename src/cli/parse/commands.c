@@ -404,14 +404,15 @@ static const struct command table[] = {
         true, run_undrain,
     },
     {
-        "takeover", "NODE", NODES, "Take over from a node that is powered off",
-        "In a cluster of two nodes, run this on the surviving node. That node becomes the only voter, and\n"
-        "takes the VIPs of NODE. First make sure that NODE is powered off. The command is refused (exit code\n"
-        "3) while NODE still answers in any way, even to ARP. On a terminal, it asks for confirmation. When\n"
-        "NODE starts again, it rejoins automatically.\n"
-        "In a larger cluster, the command stops the wait for the long lease of NODE to expire (see\n"
+        "takeover", "NODE...", NODES, "Take over from nodes that are powered off",
+        "If the quorum is lost, run this on a surviving node, and name all nodes that do not run. The survivor\n"
+        "with the newest log becomes the only voter, and the VIPs come up. Changes that only the named nodes\n"
+        "have stored are lost. First make sure that they are powered off. The command is refused (exit code\n"
+        "3) while one still answers in any way, even to ARP. On a terminal, it asks for confirmation. Later,\n"
+        "start the nodes one at a time, where they reach the others; they rejoin automatically.\n"
+        "With a quorum, the command stops the wait for the long lease of NODE to expire (see\n"
         "docs/two-machines.md).",
-        "  vipctl takeover b --dry-run\n  vipctl takeover b\n", takeover_options, 1, 1, true, run_takeover,
+        "  vipctl takeover b --dry-run\n  vipctl takeover b\n  vipctl takeover b c\n", takeover_options, 1, CLI_WORDS_MAX, true, run_takeover,
     },
     {
         "leader", "", NODES, "Show which node is the leader", NULL, "  vipctl leader\n", NULL, 0, 0, false, run_leader,

@@ -102,7 +102,8 @@ int earlier_node_lock_and_list_files(struct cli *cli, const struct host *host, s
 
 static int is_saved_document(const struct dirent *entry)
 {
-    return fnmatch(DATA_FILE_SPLIT_BRAIN("+([0-9])"), entry->d_name, FNM_EXTMATCH) == 0;
+    return fnmatch(DATA_FILE_SPLIT_BRAIN("+([0-9])"), entry->d_name, FNM_EXTMATCH) == 0 ||
+           fnmatch(DATA_FILE_SUPERSEDED("+([0-9])"), entry->d_name, FNM_EXTMATCH) == 0;
 }
 
 void earlier_node_list_saved_documents(struct earlier_node *node)

@@ -48,6 +48,16 @@ void admission_record_join_time(struct admission *admission)
 
 /* ---------------------------------------------------------------- The input for admission_rules.c */
 
+/* Returns the term of the log's end. A log that was discarded or cut for a higher epoch must not look like
+ * one from a backup, so it counts as reaching the beginning of that epoch. */
+static uint64_t get_reported_log_term(const struct admission *admission)
+{
+    const struct consensus *consensus = raft_node_consensus(admission->deps.raft);
+    uint32_t epoch = consensus != NULL ? epoch_from_term(consensus_term(consensus)) : 0;
+
+    return MAX(fsm_replica(admission->deps.fsm)->last_term, epoch_get_base_term(epoch));
+}
+
 static struct admission_self collect_own_admission_state(const struct admission *admission)
 {
     const struct context *context = admission->context;
@@ -61,7 +71,7 @@ static struct admission_self collect_own_admission_state(const struct admission 
         .cluster_id = storage_cluster_id(admission->deps.storage),
         .founding_digest = admission->founding_digest,
         .log = {.incarnation = context->incarnation,
-                .term = replica->last_term,
+                .term = get_reported_log_term(admission),
                 .index = replica->last_index},
         .is_member = storage_is_member(admission->deps.storage),
         .has_founding_peers = context->config->n_peers > 0,
@@ -323,7 +333,7 @@ void admission_fill_outgoing_hello(const struct admission *admission, uint64_t t
     const struct log_position seen = get_peer_last_log_position(admission->context, to);
 
     hello->pinned = to != 0 ? members_get_data_directory_id(admission->deps.members, to) : 0;
-    hello->last_term = replica->last_term;
+    hello->last_term = get_reported_log_term(admission);
     hello->last_index = replica->last_index;
     hello->founded = storage_is_member(admission->deps.storage);
     hello->seen_run = seen.incarnation;

@@ -69,12 +69,17 @@ bool forward_send_reply(const struct members *members, uint64_t to, uint64_t num
 bool forward_notify_leader(const struct context *context, const struct members *members, const char *op,
                            const struct value *args, const struct value_arena *arena)
 {
+    return forward_notify_node(members, forward_get_connected_leader(context, members), op, args, arena);
+}
+
+bool forward_notify_node(const struct members *members, uint64_t to, const char *op, const struct value *args,
+                         const struct value_arena *arena)
+{
     struct control_request request = {.args = args};
 
     if (value_failed(arena)) {
         return false;
     }
     TEXT_COPY(request.op, op);
-    return forward_send_request(members, forward_get_connected_leader(context, members),
-                                UNANSWERED_CALL_NUMBER, 0, &request);
+    return forward_send_request(members, to, UNANSWERED_CALL_NUMBER, 0, &request);
 }

@@ -42,4 +42,8 @@ bool forward_send_reply(const struct members *members, uint64_t to, uint64_t num
 bool forward_notify_leader(const struct context *context, const struct members *members, const char *op,
                            const struct value *args, const struct value_arena *arena);
 
+/* Does the same with the node `to`. */
+bool forward_notify_node(const struct members *members, uint64_t to, const char *op, const struct value *args,
+                         const struct value_arena *arena);
+
 #endif

@@ -21,6 +21,8 @@ struct fsm
     const struct fsm_ops *ops;
     void *ud;
     struct table *table;
+    struct table *stored; /* the result of fsm_get_stored_table(), or NULL */
+    uint32_t superseded_by; /* the last epoch for which entries_superseded() was called */
     struct replica replica;
     void *scratch; /* COMMAND_SCRATCH_BYTES */
     struct timer room_timer; /* scratch is made ready from `room` to `room_end` */
@@ -302,11 +304,47 @@ static void disk_event(struct fsm *fsm)
     context_post_event(fsm->context, &event);
 }
 
+static void forget_stored_table(struct fsm *fsm)
+{
+    free(fsm->stored);
+    fsm->stored = NULL;
+}
+
+const struct table *fsm_get_stored_table(struct fsm *fsm)
+{
+    const struct consensus *consensus = raft_node_consensus(fsm->raft);
+
+    if (fsm->replica.caught_up || consensus == NULL) {
+        return fsm->table;
+    }
+    if (fsm->stored == NULL) {
+        fsm->stored = HEAP_NEW(struct table, 1);
+        if (fsm->stored == NULL || replica_replay_log(consensus, fsm->table, fsm->scratch, fsm->stored) != 0) {
+            forget_stored_table(fsm);
+            return fsm->table;
+        }
+    }
+    return fsm->stored;
+}
+
+static void on_superseded(void *ud, uint32_t epoch, bool must_yield)
+{
+    struct fsm *fsm = ud;
+
+    if (must_yield) {
+        POST_EVENT(fsm->context, EV_EPOCH, .epoch = {.number = epoch, .must_yield = true});
+    } else if (fsm->superseded_by != epoch) {
+        fsm->superseded_by = epoch;
+        fsm->ops->entries_superseded(fsm->ud);
+    }
+}
+
 /* Has V2's target been reached? */
 static void fsm_progress(struct fsm *fsm)
 {
     if (replica_has_just_caught_up(&fsm->replica, fsm->table)) {
         give_back(fsm);
+        forget_stored_table(fsm);
         fsm->replica.caught_up = true; /* V2, N2 */
         fsm->ops->caught_up(fsm->ud);
         disk_event(fsm);
@@ -316,6 +354,7 @@ static void fsm_progress(struct fsm *fsm)
 static void on_disk(void *ud, uint64_t last_term, uint64_t last_index)
 {
     struct fsm *fsm = ud;
+    forget_stored_table(fsm);
     replica_record_disk_progress(&fsm->replica, last_term, last_index);
     fsm_progress(fsm);
     disk_event(fsm);
@@ -371,6 +410,7 @@ static const struct consensus_ops FSM_OPS = {
     .sound_command = on_sound_command,
     .sound_snapshot = on_sound_snapshot,
     .confirmed = on_confirmed,
+    .superseded = on_superseded,
     .fatal = on_fatal,
 };
 
@@ -402,6 +442,7 @@ struct fsm *fsm_new(const struct context *context, struct storage *storage, stru
 void fsm_free(struct fsm *fsm)
 {
     free(fsm->table);
+    free(fsm->stored);
     free(fsm->scratch);
     free(fsm);
 }

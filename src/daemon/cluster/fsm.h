@@ -43,6 +43,8 @@ struct fsm_ops
      * up to `round` may proceed.
      */
     void (*read_confirmed)(void *ud, uint64_t round);
+    /* The log of an administrator's takeover is about to replace entries that this node has not applied. */
+    void (*entries_superseded)(void *ud);
 };
 
 struct fsm *fsm_new(const struct context *context, struct storage *storage, struct raft_node *raft,
@@ -57,6 +59,11 @@ const struct table *fsm_table(const struct fsm *fsm);
  * uses.
  */
 const struct replica *fsm_replica(const struct fsm *fsm);
+
+/* Returns the newest state that this node knows. Until the node has caught up after its start, that is a copy
+ * with all entries of its log, committed or not; afterwards, or after an error, it is the live table. It is
+ * valid until the log changes. */
+const struct table *fsm_get_stored_table(struct fsm *fsm);
 
 /* Pre-faults the table's memory pages for `n_vips` VIPs, which speeds up the replay of a long log. */
 void fsm_reserve_vips(struct fsm *fsm, uint32_t n_vips);

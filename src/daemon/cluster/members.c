@@ -215,7 +215,8 @@ uint64_t members_unconnected_voters(const struct members *members)
 
 void members_update_idle_connections(struct members *members)
 {
-    uint64_t close = members_busy_connections(members);
+    /* Without a leader, `vipctl status` must know which members are absent. */
+    uint64_t close = raft_node_leader(members->deps.raft) != 0 ? members_busy_connections(members) : UINT64_MAX;
 
     FOR_OTHERS(slot, node, members->context) {
         if (members->peers && !context_is_closed(members->context)) {

@@ -50,7 +50,9 @@ int raft_node_start(struct raft_node *node, const struct consensus_state *state,
         return err;
     }
     err = consensus_start(node->consensus, state, daemon_now_ms());
-    raft_node_arm_timer(node);
+    if (err == 0) {
+        raft_node_arm_timer(node);
+    }
     return err;
 }
 
@@ -120,6 +122,28 @@ void raft_node_change_server_role(struct raft_node *node, uint64_t id, enum conf
         event.proposed.index = 0;
     }
     context_post_result(node->context, &event);
+}
+
+uint32_t raft_node_begin_epoch(struct raft_node *node, const struct table *table, uint64_t off,
+                               uint64_t min_term)
+{
+    const struct context *context = node->context;
+    uint32_t epoch =
+        epoch_get_next(epoch_from_term(MAX(consensus_term(node->consensus), min_term)), context->self);
+    bool is_alone = true;
+
+    if (epoch > EPOCH_MAX || context_is_stopping(context)) {
+        return 0;
+    }
+    FOR_EACH_NODE(slot, member, table) {
+        if (member->id != context->self && !has_bit(off, slot)) {
+            is_alone = false;
+        }
+    }
+    POST_EVENT(context, EV_EPOCH, .epoch.number = is_alone ? epoch : 0);
+    int result = replica_begin_epoch(node->consensus, table, epoch, off, daemon_wall_ms(), daemon_now_ms());
+    raft_node_fail_on_error(node, result, "takeover");
+    return result == 0 ? epoch : 0;
 }
 
 void raft_node_fail_on_error(struct raft_node *node, int result, const char *what)

@@ -20,6 +20,7 @@ struct storage
     uint64_t cluster_id; /* of the data directory, where the table does not know it yet; 0 = unknown */
     uint32_t format; /* of the data directory: the table's, as last kept; 0 = unknown */
     uint64_t truncate_from; /* the first entry that storage_close() deletes, or 0 */
+    uint32_t yields_to; /* the epoch for which storage_close() deletes the whole log, or 0 */
     bool founded;
     bool is_outdated;
 };
@@ -174,10 +175,19 @@ void storage_truncate_log_at_close(struct storage *storage, uint64_t index)
     storage->truncate_from = index;
 }
 
+void storage_discard_log_at_close(struct storage *storage, uint32_t epoch)
+{
+    storage->yields_to = epoch;
+}
+
 void storage_stop(struct storage *storage)
 {
     store_thread_stop(storage->writer);
     storage->writer = NULL;
+    if (storage->yields_to != 0) {
+        (void)log_error(LOG_STORE, "the log cannot be deleted", store_discard_log(storage->store, epoch_get_base_term(storage->yields_to)));
+        storage->yields_to = 0;
+    }
     if (storage->truncate_from != 0) {
         struct consensus_job job = {.truncate_from = storage->truncate_from};
         (void)log_error(LOG_STORE, "the log cannot be truncated", store_write(storage->store, (struct consensus_job *[]){&job}, 1));

@@ -32,6 +32,10 @@ NODISCARD int storage_start(struct storage *storage, uint64_t *ret_self);
 /* Has storage_stop() delete the log's entries from `index` on. No snapshot may include that entry. */
 void storage_truncate_log_at_close(struct storage *storage, uint64_t index);
 
+/* Has the whole log deleted when the storage stops. The node then accepts no leader of an epoch below
+ * `epoch`. */
+void storage_discard_log_at_close(struct storage *storage, uint32_t epoch);
+
 /* Waits for the pending writes, and ends the writing thread. Later writes block the caller. */
 void storage_stop(struct storage *storage);
 

@@ -200,6 +200,9 @@ struct api_view call_view(struct call *call, bool local)
     } else {
         view = view_make(call->calls->view, local);
     }
+    if (local && call->kind == API_READ) {
+        view_use_stored_state(call->calls->view, &view);
+    }
     call->note.document = call->document;
     call->note.error = call->document_error[0] ? call->document_error : NULL;
     call->note.arena = &call->note_arena;

@@ -1,14 +1,12 @@
 #include "daemon/control/call_takeover.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 
+#include "daemon/control/liveness.h"
+#include "daemon/control/lost_quorum.h"
 #include "daemon/pair/peer.h"
-#include "io/net/sockaddr.h"
 
 #define POLL_MS 100
-#define TEST_MS 1000 /* how long the other node must stay silent before a takeover */
 /* A takeover request waits this long for the first result of the arbiter program. A node that has just
  * started runs the program by itself within this time. */
 #define PROGRAM_WAIT_MS 4000
@@ -18,11 +16,11 @@ struct call_takeover
 {
     const struct context *context;
     struct call_takeover_deps deps;
+    struct lost_quorum *lost_quorum;
 
     /* The following fields are about the call that is being handled. */
     uint64_t token;
-    uint64_t begun_ms;
-    int tcp_fd; /* the socket that probes the other node's port, or negative */
+    struct liveness_test test;
     bool has_taken_over;
     struct pair_peer peer;
 };
@@ -33,13 +31,17 @@ struct call_takeover *call_takeover_new(const struct context *context, const str
 
     handler->context = context;
     handler->deps = *deps;
-    handler->tcp_fd = -1;
+    handler->lost_quorum = lost_quorum_new(context, &(struct lost_quorum_deps){.raft = deps->raft,
+                                                                               .fsm = deps->fsm,
+                                                                               .members = deps->members,
+                                                                               .presence = deps->presence});
     return handler;
 }
 
 void call_takeover_free(struct call_takeover *handler)
 {
-    fd_close(&handler->tcp_fd);
+    liveness_end(&handler->test);
+    lost_quorum_free(handler->lost_quorum);
     free(handler);
 }
 
@@ -102,52 +104,15 @@ static bool is_name_of_peer(const struct context *context, const struct pair_pee
 static void begin_peer_liveness_test(struct call_takeover *handler, const struct call *call,
                                      const struct pair_peer *peer)
 {
-    struct endpoint endpoint;
-
-    fd_close(&handler->tcp_fd);
     handler->token = call->token;
-    handler->begun_ms = daemon_now_ms();
     handler->has_taken_over = false;
     handler->peer = *peer;
-    if (members_get_endpoint(handler->deps.members, peer->id, &endpoint)) {
-        handler->tcp_fd = socket_to(NULL, &endpoint, SOCK_STREAM);
-    }
+    liveness_begin(&handler->test, handler->deps.members, peer->id, peer->name);
 }
 
-/* Rejects the takeover request if the other node has shown any sign of life since the request began: a
- * message of its vipd or, without --force, a reply to ARP, ND or TCP. Returns whether the request was
- * rejected. */
 static bool refuse_if_peer_answers(struct call_takeover *handler, struct call *call)
 {
-    const char *name = handler->peer.name;
-    struct presence_reply reply = presence_get_last_peer_reply(handler->deps.presence);
-    uint64_t silent_ms = peers_silent_ms(members_peers(handler->deps.members), handler->peer.id);
-    static const char HINT[] =
-        "power off that host; if another device responds at its address, use --force to skip this test";
-
-    if (silent_ms < daemon_now_ms() - handler->begun_ms) {
-        call_refuse(call, ERROR_PEER_ALIVE, "to move the VIPs off a running node, use vipctl drain",
-                    "node %s is still running: its vipd is sending messages", name);
-        return true;
-    }
-    if (call->request.force) {
-        return false;
-    }
-    if (reply.at_ms >= handler->begun_ms) {
-        call_refuse(call, ERROR_PEER_ALIVE, HINT, "node %s seems to be running: %s responds to %s", name,
-                    ADDR_TEXT(&reply.address), reply.address.family == 4 ? "ARP" : "neighbour discovery");
-        return true;
-    }
-    int tcp_result = socket_await(handler->tcp_fd, 0);
-    if (tcp_result == 0 || tcp_result == -ECONNREFUSED) {
-        call_refuse(call, ERROR_PEER_ALIVE, HINT, "node %s seems to be running: its host responds over TCP",
-                    name);
-        return true;
-    }
-    if (tcp_result != -ETIMEDOUT) {
-        fd_close(&handler->tcp_fd); /* The kernel reports the error only once. */
-    }
-    return false;
+    return liveness_refuse_if_alive(&handler->test, handler->deps.members, handler->deps.presence, call);
 }
 
 /* Takes over from the other node of the pair, which has stayed silent. If the arbiter is a program, this
@@ -160,7 +125,7 @@ static void take_over_unless_arbiter_refuses(struct call_takeover *handler, stru
     char decided_by[DECIDED_BY_SIZE];
 
     if (has_program && pair.state == API_ARBITER_IDLE &&
-        daemon_now_ms() < handler->begun_ms + PROGRAM_WAIT_MS) {
+        daemon_now_ms() < handler->test.begun_ms + PROGRAM_WAIT_MS) {
         return;
     }
     if (has_program && pair.state == API_ARBITER_REFUSED && !call->request.force) {
@@ -176,8 +141,8 @@ static void take_over_unless_arbiter_refuses(struct call_takeover *handler, stru
         return;
     }
     TEXT_PRINT(decided_by, "vipctl takeover of uid %u", call->uid);
-    handler->has_taken_over =
-        arbiter_take_over(handler->deps.arbiter, handler->peer.terms.number, decided_by);
+    handler->has_taken_over = arbiter_take_over_by_hand(handler->deps.arbiter, handler->peer.terms.number,
+                                                        decided_by, fsm_get_stored_table(handler->deps.fsm));
     if (!handler->has_taken_over) {
         call_refuse(call, ERROR_PEER_ALIVE, "vipctl status shows whether that node is back",
                     "the Raft log changed during the test, so node %s may still be running",
@@ -230,7 +195,7 @@ static void advance_request_to_end_long_lease(struct call_takeover *handler, str
     if (handler->has_taken_over || refuse_if_peer_answers(handler, call)) {
         return;
     }
-    if (daemon_now_ms() < handler->begun_ms + TEST_MS) {
+    if (daemon_now_ms() < handler->test.begun_ms + LIVENESS_TEST_MS) {
         presence_solicit_peer_and_gateway(handler->deps.presence, node->id);
     } else if (call->request.dry_run) {
         reply_to_takeover_request(handler, call, node->name, true);
@@ -258,6 +223,15 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     bool is_begun = handler->token == call->token;
     struct pair_peer peer;
 
+    if (!is_begun && lost_quorum_handle(handler->lost_quorum, call)) {
+        return;
+    }
+    if (value_get(call->request.args, "peers") != NULL &&
+        (leased != SLOT_NONE || handler->context->table->pair.number != 0)) {
+        call_refuse(call, ERROR_INVALID_ARGUMENT, "vipctl status shows the command",
+                    "name only the node that the cluster is waiting for");
+        return;
+    }
     if (leased != SLOT_NONE) {
         advance_request_to_end_long_lease(handler, call, leased);
         return;
@@ -291,7 +265,7 @@ static void advance_takeover_request(struct call_takeover *handler, struct call 
     if (refuse_if_peer_answers(handler, call)) {
         return;
     }
-    if (daemon_now_ms() >= handler->begun_ms + TEST_MS) {
+    if (daemon_now_ms() >= handler->test.begun_ms + LIVENESS_TEST_MS) {
         take_over_unless_arbiter_refuses(handler, call);
     }
     presence_solicit_peer_and_gateway(handler->deps.presence, peer.id);
@@ -302,19 +276,28 @@ void call_takeover_handle(struct call_takeover *handler, struct call *call)
     const struct call *current = call_find(call->calls, handler->token);
 
     call_again(call, POLL_MS);
-    if (current != NULL && current != call && current->state != CALL_DONE) {
+    if ((current != NULL && current != call && current->state != CALL_DONE) ||
+        lost_quorum_is_busy(handler->lost_quorum, call)) {
         return; /* Takeover requests are handled one at a time. */
     }
     advance_takeover_request(handler, call);
     if (call->state == CALL_DONE) {
-        fd_close(&handler->tcp_fd);
+        liveness_end(&handler->test);
     }
+}
+
+void call_takeover_receive_report(struct call_takeover *handler, const struct call *call)
+{
+    lost_quorum_receive_report(handler->lost_quorum, call);
 }
 
 void call_takeover_time_out(struct call_takeover *handler, struct call *call)
 {
     bool has_taken_over = handler->token == call->token && handler->has_taken_over;
 
+    if (lost_quorum_time_out(handler->lost_quorum, call)) {
+        return;
+    }
     call_refuse(
         call, ERROR_TIMEOUT, "vipctl status shows the state; --timeout allows more time", "%s",
         has_taken_over

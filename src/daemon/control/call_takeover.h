@@ -3,7 +3,8 @@
 
 /* Handles the request "takeover", with which the user declares that a node is powered off. In a pair, the
  * remaining node then becomes the only voter. In a larger cluster, the leader stops waiting for the end of
- * that node's long lease. In both cases, vipd first probes whether the node still responds. */
+ * that node's long lease. In both cases, vipd first probes whether the node still responds. Any other
+ * lost quorum is handled by lost_quorum.h. */
 
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
@@ -16,6 +17,7 @@ struct call_takeover;
 struct call_takeover_deps
 {
     struct raft_node *raft;
+    struct fsm *fsm;
     const struct members *members;
     struct presence *presence;
     struct arbiter *arbiter;
@@ -27,6 +29,9 @@ void call_takeover_free(struct call_takeover *handler);
 /* Processes a "takeover" request as far as is possible now. If the request cannot be answered yet, it is
  * scheduled to be dispatched again. */
 void call_takeover_handle(struct call_takeover *handler, struct call *call);
+
+/* Handles the request "takeover.report" of another node. */
+void call_takeover_receive_report(struct call_takeover *handler, const struct call *call);
 
 /* Rejects a "takeover" request that has timed out. */
 void call_takeover_time_out(struct call_takeover *handler, struct call *call);

@@ -92,6 +92,8 @@ static void receive_report(struct requests *r, struct call *call)
     }
     if (call_is(call, "node.report")) {
         view_store_report(r->deps.view, call->from, call->bytes, call->len);
+    } else if (call_is(call, "takeover.report")) {
+        call_takeover_receive_report(r->takeover, call);
     } else if (call_is(call, "notify.report")) {
         notifications_receive_report(r->deps.notifications, call->from, &call->request);
     } else {
@@ -592,7 +594,7 @@ struct requests *requests_new(const struct context *context, const struct reques
                                                                     .parser = r->parser, .answerer = r->answerer});
     r->node = call_node_new(context, &(struct call_node_deps){.members = deps->members, .keys = deps->keys, .addresses = deps->addresses,
                                                               .view = deps->view, .answerer = r->answerer});
-    r->takeover = call_takeover_new(context, &(struct call_takeover_deps){.raft = deps->raft, .members = deps->members, .presence = deps->presence,
+    r->takeover = call_takeover_new(context, &(struct call_takeover_deps){.raft = deps->raft, .fsm = deps->fsm, .members = deps->members, .presence = deps->presence,
                                                                           .arbiter = deps->arbiter});
     r->invites = invites_new(context, &(struct invites_deps){.credentials = deps->credentials, .members = deps->members, .keys = deps->keys,
                                                              .calls = r->calls});

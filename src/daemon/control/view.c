@@ -25,6 +25,7 @@ struct view_source
     struct api_scratch scratch;
     struct api_survey survey;
     struct api_daemon daemon;
+    struct core *stored_core; /* a core that is never run, for views of the stored table, or NULL */
     struct api_counter counters[32];
     char waits[VOTERS_MAX * NAME_SIZE + 512];
     const char *refusals[NODES_MAX];
@@ -54,6 +55,7 @@ void view_source_free(struct view_source *r)
     FOR_ALL(report, r->reports) {
         value_arena_close(&report->arena);
     }
+    free(r->stored_core);
     free(r);
 }
 
@@ -130,6 +132,48 @@ static const char *describe_wait(struct view_source *r, const struct api_pair *p
     return bootstrap_describe_wait(r->deps.bootstrap, r->waits, sizeof r->waits);
 }
 
+static uint64_t find_unconnected_members(const struct view_source *r, const struct table *table)
+{
+    uint64_t unconnected = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->id != r->context->self && !peers_is_connected(members_peers(r->deps.members), node->id)) {
+            unconnected |= 1ull << slot;
+        }
+    }
+    return unconnected;
+}
+
+void view_use_stored_state(struct view_source *r, struct api_view *view)
+{
+    if (r->context->caught_up || core_leader(r->context->core) != 0) {
+        return;
+    }
+    const struct table *table = fsm_get_stored_table(r->deps.fsm);
+    uint64_t unconnected = find_unconnected_members(r, table);
+    if (table_node_by_id(table, r->context->self) == SLOT_NONE || __builtin_popcountll(table->voters & ~unconnected) >= majority_of(table->voters)) {
+        return;
+    }
+    AUTO_FREE struct actions *ignored = HEAP_NEW(struct actions, 1);
+    free(r->stored_core);
+    r->stored_core = calloc(1, core_size());
+    if (ignored == NULL || r->stored_core == NULL) {
+        return;
+    }
+    core_init(r->stored_core, r->context->self, r->context->incarnation, table, view->now);
+    core_step(r->stored_core, &(struct event){.type = EV_APPLIED, .now = view->now, .wall_ms = view->wall_ms}, ignored);
+    core_assume_silent(r->stored_core, unconnected);
+    view->core = r->stored_core;
+    view->table = table;
+    /* A node without a table exchanges no heartbeats, so only the connections show which members run. */
+    r->daemon.unconnected = unconnected;
+    r->daemon.heard = ~unconnected;
+    r->daemon.connected = 0;
+    FOR_BITS(slot, unconnected) {
+        r->refusals[slot] = members_get_refusal_reason(r->deps.members, table->nodes[slot].id);
+    }
+}
+
 struct api_view view_make(struct view_source *r, bool local)
 {
     const struct addr *own = &r->context->config->listen.addr;
@@ -147,6 +191,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .cluster = r->context->config->cluster,
         .waits = describe_wait(r, &pair),
         .pair = pair,
+        .unconnected = find_unconnected_members(r, r->context->table),
         .id = r->context->self,
         .started_ms = r->context->started_ms,
         .fence = packet_fence_get_kind(r->deps.fence),
@@ -233,6 +278,8 @@ bool view_advance_failure_analysis(struct view_source *r, const struct api_view 
 void view_release_scratch(struct view_source *r)
 {
     pages_give_back(&r->scratch, sizeof r->scratch);
+    free(r->stored_core);
+    r->stored_core = NULL;
 }
 
 /* ---------------------------------------------------------------- reports */

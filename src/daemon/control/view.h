@@ -33,6 +33,7 @@ struct view_deps
 {
     const struct own_report *own_report;
     const struct storage *storage;
+    struct fsm *fsm;
     const struct members *members;
     const struct keys *keys;
     const struct bootstrap *bootstrap;
@@ -82,5 +83,9 @@ void view_send_report(struct view_source *source);
 
 /* Stores the diagnostics that another node has sent in the encoded request "node.report". */
 void view_store_report(struct view_source *source, uint64_t from, const void *bytes, size_t len);
+
+/* Makes a view show the state in this node's log, if the node has not applied it since its start because it
+ * reaches too few voters. */
+void view_use_stored_state(struct view_source *r, struct api_view *view);
 
 #endif

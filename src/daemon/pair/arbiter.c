@@ -52,28 +52,62 @@ static void post_takeover_result(const struct arbiter *arbiter, uint64_t number,
                         &(struct event){.type = EV_ARBITER, .arbiter = {number, has_taken_over}});
 }
 
-bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by)
+/* Returns whether the takeover terms `number` are still in force, and then records an owed claim. */
+static bool prepare_takeover(struct arbiter *arbiter, uint64_t number, struct pair_peer *peer)
 {
     const struct context *context = arbiter->context;
-    struct pair_peer peer;
 
-    if (context_is_stopping(context) || !pair_peer_find(context, arbiter->deps.raft, &peer)) {
+    if (context_is_stopping(context) || !pair_peer_find(context, arbiter->deps.raft, peer)) {
         return false;
     }
-    if (peer.terms.number != number) {
+    if (peer->terms.number != number) {
         return false;
     }
     bool is_claimed = arbiter->result == API_ARBITER_AGREED && arbiter->result_terms.number == number;
-    owed_claim_record_takeover(arbiter->deps.owed_claim, &peer, is_claimed);
+    owed_claim_record_takeover(arbiter->deps.owed_claim, peer, is_claimed);
+    return true;
+}
 
-    int result =
-        replica_take_over(raft_node_consensus(arbiter->deps.raft), context->table, number, daemon_now_ms());
+static void report_takeover(const struct arbiter *arbiter, const struct pair_peer *peer,
+                            const char *decided_by)
+{
+    log_write(LOG_TAKEOVER, "from=%s number=%ju by=\"%s\"", peer->name, peer->terms.number, decided_by);
+    post_takeover_result(arbiter, peer->terms.number, true);
+}
+
+bool arbiter_take_over(struct arbiter *arbiter, uint64_t number, const char *decided_by)
+{
+    struct pair_peer peer;
+
+    if (!prepare_takeover(arbiter, number, &peer)) {
+        return false;
+    }
+    int result = replica_take_over(raft_node_consensus(arbiter->deps.raft), arbiter->context->table, number,
+                                   daemon_now_ms());
     raft_node_fail_on_error(arbiter->deps.raft, result, "takeover");
     if (result != 0) {
         return false;
     }
-    log_write(LOG_TAKEOVER, "from=%s number=%ju by=\"%s\"", peer.name, number, decided_by);
-    post_takeover_result(arbiter, number, true);
+    report_takeover(arbiter, &peer, decided_by);
+    return true;
+}
+
+bool arbiter_take_over_by_hand(struct arbiter *arbiter, uint64_t number, const char *decided_by,
+                               const struct table *stored)
+{
+    struct pair_peer peer;
+
+    if (stored->format < EPOCH_FORMAT) {
+        return arbiter_take_over(arbiter, number, decided_by);
+    }
+    if (!prepare_takeover(arbiter, number, &peer)) {
+        return false;
+    }
+    int slot = table_node_by_id(stored, peer.id);
+    if (slot == SLOT_NONE || raft_node_begin_epoch(arbiter->deps.raft, stored, 1ull << slot, 0) == 0) {
+        return false;
+    }
+    report_takeover(arbiter, &peer, decided_by);
     return true;
 }
 

@@ -10,6 +10,8 @@
 #include "api/document/document.h"
 #include "base/data_files.h"
 #include "base/file.h"
+#include "io/raft/replica.h"
+#include "wire/command.h"
 
 #define FILE_NAME_SIZE 64
 
@@ -73,4 +75,56 @@ void split_brain_discard_takeover_and_stop(const struct context *context, struct
               directory, name);
     storage_truncate_log_at_close(storage, takeover_index);
     context_stop(context, EXIT_FAILURE);
+}
+
+/* Returns whether the configuration was saved, and logs where, or why not. */
+static bool save_and_log(const struct context *context, const struct table *table, bool yields)
+{
+    const char *directory = context->config->data;
+    char name[FILE_NAME_SIZE];
+
+    TEXT_PRINT(name, yields ? DATA_FILE_SPLIT_BRAIN("%jd") : DATA_FILE_SUPERSEDED("%jd"),
+               daemon_wall_ms() / 1000);
+    int err = save_document(table, directory, name);
+    if (err != 0) {
+        log_write(LOG_SUPERSEDED, "unsaved=%s/%s error=\"%s\"", directory, name, strerror(-err));
+        return false;
+    }
+    log_write(LOG_SUPERSEDED, "saved=%s/%s", directory, name);
+    return true;
+}
+
+void split_brain_yield_to_epoch(const struct context *context, struct storage *storage,
+                                const struct table *table, uint32_t epoch)
+{
+    if (table->cluster_id != 0 && !save_and_log(context, table, true)) {
+        log_write(LOG_FATAL,
+                  "what=\"another node took over, and this node cannot save its cluster configuration\"");
+        context_stop(context, DAEMON_UNWANTED);
+        return;
+    }
+    log_write(LOG_FATAL,
+              "what=\"another node took over, and this node yields; it rejoins at its next start\"");
+    storage_discard_log_at_close(storage, epoch);
+    context_stop(context, EXIT_FAILURE);
+}
+
+void split_brain_yield_at_start(const struct context *context, struct storage *storage,
+                                const struct consensus_state *state)
+{
+    AUTO_FREE struct table *table = daemon_alloc(sizeof *table);
+    AUTO_FREE void *scratch = daemon_alloc(COMMAND_SCRATCH_BYTES);
+
+    if (log_error(LOG_FATAL, "reading the replicated log", replica_replay_state(state, scratch, table)) ==
+        0) {
+        split_brain_yield_to_epoch(context, storage, table, epoch_from_term(state->term));
+    }
+}
+
+void split_brain_save_superseded(const struct context *context, const struct table *table)
+{
+    if (table->cluster_id != 0) {
+        /* The administrator has accepted the loss of these entries, so a failure is only logged. */
+        (void)save_and_log(context, table, false);
+    }
 }

@@ -36,60 +36,18 @@ struct recovery
 
 /* ---------------------------------------------------------------- what the directory has */
 
-static int apply_configuration(struct recovery *r, const struct consensus_entry *entry)
-{
-    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
-    unsigned n = 0;
-    int rv = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
-    if (!rv) {
-        replica_apply_configuration(r->table, entry->index, servers, n);
-    }
-    return rv;
-}
-
-static int apply_command(struct recovery *r, const struct consensus_entry *entry)
-{
-    struct command command;
-    struct outcome outcome;
-    int rv = command_decode(entry->data, entry->len, r->scratch, COMMAND_SCRATCH_BYTES, &command);
-    if (!rv) {
-        table_apply(r->table, entry->index, &command, &outcome);
-    }
-    return rv;
-}
-
-static int apply_entry(struct recovery *r, const struct consensus_entry *entry)
-{
-    switch (entry->type) {
-    case CONSENSUS_BARRIER:
-        table_skip(r->table, entry->index);
-        return 0;
-    case CONSENSUS_CHANGE:
-        return apply_configuration(r, entry);
-    case CONSENSUS_COMMAND:
-        return apply_command(r, entry);
-    }
-    return -EBADMSG;
-}
-
 static int make_table(struct recovery *r)
 {
     const struct consensus_state *state = r->state;
-    int rv = 0;
-    table_init(r->table);
-    if (state->snapshot) {
-        rv = snapshot_decode(state->snapshot->data, state->snapshot->len, r->table);
+    if (state->n_entries > 0) {
+        r->last_index = state->entries[state->n_entries - 1].index;
+        r->last_term = state->entries[state->n_entries - 1].term;
+    } else if (state->snapshot) {
         r->last_index = state->snapshot->index;
         r->last_term = state->snapshot->term;
     }
-    for (size_t i = 0; !rv && i < state->n_entries; i++) {
-        r->last_index = state->entries[i].index;
-        r->last_term = state->entries[i].term;
-        if (r->last_index > r->table->applied) {
-            rv = apply_entry(r, &state->entries[i]);
-        }
-    }
-    return rv;
+    table_init(r->table);
+    return replica_replay_state(state, r->scratch, r->table);
 }
 
 static int load(struct recovery *r)
@@ -225,6 +183,7 @@ static int write_all(struct recovery *r)
 static int recover(struct recovery *r)
 {
     table_recover(r->table, r->last_index + 1, r->self, daemon_random(), daemon_wall_ms());
+    r->table->epoch = (struct epoch){.number = epoch_from_term(r->state->term), .index = r->table->applied};
     int rv = write_all(r);
     if (rv) {
         fprintf(stderr, "vipd: %s: %s\n", r->config->data, rv == -ENOMEM ? "out of memory" : store_error(r->store));

@@ -193,7 +193,8 @@ static int newest_configuration(const struct consensus_state *state, struct raft
 
 /* The library makes the only voter the leader as it starts, in the term that is on disk. But in that term it may have
  * led before it went down, and sent entries to standbys that never came to its own disk: others at their indexes, of the same term,
- * would be taken for the same. So its start is a new term, on disk before anybody hears of it. 1: it was; 0; -errno. */
+ * would be taken for the same. So its start is a new term, on disk before anybody hears of it. 1: it was; 0; -errno.
+ * -ESTALE: it must not lead, because it was following the leader of a higher epoch. */
 static int begin_only_voter(struct consensus *c, const struct consensus_state *state)
 {
     struct raft_configuration configuration;
@@ -216,6 +217,9 @@ static int begin_only_voter(struct consensus *c, const struct consensus_state *s
     raft_configuration_close(&configuration);
     if (!self || voters != 1) {
         return 0;
+    }
+    if (epoch_from_term(state->term) > epoch_from_term(c->disk_term) && RULE(T3_ELECTION)) {
+        return -ESTALE;
     }
     struct consensus_work *work = consensus_work_new(c);
     if (work == NULL) {
@@ -309,7 +313,7 @@ uint64_t consensus_timeout_ms(const struct consensus *c)
 {
     uint64_t due = raft_timeout(&c->raft), first = consensus_first_due_ms(c);
 
-    if (consensus_election_is_paused(c)) {
+    if (consensus_election_is_paused(c) || consensus_is_between_epochs(c)) {
         return c->now_ms + c->options.election_ms;
     }
     due = MAX(due, c->not_before_ms);
@@ -439,7 +443,7 @@ int consensus_elect(struct consensus *c, uint64_t now_ms)
         return -EIO;
     }
     if (c->raft.state != RAFT_FOLLOWER || raft_role(&c->raft) != RAFT_VOTER || c->raft.snapshot.installing ||
-        c->raft.last_stored < last) {
+        c->raft.last_stored < last || consensus_is_between_epochs(c)) {
         return CONSENSUS_BEHIND;
     }
     if (consensus_leader(c) == 0) {

@@ -139,6 +139,10 @@ struct consensus_ops
      * without any configuration looks at everyone's.) */
     bool (*known)(void *ud, uint64_t id);
 
+    /* A leader of the higher `epoch` lacks entries of this log. Unless `must_yield` is set, none of them has been applied, and they are
+     * replaced after the call. Otherwise the owner must end, and start again with an empty log and epoch_get_base_term(). May be NULL. */
+    void (*superseded)(void *ud, uint32_t epoch, bool must_yield);
+
     /* The disk failed, or the library does not go on. Nothing happens any more; the owner must leave. */
     void (*fatal)(void *ud, int error, const char *what);
 };
@@ -190,6 +194,7 @@ NODISCARD int consensus_new(const struct consensus_options *options, const struc
 
 /* Begin from what the disk has; calls restore for a snapshot, disk, and role. `state` is not needed afterwards.
  * -EBADMSG (the state makes no sense), -ENOMEM. */
+/* After -ESTALE, the owner must yield to the epoch of the stored term, as after ops->superseded. */
 NODISCARD int consensus_start(struct consensus *c, const struct consensus_state *state, uint64_t now_ms);
 
 /* NULL is fine. Jobs that are not completed are freed: stop whoever carries them out before. */
@@ -249,6 +254,11 @@ NODISCARD int consensus_elect(struct consensus *c, uint64_t now_ms);
 /* Makes this server the only voter, and then the leader, without the other voter's consent. The caller must know that the other
  * voter does not do the same. Returns 0, CONSENSUS_NO_SUCH_SERVER unless this is one of two voters, CONSENSUS_BUSY or -errno. */
 NODISCARD int consensus_take_over(struct consensus *c, uint64_t now_ms);
+/* Does the same for any member of any configuration, in the new `epoch` (table/epoch.h). `command` is appended in the same write.
+ * Returns 0, CONSENSUS_NO_SUCH_SERVER unless the configuration has this server and another, CONSENSUS_BUSY or -errno. */
+NODISCARD int consensus_begin_epoch(struct consensus *c, uint32_t epoch, void *command, size_t len, uint64_t now_ms);
+/* Returns whether this server's term is of an epoch that its log has not reached yet. It then stands for no election. */
+bool consensus_is_between_epochs(const struct consensus *c);
 /* Returns the id of the other voter, or 0 unless the newest configuration has this server and exactly one other as voters. */
 uint64_t consensus_get_other_voter(const struct consensus *c);
 /* Returns whether the log has an entry at `index`, committed or not. Its data are valid until the log changes. */

@@ -67,6 +67,23 @@ static raft_term get_message_term(const struct raft_message *message)
 /* A thousand entries a second would take two years to get this far. */
 #define INDEXES_AHEAD_MAX ((raft_index)1 << 36)
 
+/* No server misses this many takeovers. */
+#define TAKEOVERS_AHEAD_MAX 16
+
+/* Returns the term from which the message's term may have grown. Only a leader brings a new epoch. */
+static raft_term get_reference_term(const struct consensus *c, const struct raft_message *message)
+{
+    raft_term own_term = raft_current_term(&c->raft);
+    uint32_t epoch = epoch_from_term(consensus_leader_term(message));
+    uint32_t n_takeovers = epoch_count_takeovers(epoch);
+
+    if (n_takeovers == 0 ||
+        n_takeovers > epoch_count_takeovers(epoch_from_term(own_term)) + TAKEOVERS_AHEAD_MAX) {
+        return own_term;
+    }
+    return MAX(own_term, epoch_get_base_term(epoch));
+}
+
 /*
  * Returns whether a message has a term or index implausibly far ahead of this server's. Terms and indexes
  * normally grow in steps of one. Accepting a huge value could exhaust their range and prevent all further
@@ -77,7 +94,7 @@ static bool is_term_or_index_implausibly_high(const struct consensus *c, const s
     if (c->raft.configuration.n == 0) {
         return false;
     }
-    if (get_message_term(message) > raft_current_term(&c->raft) + TERMS_AHEAD_MAX) {
+    if (get_message_term(message) > get_reference_term(c, message) + TERMS_AHEAD_MAX) {
         return true;
     }
     return message->type == RAFT_INSTALL_SNAPSHOT &&
@@ -105,11 +122,11 @@ static bool is_outdated_append_rejection(const struct consensus *c, uint64_t fro
 
 /* Returns whether a message cannot come from a correct peer, or is too old to mean anything. libraft would
  * react to it with a failed assertion, a memory leak or a corrupt log. */
-bool consensus_is_impossible(const struct consensus *c, uint64_t from, const struct raft_message *message)
+bool consensus_is_impossible(struct consensus *c, uint64_t from, const struct raft_message *message)
 {
     bool is_leader = c->raft.state == RAFT_LEADER;
 
-    if (is_term_or_index_implausibly_high(c, message)) {
+    if (is_term_or_index_implausibly_high(c, message) || !consensus_epoch_admit_message(c, message)) {
         return true;
     }
     switch (message->type) {

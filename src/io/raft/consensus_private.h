@@ -11,6 +11,7 @@
 #include "base/rule.h"
 #include "io/raft/consensus.h"
 #include "io/raft/consensus_log.h"
+#include "table/epoch.h"
 #include "wire/raft_message.h"
 
 #define CAPACITY 65535 /* of the disk, as the library counts: always enough, a full disk is fatal instead */
@@ -216,6 +217,10 @@ bool consensus_election_count_vote(struct consensus *c);
 /* Handles an expired election timer by repeating the vote request. Returns false if the library is to handle it. */
 bool consensus_election_extend(struct consensus *c);
 
+/* consensus_epoch.c */
+/* Returns whether the rules for epochs let libraft have the message. It may call ops->superseded. */
+bool consensus_epoch_admit_message(struct consensus *c, const struct raft_message *message);
+
 /* consensus_takeover.c */
 /* Makes this server the leader when the entry of its takeover is on disk. Returns whether it did. */
 bool consensus_takeover_elect(struct consensus *c);
@@ -245,7 +250,7 @@ NODISCARD int consensus_pump(struct consensus *c);
 /* consensus_believe.c */
 bool consensus_is_stranger(const struct consensus *c, uint64_t from);
 /* What no sound server sends, or what came too late to mean anything. */
-bool consensus_is_impossible(const struct consensus *c, uint64_t from, const struct raft_message *message);
+bool consensus_is_impossible(struct consensus *c, uint64_t from, const struct raft_message *message);
 /* Whether all that the message would bring into the log can be applied. */
 bool consensus_is_sound(const struct consensus *c, const struct raft_message *message);
 uint64_t consensus_leader_term(const struct raft_message *message); /* 0: only others than leaders send it */

@@ -10,6 +10,8 @@
 #include "wire/command.h"
 #include "wire/snapshot.h"
 
+#define EPOCH_COMMAND_SIZE_MAX 512
+
 void replica_start(struct replica *replica, const struct consensus_state *state, const struct timing *timing)
 {
     uint64_t snapshot = state->snapshot ? state->snapshot->index : 0;
@@ -178,6 +180,112 @@ int replica_take_over(struct consensus *consensus, const struct table *table, ui
         return CONSENSUS_BEHIND;
     }
     return consensus_take_over(consensus, now_ms);
+}
+
+int replica_begin_epoch(struct consensus *consensus, const struct table *table, uint32_t epoch, uint64_t off,
+                        int64_t wall_ms, uint64_t now_ms)
+{
+    const struct command command = {
+        .type = COMMAND_PAIR,
+        .format = table->format,
+        .at_ms = wall_ms,
+        .pair = {.action = PAIR_BEGIN_EPOCH, .epoch = epoch, .off = off},
+    };
+    uint8_t bytes[EPOCH_COMMAND_SIZE_MAX];
+    size_t len = 0;
+
+    int err = command_encode(&command, bytes, sizeof bytes, &len);
+    if (err != 0) {
+        return err;
+    }
+    return consensus_begin_epoch(consensus, epoch, bytes, len, now_ms);
+}
+
+static int replay_configuration(struct table *table, const struct consensus_entry *entry)
+{
+    struct consensus_server servers[CONSENSUS_SERVERS_MAX];
+    unsigned n = 0;
+
+    int err = consensus_servers_in(entry->data, entry->len, servers, CONSENSUS_SERVERS_MAX, &n);
+    if (err != 0) {
+        return err;
+    }
+    replica_apply_configuration(table, entry->index, servers, n);
+    return 0;
+}
+
+static int replay_command(struct table *table, const struct consensus_entry *entry, void *scratch)
+{
+    struct command command;
+    struct outcome outcome;
+
+    int err = command_decode(entry->data, entry->len, scratch, COMMAND_SCRATCH_BYTES, &command);
+    if (err != 0) {
+        return err;
+    }
+    table_apply(table, entry->index, &command, &outcome);
+    return 0;
+}
+
+static int replay_entry(struct table *table, const struct consensus_entry *entry, void *scratch)
+{
+    switch (entry->type) {
+    case CONSENSUS_BARRIER:
+        table_skip(table, entry->index);
+        return 0;
+    case CONSENSUS_CHANGE:
+        return replay_configuration(table, entry);
+    case CONSENSUS_COMMAND:
+        return replay_command(table, entry, scratch);
+    }
+    return -EBADMSG;
+}
+
+int replica_replay_state(const struct consensus_state *state, void *scratch, struct table *ret)
+{
+    int err = 0;
+
+    if (state->snapshot != NULL) {
+        err = snapshot_decode(state->snapshot->data, state->snapshot->len, ret);
+    }
+    for (size_t i = 0; err == 0 && i < state->n_entries; i++) {
+        if (state->entries[i].index > ret->applied) {
+            err = replay_entry(ret, &state->entries[i], scratch);
+        }
+    }
+    return err;
+}
+
+/* Unlike an assignment, a copy through a snapshot touches only the memory that the table uses. */
+static int copy_table(const struct table *table, struct table *ret)
+{
+    void *data = NULL;
+    size_t len = 0;
+
+    if (table->cluster_id == 0) {
+        ret->applied = table->applied;
+        return 0;
+    }
+    int err = replica_encode_snapshot(table, &data, &len);
+    if (err != 0) {
+        return err;
+    }
+    err = snapshot_decode(data, len, ret);
+    free(data);
+    return err;
+}
+
+int replica_replay_log(const struct consensus *consensus, const struct table *table, void *scratch,
+                       struct table *ret)
+{
+    struct consensus_entry entry;
+
+    int err = copy_table(table, ret);
+    for (uint64_t index = table->applied + 1; err == 0 && consensus_get_entry(consensus, index, &entry);
+         index++) {
+        err = replay_entry(ret, &entry, scratch);
+    }
+    return err;
 }
 
 int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret)

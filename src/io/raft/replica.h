@@ -77,6 +77,20 @@ struct pair_terms replica_find_latest_takeover_terms(const struct consensus *con
 NODISCARD int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
                                 uint64_t now_ms);
 
+/* Makes this node the only voter in the new `epoch`, because an administrator has declared that the members
+ * in `off` are switched off. These are slots of `table`. Returns the result of consensus_begin_epoch(). */
+NODISCARD int replica_begin_epoch(struct consensus *consensus, const struct table *table, uint32_t epoch,
+                                  uint64_t off, int64_t wall_ms, uint64_t now_ms);
+
+/* Fills the empty table `ret` from the snapshot and all entries that were loaded from disk. `scratch` has
+ * COMMAND_SCRATCH_BYTES. Returns 0 or a negative errno. */
+NODISCARD int replica_replay_state(const struct consensus_state *state, void *scratch, struct table *ret);
+
+/* Fills the empty table `ret` with the state at the end of the log, including entries that may never be
+ * committed. `table` is the live table. Returns 0 or a negative errno. */
+NODISCARD int replica_replay_log(const struct consensus *consensus, const struct table *table, void *scratch,
+                                 struct table *ret);
+
 /* Decodes a snapshot into an empty table, for consensus_ops.restore. Returns the result of snapshot_decode(),
  * or -EBADMSG if the snapshot has another index. */
 NODISCARD int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret);

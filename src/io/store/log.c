@@ -173,6 +173,34 @@ int store_write(struct store *store, struct consensus_job *const *jobs, size_t n
     return r;
 }
 
+static int write_empty_log(struct store *store, const struct state *state)
+{
+    int err = run_u64(store, SQL_CUT_ENTRIES, 0);
+    if (err) {
+        return err;
+    }
+    err = sql_execute(&store->sql, "DELETE FROM snapshot");
+    if (err) {
+        return err;
+    }
+    return store_write_state(store, state);
+}
+
+int store_discard_log(struct store *store, uint64_t min_term)
+{
+    const struct state state = {.term = MAX(store->state.term + 1, min_term), .first = 1};
+
+    int err = store_begin(store);
+    if (err < 0) {
+        return err;
+    }
+    err = store_end(store, write_empty_log(store, &state));
+    if (err == 0) {
+        store->state = state;
+    }
+    return err;
+}
+
 int store_found(struct store *store, const void *configuration, size_t len)
 {
     struct consensus_entry entry = {.index = 1, .term = 1, .type = CONSENSUS_CHANGE, .data = configuration, .len = len};

@@ -39,6 +39,10 @@ void store_close(struct store *store);
 NODISCARD int store_load(struct store *store, const struct consensus_state **ret, char text[STORE_TEXT_SIZE]);
 void store_unload(struct store *store);
 
+/* Deletes the log and the snapshot, and raises the term by one, or to `min_term` if that is higher. The new term deposes a leader that
+ * remembers this log, and would never send it again. */
+NODISCARD int store_discard_log(struct store *store, uint64_t min_term);
+
 /* Writes the entry at index 1 (see consensus_founding()) and term 1. -EEXIST: there is a log or a term already. */
 NODISCARD int store_found(struct store *store, const void *configuration, size_t len);
 

@@ -2,6 +2,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/lease/epoch.h"
 
 bool right_admitted(const struct core *core)
 {
@@ -39,7 +40,7 @@ bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 
 bool core_is_leased(const struct core *core, time_ns now)
 {
-    if (core->pair.yield_at != 0) {
+    if (core->pair.yield_at != 0 || epoch_suspends_leases(core)) {
         return false;
     }
     return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && now < core->agent.lease_end;

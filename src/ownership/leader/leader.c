@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ownership/core_private.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/lease/long_lease.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
@@ -210,6 +211,11 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     if (!leader_ready(core) || !core->table->cluster_id) {
+        core->settle_dirty = settle;
+        return;
+    }
+    if (core->table->epoch.awaited != 0) {
+        epoch_propose_confirmation(core, actions);
         core->settle_dirty = settle;
         return;
     }

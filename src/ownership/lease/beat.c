@@ -4,6 +4,7 @@
 #include "ownership/holder/release.h"
 #include "ownership/lease/released.h"
 #include "ownership/leader/departure.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 
 static void send_time_noted(struct core *core, time_ns now)
@@ -114,6 +115,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .from = core->self,
         .run = core->run,
         .boot_id = core->boot_id,
+        .epoch = core->table->epoch.number,
         .gen = core->table->nodes[core->slot].gen,
         .applied = agent_get_reported_index(core),
         .released = core->agent.released,
@@ -179,6 +181,9 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
     }
     to |= departure_get_acking_standbys(core);
+    if (epoch_is_table_behind(core)) {
+        to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */
+    }
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;

@@ -6,6 +6,7 @@
 
 #include "ownership/core_private.h"
 #include "ownership/lease/released.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/pair/pair.h"
 
@@ -48,6 +49,9 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
 {
     int voter = table_node_by_id(core->table, answer->from);
     if (voter == SLOT_NONE || answer->to != core->self || voter == core->slot) {
+        return;
+    }
+    if (!epoch_accept_datagram(core, answer->epoch, now)) {
         return;
     }
     core->standing.replied_at[voter] = now;
@@ -105,6 +109,12 @@ time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NOD
 
 void lease_update(struct core *core)
 {
+    if (epoch_suspends_leases(core)) {
+        memset(core->agent.acked, 0, sizeof core->agent.acked);
+        core->agent.lease_end = MIN(core->agent.lease_end, core->last_now);
+        core->agent.supported_until = 0;
+        return;
+    }
     time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->agent.acked);
     time_ns before = core->agent.lease_end;
     for (int v = 0; v < core->nodes_end; v++) {

@@ -29,7 +29,7 @@ void roll_call_begin(struct core *core)
 {
     /* Adopted addresses show that the previous process was serving until a moment ago. */
     bool has_adopted = core->agent.adopt_by != 0;
-    bool has_just_taken_over = core->pair.taken_number != 0;
+    bool has_just_taken_over = core->pair.taken_number != 0 || core->epoch.begun_alone != 0;
 
     core->roll_call.is_waiting = is_only_voter(core) && !has_adopted && !has_just_taken_over && RULE(N8);
 }

@@ -5,6 +5,7 @@
 #include "ownership/core_private.h"
 #include "ownership/lease/released.h"
 #include "ownership/leader/departure.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/lease/long_lease.h"
 #include "ownership/lease/roll_call.h"
 #include "ownership/pair/pair.h"
@@ -12,7 +13,7 @@
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
 {
-    return (core->caught_up || !RULE(V2_CATCH)) && !slew_unfit(core);
+    return (core->caught_up || !RULE(V2_CATCH)) && !slew_unfit(core) && !epoch_suspends_leases(core);
 }
 
 /* V1: it is a voter by its own table. */
@@ -70,6 +71,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
     answer->from = core->self;
     answer->to = core->table->nodes[to].id;
     answer->applied = core->table->applied;
+    answer->epoch = core->table->epoch.number;
     report_promises(core, now, answer);
     released_fill_answer(core, to, answer);
 }
@@ -151,6 +153,13 @@ void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_
         return;
     }
     bool is_split_brain = pair_handle_split_brain(core, heartbeat, now, actions);
+    if (!epoch_accept_datagram(core, heartbeat->epoch, now)) {
+        if (heartbeat->epoch < core->table->epoch.number) { /* The answer only reports the higher epoch (T2). */
+            core->answer = (struct answer){.from = core->self, .to = heartbeat->from, .epoch = core->table->epoch.number};
+            core_act(actions, ACT_ANSWER, heartbeat->from)->answer = &core->answer;
+        }
+        return;
+    }
     roll_call_record_heartbeat(core, node, heartbeat, is_split_brain);
     if (is_split_brain) {
         return;

@@ -2,6 +2,7 @@
  * arbiter, and takes over, that is, becomes the only voter. See pair.h. */
 
 #include "ownership/core_private.h"
+#include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
@@ -93,14 +94,20 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     if (number == 0 || heartbeat->takeover_number != number) {
         return false;
     }
-    bool is_winner = core->self < heartbeat->from;
+    uint32_t epoch = core->table->epoch.number;
+    bool is_winner = epoch != heartbeat->epoch ? epoch > heartbeat->epoch : core->self < heartbeat->from;
+    if (heartbeat->epoch > epoch) {
+        core->epoch.winner = MAX(core->epoch.winner, heartbeat->epoch);
+    }
     if (core->pair.split_brain_number != number) {
         core->pair.split_brain_number = number;
         core->agent.beat_now = true;
         core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, heartbeat->from), SLOT_NONE, 0);
-        /* The node with the higher id loses the split brain. It releases its VIPs at once, and sends a few
+        /* The loser releases its VIPs at once, and sends a few
          * more heartbeats to inform the winner. */
-        core->pair.yield_at = is_winner ? 0 : now + core_suspect(core);
+        if (!is_winner) {
+            core->pair.yield_at = now + core_suspect(core);
+        }
     }
     if (is_winner) {
         announce_vips_again(core, now);
@@ -150,7 +157,8 @@ static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions
  * that would keep the other node from taking over. */
 static bool is_fit_to_take_over(const struct core *core, time_ns now)
 {
-    if (core->agent.shutdown || core->restart_announced != 0 || slew_unfit(core)) {
+    if (core->agent.shutdown || core->restart_announced != 0 || slew_unfit(core) ||
+        epoch_suspends_leases(core)) {
         return false;
     }
     if (core->slot == SLOT_NONE) {
@@ -292,7 +300,7 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
     if (core->pair.yield_at != 0) {
         if (is_due_or_set_timer(core->pair.yield_at, now, actions)) {
             core->pair.yield_at = NEVER;
-            core_act(actions, ACT_YIELD, 0);
+            core_act(actions, ACT_YIELD, 0)->number = core->epoch.winner;
         }
         return;
     }

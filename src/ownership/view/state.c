@@ -3,6 +3,7 @@
 #include "ownership/core_private.h"
 #include "ownership/leader/departure.h"
 
+#include "ownership/lease/epoch.h"
 #include "ownership/view/standing.h"
 #include "table/provider.h"
 
@@ -29,7 +30,7 @@ uint64_t core_leader_of_others(const struct core *core, time_ns now)
 bool core_has_quorum(const struct core *core, time_ns now)
 {
     bool leads = core->lead.role == RAFT_ROLE_LEADER && core_hears_majority(core, now);
-    return core->caught_up && (now < core->agent.supported_until || leads);
+    return core->caught_up && !epoch_suspends_leases(core) && (now < core->agent.supported_until || leads);
 }
 
 bool core_speaks(const struct core *core, time_ns now)

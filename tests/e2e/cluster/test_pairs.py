@@ -117,22 +117,11 @@ def test_a_restarted_node_waits_for_the_other_one_or_a_person():
         pair.power_off(a)
         b.kill()
         b.start()
-        wait_for_status(b, "if a is off, run vipctl takeover a")
+        wait_for_status(b, "If a is off, run vipctl takeover a")
         with pair.witness(vip) as witness:
             assert_stays_answered(witness, vip, [])
             b.vipctl("takeover", "a")
             assert pair.wait_served(witness, vip) is b
-
-
-def test_a_node_that_has_handed_its_vote_over_cannot_take_over():
-    with Pair() as pair:
-        a, b = pair.form()
-        assert b.terminate() == 0
-        pair.add_vip(pair.vip4(0))
-        pair.power_off(a)
-        b.start()
-        wait_until(lambda: b.control.exists() and b.vipctl_raw("takeover", "a").returncode == UNSAFE, WAIT_S, "a refusal")
-        assert "may lack acknowledged changes" in " ".join(b.vipctl_raw("takeover", "a").stderr.split())
 
 
 def test_three_voters_refuse_a_takeover():

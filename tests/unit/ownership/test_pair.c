@@ -124,9 +124,47 @@ static void test_restart_of_other_node_does_not_count_as_network_delay(void **st
     assert_true(bed->core->delays.own[0].ms < 100);
 }
 
+static void test_heartbeat_of_higher_epoch_ends_the_lease(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    struct heartbeat beat = bed_beat(bed, NODE_B);
+    beat.epoch = epoch_get_next(0, beat.from);
+    bed_hear(bed, &beat);
+    assert_false(core_is_leased(bed->core, bed->now));
+    assert_int_equal(run_until_takeover(bed, 110, 2000, true), 0);
+}
+
+static void test_heartbeat_of_lower_epoch_gets_no_ack(void **state)
+{
+    struct bed *bed = *state;
+
+    assert_true(is_heartbeat_acked(bed, bed->table->applied));
+    bed->table->epoch.number = epoch_get_next(0, 1);
+    assert_false(is_heartbeat_acked(bed, bed->table->applied));
+    assert_int_equal(bed->answer.epoch, bed->table->epoch.number);
+}
+
+static void test_nobody_has_a_lease_while_a_member_is_awaited(void **state)
+{
+    struct bed *bed = *state;
+
+    get_lease_from_other_node(bed);
+    bed->table->epoch.awaited = 1ull << NODE_B;
+    assert_false(is_heartbeat_acked(bed, bed->table->applied));
+    assert_false(core_is_leased(bed->core, bed->now));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_nobody_has_a_lease_while_a_member_is_awaited,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_heartbeat_of_higher_epoch_ends_the_lease,
+                                        set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_heartbeat_of_lower_epoch_gets_no_ack, set_up_pair_with_gateway,
+                                        tear_down_core),
         cmocka_unit_test_setup_teardown(test_other_node_gets_no_ack_until_it_has_applied_the_takeover,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_node_takes_over_one_promise_time_after_first_gateway_probe,

@@ -343,6 +343,9 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
         hash = digest_number(digest_number(hash, table->long_lease.phase), table->long_lease.index);
         hash = digest_number(digest_number(hash, table->long_lease.granted_index), table->long_lease.lease_ms);
     }
+    if (table->epoch.number != 0) {
+        hash = digest_number(digest_number(digest_number(hash, table->epoch.number), table->epoch.index), table->epoch.awaited);
+    }
     if (table->pair.number != 0 || table->takeover.number != 0 || table->settings.arbiter[0] != '\0') {
         hash = digest_text(digest_text(digest_number(hash, table->pair.number), table->pair.arbiter), table->settings.arbiter);
         hash = digest_number(digest_number(hash, table->pair.promise_ms), table->takeover.index);

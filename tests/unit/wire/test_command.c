@@ -323,7 +323,7 @@ static struct command sample(enum command_type type)
         command.alarm = (struct alarm_command){true, "web", 77, ALARM_SEVERAL_PASS, UINT32_MAX};
         break;
     case COMMAND_PAIR:
-        command.pair = (struct pair_command){PAIR_RECORD_SPLIT_BRAIN, {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
+        command.pair = (struct pair_command){.action = PAIR_RECORD_SPLIT_BRAIN, .terms = {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
         break;
     case COMMAND_SERVING:
         command.serving = (struct serving_command){SERVING_OUTAGE_ENDS, INT64_MAX, 3, mem.moves};

@@ -635,7 +635,7 @@ static void random_command(struct command *command, struct move *moves, struct v
         TEXT_COPY(command->alarm.name, table.services[0].name);
         break;
     case COMMAND_PAIR:
-        command->pair = (struct pair_command){(enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), {.arbiter = "etcd", .promise_ms = below(1000)}};
+        command->pair = (struct pair_command){.action = (enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), .terms = {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
     case COMMAND_SERVING:
         command->serving = (struct serving_command){(enum serving_change)below(SERVING_CHANGES_N), below(100000), n, moves};

@@ -1,0 +1,99 @@
+/* Keeps the leases of two epochs apart. See epoch.h. */
+
+#include "ownership/lease/epoch.h"
+
+#include "ownership/core_private.h"
+
+/* A report of a higher epoch counts for this many heartbeat timeouts, so a false one does no lasting harm. */
+#define OUTDATED_TIMEOUTS 8
+
+bool epoch_is_table_behind(const struct core *core)
+{
+    return epoch_from_term(core->lead.term) > core->table->epoch.number;
+}
+
+bool epoch_suspends_leases(const struct core *core)
+{
+    if (core->table->epoch.awaited != 0 && RULE(T1)) {
+        return true;
+    }
+    bool is_alone = epoch_from_term(core->lead.term) == core->epoch.begun_alone;
+    bool is_outdated =
+        (epoch_is_table_behind(core) && !is_alone) || core->last_now < core->epoch.outdated_until;
+    return is_outdated && RULE(T2_LEASE);
+}
+
+bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now)
+{
+    if (epoch > core->table->epoch.number) {
+        core->epoch.outdated_until = now + OUTDATED_TIMEOUTS * core_suspect(core);
+    }
+    return (epoch == core->table->epoch.number && !epoch_is_table_behind(core)) || !RULE(T2_DATAGRAM);
+}
+
+void epoch_handle_event(struct core *core, const struct event *event)
+{
+    if (!event->epoch.must_yield) {
+        core->epoch.begun_alone = event->epoch.number;
+        return;
+    }
+    core->epoch.winner = MAX(core->epoch.winner, event->epoch.number);
+    if (core->pair.yield_at == 0) {
+        /* The heartbeats of this time let the winner record a split brain. */
+        core->pair.yield_at = event->now + core_suspect(core);
+        core->agent.beat_now = true;
+    }
+}
+
+/* From `index` on, the log indexes that `node` has reported belong to another log. */
+static void discard_reports_of_node(struct core *core, int node, uint64_t index)
+{
+    struct hearing *hearing = &core->hearing[node];
+
+    hearing->applied = MIN(hearing->applied, index - 1);
+    hearing->released = MIN(hearing->released, index - 1);
+    hearing->partial.index = MIN(hearing->partial.index, index - 1);
+    FOR_ALL(exception_index, hearing->exception_indexes) {
+        *exception_index = MIN(*exception_index, index - 1);
+    }
+    hearing->last = (struct heartbeat){0};
+    core->relayed[node] = (struct relayed){0};
+    core->relayed_partial[node] = (struct relayed){0};
+    for (int fenced = 0; fenced < core->nodes_end; fenced++) {
+        if (core->runout[fenced][node].fence >= index) {
+            core->runout[fenced][node] = (struct runout){0};
+        }
+    }
+}
+
+void epoch_table_changed(struct core *core)
+{
+    if (core->epoch.applied == core->table->epoch.number) {
+        return;
+    }
+    core->epoch.applied = core->table->epoch.number;
+    core->epoch.outdated_until = 0;
+    for (int node = 0; node < core->nodes_end; node++) {
+        if (node != core->slot) {
+            core->agent.acked[node] = 0;
+            core->voter.owed[node] = (struct ack){0};
+            discard_reports_of_node(core, node, core->table->epoch.index);
+        }
+    }
+}
+
+void epoch_propose_confirmation(struct core *core, struct actions *actions)
+{
+    const struct epoch *epoch = &core->table->epoch;
+
+    FOR_MEMBERS_OF(node, member, core) {
+        const struct heartbeat *last = &core->hearing[node].last;
+        bool has_entered = last->applied >= epoch->index && last->lease_ms == 0 && last->n_held == 0;
+        if ((node == core->slot || in_set(epoch->awaited, node)) && !has_entered && RULE(T1)) {
+            return;
+        }
+    }
+    leader_command(core, COMMAND_PAIR)->pair =
+        (struct pair_command){.action = PAIR_CONFIRM_EPOCH, .epoch = epoch->number};
+    leader_propose(core, actions);
+}

@@ -1,0 +1,26 @@
+#ifndef VIPD_OWNERSHIP_LEASE_EPOCH_H
+#define VIPD_OWNERSHIP_LEASE_EPOCH_H
+
+/* Keeps the leases of two epochs apart (table/epoch.h, and rules T1 to T3 in docs/safety.md). */
+
+#include "ownership/core.h"
+
+/* Returns whether Raft has entered an epoch that this node's table has not reached yet. */
+bool epoch_is_table_behind(const struct core *core);
+
+/* Returns whether this node may neither have a lease nor support one, because the epoch is changing. */
+bool epoch_suspends_leases(const struct core *core);
+
+/* Records the epoch of a heartbeat or an answer. Returns whether the rest of the datagram may be used. */
+bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now);
+
+/* Handles EV_EPOCH. */
+void epoch_handle_event(struct core *core, const struct event *event);
+
+/* Discards the acks and reports of the previous epoch if the table has entered a new one. */
+void epoch_table_changed(struct core *core);
+
+/* On the leader, proposes to confirm the epoch once no awaited member has a lease or a VIP. */
+void epoch_propose_confirmation(struct core *core, struct actions *actions);
+
+#endif

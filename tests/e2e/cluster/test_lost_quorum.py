@@ -1,0 +1,102 @@
+"""Tests nodes without a quorum: what they report, an administrator's takeover, and the return of the other nodes."""
+
+from cluster import CALM, NOT_FOUND, UNSAFE, Cluster, ip_batch, wait_until
+from pairs import WAIT_S, Pair
+
+YIELDED = 1  # the exit status after which systemd restarts the daemon
+
+
+def power_off(node, vip):
+    Pair.power_off(node)
+    ip_batch([f"addr flush to {vip.split('/')[0]}/32"], node.netns)
+
+
+def wait_for_advice(node, command):
+    def list_commands():
+        return [problem.get("command", "").split("  #")[0] for problem in node.vipctl("status")["problems"]]
+
+    wait_until(lambda: command in list_commands(), WAIT_S, f"status advises {command}", every=0.1)
+
+
+def get_addresses(node):
+    return {row["address"] for row in node.rows("vip", "list")}
+
+
+def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vip, lost = cluster.vip4(0), cluster.vip4(1)
+        cluster.add_vip(vip, "--prefer", "b")
+        wait_until(lambda: b.has(vip), WAIT_S, "b has stored the VIP")
+        power_off(b, vip)
+        cluster.wait_formed().add_vip(lost)
+        for node in (a, c):
+            power_off(node, vip)
+        Pair.power_on(b)
+
+        wait_for_advice(b, "vipctl takeover a c")
+        assert [(row["address"], row["state"], row["local"]) for row in b.rows("vip", "list")] == [(vip, "unknown", True)]
+        assert [row["name"] for row in b.rows("node", "list") if row["status"] == "up"] == ["b"]
+        assert vip in b.vipctl_raw("export").stdout
+        assert b.vipctl_raw("takeover", "a", "x").returncode == NOT_FOUND
+        assert b.vipctl_raw("takeover", "a").returncode == UNSAFE
+        assert b.vipctl("takeover", "a", "c", "--dry-run")["last_event_ms"] > 0
+        with cluster.witness(vip) as witness:
+            assert b.vipctl("takeover", "a", "c")["peers"] == ["a", "c"]
+            assert cluster.wait_served(witness, vip) is b
+            for node in (a, c):
+                Pair.power_on(node)
+                cluster.wait_formed()
+                (saved,) = node.data.glob("superseded-*.yaml")
+                assert lost in saved.read_text() and get_addresses(node) == {vip}
+            witness.assert_never_on_two()
+
+
+def test_the_survivor_with_the_newest_log_takes_over_and_the_last_voter_yields():
+    with Cluster(3, CALM) as cluster:
+        a, b, c = cluster.start().wait_formed()
+        vip, lost = cluster.vip4(0), cluster.vip4(1)
+        assert c.terminate() == 0
+        cluster.wait_formed().add_vip(vip)
+        assert b.terminate() == 0
+        cluster.add_vip(lost)
+        power_off(a, vip)
+        b.start()
+        c.start()
+
+        wait_for_advice(b, "vipctl takeover a")
+        assert c.vipctl_raw("takeover", "a", "b", "--force").returncode == UNSAFE
+        with cluster.witness(vip) as witness:
+            assert c.vipctl("takeover", "a", "--timeout", "30s")["node"] == "b"
+            cluster.wait_served(witness, vip)
+            Pair.power_on(a)
+            assert a.process.wait(WAIT_S) == YIELDED
+            (saved,) = a.data.glob("split-brain-*.yaml")
+            assert lost in saved.read_text()
+            a.start()
+            cluster.wait_formed()
+            assert all(node.running for node in cluster) and get_addresses(a) == {vip}
+            witness.assert_never_on_two()
+
+
+def test_a_takeover_by_hand_wins_against_an_arbiters():
+    with Pair("gateway") as pair:
+        a, b = pair.form()
+        vip, later = pair.vip4(0), pair.vip4(1)
+        pair.add_vip(vip)
+        pair.move(vip, b)
+        power_off(b, vip)
+        wait_until(lambda: a.has(vip), WAIT_S, "a takes over")
+        power_off(a, vip)
+        pair.power_on(b)
+        wait_for_advice(b, "vipctl takeover a")
+        b.vipctl("takeover", "a")
+        pair.add_vip(later)
+        with pair.witness(vip) as witness:
+            pair.wait_served(witness, vip)
+            pair.power_on(a)
+            assert a.process.wait(WAIT_S) == YIELDED
+            a.start()
+            pair.wait_paired()
+            assert get_addresses(a) == {vip, later}
+            witness.assert_never_on_two()

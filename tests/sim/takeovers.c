@@ -1,0 +1,224 @@
+/* The mode --takeovers: among the random faults, some hosts are switched off, and an administrator takes over
+ * on one of the others.
+ *
+ * The administrator is less careful than the daemon: the chosen node may have any log, and the other running
+ * nodes may be cut off from it, or even have a quorum. Only the documented assumption is kept. The named
+ * hosts are off, and start again one at a time, where they reach the others. */
+
+#include <string.h>
+
+#include "sim.h"
+#include "wire/command.h"
+
+#define POLL_NS (20 * MS)
+
+enum phase
+{
+    PHASE_IDLE,
+    PHASE_SWITCHED_OFF,
+    PHASE_TAKING_OVER,
+    PHASE_RETURNING,
+};
+
+static struct
+{
+    struct chance chance;
+    enum phase phase;
+    unsigned off;   /* the hosts that must not start */
+    int chosen;     /* the host that takes over */
+    int returning;  /* the named host that runs and has not stored the new epoch yet, or -1 */
+    uint32_t epoch; /* the newest epoch */
+    uint32_t yields_to[SIM_NODES];
+    uint64_t deadline;
+} state;
+
+static void schedule_timer(uint64_t max_units)
+{
+    world_at(world.now + POLL_NS + chance_below(&state.chance, max_units * world.unit + 1), TIMER_TAKEOVER,
+             -1);
+}
+
+void takeovers_start_mode(void)
+{
+    memset(&state, 0, sizeof state);
+    state.returning = -1;
+    if (world.takeovers) {
+        state.chance = (struct chance){chance_next(&world.slow)};
+        schedule_timer(60);
+    }
+}
+
+bool takeovers_is_in_progress(void)
+{
+    return state.phase != PHASE_IDLE;
+}
+
+bool takeovers_is_in_newest_epoch(const struct sim_node *node)
+{
+    return node->table->epoch.number >= state.epoch;
+}
+
+void takeovers_yield(struct sim_node *node, uint32_t epoch)
+{
+    if (epoch == 0 || !world.takeovers) {
+        world_violated(VIOLATION_SAFETY, "both nodes took over");
+        return;
+    }
+    world_note("yields", node->slot, epoch, 0);
+    state.yields_to[node->slot] = epoch;
+    node_stop(node);
+}
+
+bool takeovers_prepare_start(struct sim_node *node)
+{
+    if (state.yields_to[node->slot] != 0) {
+        uint64_t term = MAX(node->disk.term + 1, epoch_get_base_term(state.yields_to[node->slot]));
+        disk_close(&node->disk);
+        node->disk = (struct sim_disk){.term = term, .first = 1};
+        state.yields_to[node->slot] = 0;
+    }
+    return !has_bit(state.off, node->slot);
+}
+
+static void switch_off(int host)
+{
+    world_note("switched off", host, 0, 0);
+    state.off |= 1u << host;
+    node_crash(&world.nodes[host]);
+    kernel_reboot(&world.nodes[host]);
+}
+
+static void switch_on(int host)
+{
+    state.off &= ~(1u << host);
+    node_start(&world.nodes[host]);
+}
+
+static void switch_off_random_hosts(void)
+{
+    state.chosen = (int)chance_below(&state.chance, (uint64_t)world.n);
+    for (int host = 0; host < world.n; host++) {
+        if (host != state.chosen && chance_permille(&state.chance, 600)) {
+            switch_off(host);
+        }
+    }
+    state.phase = PHASE_SWITCHED_OFF;
+    state.deadline = world.now + 2000 * world.unit + 300000 * MS;
+}
+
+void takeovers_handle_input(struct sim_node *node)
+{
+    static _Alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES];
+    static struct table stored;
+
+    if (state.phase != PHASE_SWITCHED_OFF || node->slot != state.chosen || node->consensus == NULL) {
+        return;
+    }
+    table_init(&stored);
+    if (replica_replay_log(node->consensus, node->table, scratch, &stored) != 0 || stored.cluster_id == 0) {
+        return;
+    }
+    uint32_t epoch = epoch_get_next(state.epoch, node->id);
+    if (__builtin_popcount(state.off) == world.n - 1) {
+        node_event(node, &(struct event){.type = EV_EPOCH, .epoch.number = epoch});
+    }
+    /* The members do not change in this mode, so slots are hosts. */
+    if (replica_begin_epoch(node->consensus, &stored, epoch, state.off, 0, clock_own(node) / MS) != 0) {
+        return;
+    }
+    world_note("begins an epoch", node->slot, epoch, state.off);
+    world.stats->takeovers++;
+    memset(world.digests, 0, sizeof world.digests);
+    state.epoch = epoch;
+    state.phase = PHASE_TAKING_OVER;
+}
+
+static bool has_stored_epoch(int host)
+{
+    return epoch_from_term(world.nodes[host].disk.term) == state.epoch;
+}
+
+static void poll_takeover(void)
+{
+    const struct sim_node *node = &world.nodes[state.chosen];
+
+    client_forget_changes();
+    if (!node->alive || node->consensus == NULL) {
+        return;
+    }
+    if (epoch_from_term(consensus_term(node->consensus)) != state.epoch) {
+        state.phase = PHASE_SWITCHED_OFF; /* The node has crashed before the write. */
+    } else if (node->table->epoch.number == state.epoch && node->table->epoch.awaited == 0) {
+        state.phase = PHASE_RETURNING;
+    }
+}
+
+static bool reaches_new_leader(int host)
+{
+    const struct sim_node *leader = oracle_leader();
+
+    if (leader == NULL || !takeovers_is_in_newest_epoch(leader) || world.now < leader->stalled_until) {
+        return false;
+    }
+    int other = leader->slot;
+    return world.now >= world.nodes[host].stalled_until && world.loss == 0 && world.late[other][host] == 0 &&
+           world.cut_raft[other][host] == 0 && world.cut_raft[host][other] == 0;
+}
+
+/* A host that loses contact before it has stored the new epoch is switched off again. */
+static void poll_return(void)
+{
+    if (state.returning >= 0) {
+        if (has_stored_epoch(state.returning)) {
+            state.returning = -1;
+        } else if (!reaches_new_leader(state.returning)) {
+            switch_off(state.returning);
+            state.returning = -1;
+        }
+    } else if (state.off == 0) {
+        state.phase = PHASE_IDLE;
+    } else if (reaches_new_leader(__builtin_ctz(state.off)) && chance_permille(&state.chance, 30)) {
+        state.returning = __builtin_ctz(state.off);
+        switch_on(state.returning);
+    }
+}
+
+/* A node without a log cannot take over, so the next round waits until all have one. */
+static bool have_all_reached_epoch(void)
+{
+    for (int host = 0; host < world.n; host++) {
+        const struct sim_node *node = &world.nodes[host];
+        if (node->table->cluster_id == 0 || !takeovers_is_in_newest_epoch(node)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void takeovers_handle_timer(void)
+{
+    if (world.calm) {
+        return;
+    }
+    if (takeovers_is_in_progress() && world.now > state.deadline) {
+        world_violated(VIOLATION_LIVENESS, "the takeover by %c stays in phase %d", 'a' + state.chosen,
+                       state.phase);
+    }
+    switch (state.phase) {
+    case PHASE_IDLE:
+        if (have_all_reached_epoch()) {
+            switch_off_random_hosts();
+        }
+        break;
+    case PHASE_SWITCHED_OFF:
+        node_input(&world.nodes[state.chosen], &(struct input){.kind = INPUT_TAKEOVER});
+        break;
+    case PHASE_TAKING_OVER:
+        poll_takeover();
+        break;
+    case PHASE_RETURNING:
+        poll_return();
+        break;
+    }
+    schedule_timer(takeovers_is_in_progress() ? 0 : 20);
+}
