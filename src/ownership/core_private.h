@@ -104,6 +104,7 @@ void voter_table_changed(struct core *core, time_ns now, struct actions *actions
 time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now);
 
 /* right.c: N2 */
+bool core_lacks_all_links(const struct core *core); /* There are VIPs, but none has an interface that is up. */
 bool right_admitted(const struct core *core); /* this node is, by its own table */
 bool right_denied(const struct core *core, unsigned vip); /* by the table alone; `released` is about that */
 bool right_permitted(const struct core *core, unsigned vip, time_ns now); /* N2 but for the lease */

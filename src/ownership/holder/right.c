@@ -51,6 +51,20 @@ const struct link *core_link_for(const struct core *core, int vip)
     return links_find(core->agent.report.links, core->agent.report.n_links, &core->table->vips[vip]);
 }
 
+bool core_lacks_all_links(const struct core *core)
+{
+    bool has_vips = false;
+
+    FOR_USED_VIPS(slot, vip, core->table) {
+        const struct link *link = core_link_for(core, slot);
+        if (link != NULL && link->up) {
+            return false;
+        }
+        has_vips = true;
+    }
+    return has_vips;
+}
+
 bool core_may_hold(const struct core *core, int vip, time_ns now)
 {
     if (vip < 0 || !core_is_leased(core, now) || now >= core->agent.gate) {

@@ -47,26 +47,11 @@ static uint64_t find_missing_members(const struct core *core)
     return members & ~core->roll_call.responded;
 }
 
-/* Returns whether there are VIPs, but none has an interface that is up, as early in the host's boot. */
-static bool is_network_down(const struct core *core)
-{
-    bool has_vips = false;
-
-    FOR_USED_VIPS(slot, vip, core->table) {
-        const struct link *link = core_link_for(core, slot);
-        if (link != NULL && link->up) {
-            return false;
-        }
-        has_vips = true;
-    }
-    return has_vips;
-}
-
 static bool has_timed_out(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->roll_call.ends_at == 0) {
         /* Each change of the interfaces or of the table sets `dirty`. */
-        if (!core->agent.dirty || is_network_down(core)) {
+        if (!core->agent.dirty || core_lacks_all_links(core)) {
             return false;
         }
         core->roll_call.ends_at = now + ROLL_CALL_NS;

@@ -7,6 +7,8 @@
 
 /* After its start, a node gives the other one this long to connect before it asks the arbiter. */
 #define START_GRACE_NS (2000 * MS)
+/* A node that could hold no VIP gives the other one this long to win at the arbiter. */
+#define UNABLE_DELAY_NS (2000 * MS)
 #define ARBITER_RETRY_NS (1000 * MS)
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
 
@@ -199,6 +201,17 @@ static bool is_peer_silent(const struct core *core, int peer, time_ns now, struc
     return is_due_or_set_timer(get_last_ack_time(core, peer) + 11 * core_interval(core) / 4, now, actions);
 }
 
+static bool lets_peer_query_first(const struct core *core, int peer, time_ns now, struct actions *actions)
+{
+    time_ns silent_at = MAX(core->hearing[peer].heard, core->hearing[peer].since) + core_suspect(core);
+    bool is_drained = core->table->nodes[core->slot].draining && core->agent.n_present == 0;
+
+    if (!is_drained && !core_lacks_all_links(core)) {
+        return false;
+    }
+    return !is_due_or_set_timer(silent_at + UNABLE_DELAY_NS, now, actions);
+}
+
 static void query_arbiter_if_due(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->pair.is_asking || !is_due_or_set_timer(core->pair.ask_at, now, actions) ||
@@ -323,7 +336,7 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
         probe_gateway_and_take_over_if_due(core, peer, now, actions);
         break;
     case ARBITER_PROGRAM:
-        if (is_peer_silent(core, peer, now, actions)) {
+        if (is_peer_silent(core, peer, now, actions) && !lets_peer_query_first(core, peer, now, actions)) {
             query_arbiter_if_due(core, now, actions);
         }
         break;

@@ -335,6 +335,15 @@ def test_the_setting_is_part_of_the_document():
         assert "arbiter" not in a.vipctl_raw("export").stdout
 
 
+def test_an_owner_without_a_link_leaves_the_lock_to_the_other_node():
+    with Pair("shared-folder", profile=CALM) as pair:
+        a, b = pair.form()
+        vip = add_vip_on(pair, 0, a)
+        pair.wait_paired()
+        a.link("down")
+        wait_until(lambda: b.has(vip), WAIT_S, "b takes over")
+
+
 # ---------------------------------------------------------------- A wrong word
 
 
