@@ -57,6 +57,14 @@ struct prefer
     uint16_t weight;
 };
 
+/* The attributes `nodes` and `prefer`. As the member `former`, they include removed nodes (table/apply/former.h). */
+struct node_lists
+{
+    uint64_t nodes;
+    struct prefer prefers[PREFERS_MAX];
+    uint8_t n_prefers;
+};
+
 /* A check of the table. A node that is in neither set is not known: it has not judged this definition yet. */
 struct check
 {
@@ -96,6 +104,7 @@ struct group
     uint32_t failback; /* of its VIPs; 0 = not given, see own_failback() */
     uint8_t n_prefers;
     struct prefer prefers[PREFERS_MAX];
+    struct node_lists former;
 };
 
 /* The steps of a dry run of the attach program, which precedes a planned move (docs/design/provider-addresses.md). */
@@ -167,6 +176,7 @@ struct vip
 {
     char name[NAME_SIZE];
     struct vip_settings settings;
+    struct node_lists former;
     uint64_t moved;  /* index of the last move */
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */

@@ -154,7 +154,8 @@ FIELDS(GROUP_FIELDS,
     UINT(group, checks),
     UINT_UPTO(group, failback, OWN_FAILBACK_MAX),
     LIST(group, prefers, n_prefers, PREFERS_MAX, PREFER_FIELDS),
-    OTHER(group, hooks, hooks));
+    OTHER(group, hooks, hooks),
+    LIST(group, former.prefers, former.n_prefers, PREFERS_MAX, PREFER_FIELDS, .since = 7));
 
 /* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/check_spec.h). */
 #define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \

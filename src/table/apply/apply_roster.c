@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/apply/former.h"
 #include "table/detail.h"
 
 /* ------------------------------------------------------------------ roles */
@@ -169,6 +170,9 @@ void apply_node_add(const struct apply *apply)
     if (slot == SLOT_NONE || table->next_id == 0 || table_node_by_id(table, table->next_id) != SLOT_NONE) {
         refuse(apply, OUTCOME_LIMIT, "a cluster can have at most 64 nodes");
         return;
+    }
+    if (former_restore_lists(table, slot, name)) {
+        apply_mark_new_revision(apply);
     }
     struct node *node = &table->nodes[slot];
     node_clear(node);
@@ -358,6 +362,7 @@ void apply_node_delete(const struct apply *apply)
     if (!check_nobodys_only(apply, slot)) {
         return;
     }
+    former_record_lists(table, slot);
     apply_forget_node(apply, slot);
     apply_add_history_event(apply, HISTORY_NODE_GONE, REASON_DRAIN, SLOT_NONE, slot, node->name);
     memcpy(name, node->name, sizeof name);
