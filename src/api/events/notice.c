@@ -406,6 +406,34 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
     return notice;
 }
 
+struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
+                                             int64_t since_ms, bool is_over)
+{
+    const char *cluster = view->table->cluster;
+    const char *node = view->daemon->node;
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice->is_about_quorum = true;
+    notice->severity = SEVERITY_CRITICAL;
+    notice->over = is_over;
+    TEXT_PRINT(notice->id, "%.40s-%.40s-quorum-%ju-%jd-%d", cluster, receiver->name, view->daemon->id,
+               since_ms, is_over);
+    buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
+                 CLOCK_TEXT(since_ms, "%T"), node);
+    if (is_over) {
+        TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
+        buffer_append(&notice->text, "  The node has a quorum\n");
+    } else {
+        TEXT_PRINT(notice->title, "[%s] node %s has no quorum: VIPs may be down", cluster, node);
+        write_current_problems(notice, &notice->text);
+    }
+    buffer_print(&notice->text, "\nFor details, run vipctl status on %s\n", node);
+    return notice;
+}
+
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = allocate_notice(view, receiver);

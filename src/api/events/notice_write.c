@@ -223,6 +223,18 @@ static struct value *make_alert(const struct api_call *call, struct value *label
                      format_rfc3339_time(call, end_ms), "");
 }
 
+static struct value *make_quorum_alert(const struct api_call *call, const struct notice *notice,
+                                       int64_t skew_ms)
+{
+    struct value *labels = value_row(call->arena, "alertname %s, cluster %s, node %s, severity %s",
+                                     "VipdNoQuorum", call->table->cluster, call->daemon->node, "critical");
+    struct value *annotations =
+        value_row(call->arena, "summary %s, description %s", notice->title, notice->text.bytes);
+    int64_t at_ms = call->view->wall_ms - (notice->over ? skew_ms : 0);
+
+    return make_alert(call, labels, annotations, at_ms, notice->over, true);
+}
+
 /* Returns whether the item at `index` starts a problem that a later item of the same notification ends. */
 static bool is_problem_ended_by_later_item(const struct notice *notice, unsigned index)
 {
@@ -251,6 +263,10 @@ static struct value *make_alert_list(const struct api_call *call, const struct n
     struct value *alerts = value_array(call->arena);
     bool all_held = notice->unheld == 0;
 
+    if (notice->is_about_quorum) {
+        value_push(call->arena, alerts, make_quorum_alert(call, notice, skew_ms));
+        return alerts;
+    }
     for (unsigned i = 0; i < notice->n_items; i++) {
         const struct notice_item *item = &notice->items[i];
 

@@ -126,8 +126,9 @@ struct notice
     char id[NOTICE_ID_SIZE]; /* the message's id, which does not depend on the sending node */
     char title[NOTICE_TITLE_SIZE];
     enum severity severity;
-    bool over; /* true if all problems that the message reports have ended */
-    bool test; /* true if the message contains a test event */
+    bool over;            /* true if all problems that the message reports have ended */
+    bool test;            /* true if the message contains a test event */
+    bool is_about_quorum; /* true if the message only reports the sender's own quorum */
     unsigned n_items;
     struct notice_item items[NOTICE_ITEMS_MAX];
     uint32_t n_more; /* number of events that did not fit into `items` */
@@ -153,6 +154,11 @@ void notice_collect_open_problems(struct notice *notice);
 /* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
  * memory ran out. The caller frees the message. */
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
+
+/* Composes the message that this node has had no quorum since `since_ms`, or with `is_over`, that it has one
+ * again. The result is as for notice_compose_message(). */
+struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
+                                             int64_t since_ms, bool is_over);
 
 /* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
 void notice_write_mail(const struct notice *notice, struct buffer *out);

@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "daemon/cluster/forward.h"
 #include "daemon/control/notification_program.h"
+#include "daemon/control/quorum_alert.h"
 #include "daemon/programs/hooks.h"
 
 #define RECEIVERS_FORMAT 2 /* From this format on, the table has receivers. */
@@ -83,6 +84,7 @@ struct notifications
     struct raft_node *raft;
     const struct members *members;
     struct view_source *view;
+    struct quorum_alert *quorum_alert;
     uint64_t next_poll_ms;
     /*
      * The receiver at which the next poll continues. One poll composes at most one message, because a
@@ -528,6 +530,7 @@ void notifications_poll(struct notifications *notifications)
     const struct context *context = notifications->context;
     uint64_t now_ms = daemon_now_ms();
 
+    quorum_alert_poll(notifications->quorum_alert);
     if (now_ms < notifications->next_poll_ms || context->table->format < RECEIVERS_FORMAT) {
         return;
     }
@@ -592,16 +595,19 @@ struct notifications *notifications_new(const struct context *context, struct ra
         state->notifications = notifications;
     }
     notification_program_find(notifications->notify_path);
+    notifications->quorum_alert = quorum_alert_new(context, members, view, notifications->notify_path);
     return notifications;
 }
 
 void notifications_free(struct notifications *notifications)
 {
+    quorum_alert_free(notifications->quorum_alert);
     free(notifications);
 }
 
 void notifications_close(struct notifications *notifications)
 {
+    quorum_alert_close(notifications->quorum_alert);
     FOR_ALL(state, notifications->receivers) {
         child_abandon(state->child);
         state->child = NULL;

@@ -144,6 +144,11 @@ static uint64_t find_unconnected_members(const struct view_source *r, const stru
     return unconnected;
 }
 
+const struct table *view_get_stored_table(struct view_source *r)
+{
+    return fsm_get_stored_table(r->deps.fsm);
+}
+
 void view_use_stored_state(struct view_source *r, struct api_view *view)
 {
     if (r->context->caught_up || core_leader(r->context->core) != 0) {

@@ -88,4 +88,7 @@ void view_store_report(struct view_source *source, uint64_t from, const void *by
  * reaches too few voters. */
 void view_use_stored_state(struct view_source *r, struct api_view *view);
 
+/* Returns the result of fsm_get_stored_table(). */
+const struct table *view_get_stored_table(struct view_source *r);
+
 #endif

@@ -1,5 +1,7 @@
 """Tests nodes without a quorum: what they report, an administrator's takeover, and the return of the other nodes."""
 
+import json
+
 from cluster import CALM, NOT_FOUND, UNSAFE, Cluster, ip_batch, wait_until
 from pairs import WAIT_S, Pair
 
@@ -100,3 +102,24 @@ def test_a_takeover_by_hand_wins_against_an_arbiters():
             pair.wait_paired()
             assert get_addresses(a) == {vip, later}
             witness.assert_never_on_two()
+
+
+def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
+    def read_messages():
+        messages = [json.loads(line) for line in inbox.read_text().split("\n")[:-1]]
+        return [message for message in messages if any(alert["labels"]["alertname"] == "VipdNoQuorum" for alert in message["alerts"])]
+
+    with Pair(profile=CALM) as pair:
+        a, b = pair.form()
+        inbox = pair.folder / "inbox"
+        inbox.touch()
+        pair.install_program("page", f"#!/bin/sh\ncat >>{inbox}\n")
+        a.vipctl("notify", "add", "pager", "--exec", "page", "--severity", "critical")
+        pair.add_vip(pair.vip4(0))
+        pair.power_off(a)
+        b.kill()
+        b.start()
+        (message,) = wait_until(read_messages, 2 * WAIT_S, "b sends a message", every=0.2)
+        assert (message["severity"], message["status"]) == ("critical", "firing") and "vipctl takeover a" in message["text"]
+        b.vipctl("takeover", "a")
+        wait_until(lambda: [each["status"] for each in read_messages()] == ["firing", "resolved"], WAIT_S, "b reports the end")

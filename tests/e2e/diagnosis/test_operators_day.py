@@ -233,8 +233,13 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
         assert "no quorum from" in node.vipctl_raw("events").stdout
     assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {len(events)}"])
     assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))
-    wait_until(lambda: cluster.inbox.exists() and len(cluster.inbox.read_text().splitlines()) >= 2, WAIT_S, "two messages")
-    first, second = cluster.inbox.read_text().splitlines()[:2]
+
+    def read_messages_of_leader():
+        """If the outage was long enough, the remaining node has also reported its own quorum."""
+        return [line for line in cluster.inbox.read_text().splitlines() if f"node {left.name} has " not in line]
+
+    wait_until(lambda: cluster.inbox.exists() and len(read_messages_of_leader()) >= 2, WAIT_S, "two messages")
+    first, second = read_messages_of_leader()[:2]
     assert first.startswith("critical firing") and "not held by any node" in first, first
     assert second.startswith("critical resolved"), second
     wait_until(lambda: doctor_passes_on_all_nodes(cluster), WAIT_S, "it is over")

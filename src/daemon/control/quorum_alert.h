@@ -1,0 +1,22 @@
+#ifndef VIPD_DAEMON_CONTROL_QUORUM_ALERT_H
+#define VIPD_DAEMON_CONTROL_QUORUM_ALERT_H
+
+/* Sends the notification that this node has no quorum, and later that it has one again. No leader can send
+ * the first one, and no log can record it, so its state is only in memory. */
+
+#include "daemon/control/view.h"
+
+struct quorum_alert;
+
+/* `notify_path` is the path of vipd-notify, and must outlive the module. */
+struct quorum_alert *quorum_alert_new(const struct context *context, const struct members *members,
+                                      struct view_source *view, const char *notify_path);
+void quorum_alert_free(struct quorum_alert *alert);
+
+/* Kills the programs that are delivering messages. */
+void quorum_alert_close(struct quorum_alert *alert);
+
+/* Sends at most one message that is due. It may be called in every iteration of the event loop. */
+void quorum_alert_poll(struct quorum_alert *alert);
+
+#endif
