@@ -133,7 +133,8 @@ VALID_VALUES = [
 ]
 OPTIONS = {"timeout": "time"}
 # These attributes of a service are keys within its `check`.
-SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role", "host", "expect")
+SERVICE_CHECK_KEYS = ("http", "https", "tcp", "exec", "port", "every", "timeout", "fall", "rise", "ca", "insecure", "role",
+                      "host", "expect")  # fmt: skip
 
 
 @pytest.fixture(scope="module")
