@@ -89,6 +89,7 @@ static void close_all(void *ud)
     bool has_addresses_left = kernel_has_remaining_vip_addresses(modules->kernel);
     hooks_close(modules->hooks, has_addresses_left);
     d->has_released_all = !d->context.is_restart && !has_addresses_left;
+    audit_close(modules->audit);
     notifications_close(modules->notifications);
     move_cleanup_close(modules->move_cleanup);
     resets_close(modules->resets);

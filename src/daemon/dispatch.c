@@ -414,7 +414,7 @@ static void run_self_checks(void *ud)
     view_send_report(modules->view);
     /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {
-        hooks_check_programs(modules->hooks);
+        audit_poll(modules->audit);
     }
     if (dispatcher->context->phase == PHASE_SHUTTING_DOWN && core_prepares_release(dispatcher->core)) {
         manager_extend_stop_timeout();

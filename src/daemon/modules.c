@@ -426,6 +426,7 @@ static void create_vip_modules(struct modules *modules)
                                                        .links = modules->links},
                                  &KERNEL_OPS, modules);
     modules->hooks = hooks_new(context);
+    modules->audit = audit_new(context, modules->hooks);
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(context);
     modules->resets = resets_new(context);
@@ -499,7 +500,7 @@ static void create_control_modules(struct modules *modules)
                                                      .addresses = modules->addresses,
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,
-                                                     .hooks = modules->hooks,
+                                                     .audit = modules->audit,
                                                      .units = modules->units,
                                                      .resets = modules->resets,
                                                      .tickles = modules->tickles,
@@ -564,6 +565,7 @@ void modules_free(struct modules *modules)
     units_free(modules->units);
     owed_releases_free(modules->owed_releases);
     hooks_free(modules->hooks);
+    audit_free(modules->audit);
     kernel_free(modules->kernel);
     links_free(modules->links);
     bgp_free(modules->bgp);

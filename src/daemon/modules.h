@@ -26,6 +26,7 @@
 #include "daemon/pair/arbiter.h"
 #include "daemon/pair/gateway_group.h"
 #include "daemon/pair/presence.h"
+#include "daemon/programs/audit.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/alarms.h"
 #include "daemon/services/backends.h"
@@ -97,6 +98,7 @@ struct modules
     struct links *links;
     struct kernel *kernel;
     struct hooks *hooks;
+    struct audit *audit;
     struct owed_releases *owed_releases;
     struct units *units;
     struct resets *resets;

@@ -188,7 +188,7 @@ struct api_view view_make(struct view_source *r, bool local)
     const struct store_room *disk = storage_disk_space(r->deps.storage);
     struct api_pair pair = arbiter_get_state(r->deps.arbiter);
 
-    r->hooks = hooks_get_api_callbacks(r->deps.hooks);
+    r->hooks = audit_get_api_callbacks(r->deps.audit);
     r->services = backends_report_get_api_callbacks(r->deps.backends_report);
     addresses_update_metrics(r->deps.addresses);
     r->daemon = (struct api_daemon){

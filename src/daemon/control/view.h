@@ -21,7 +21,7 @@
 #include "daemon/connections/tickles.h"
 #include "daemon/context.h"
 #include "daemon/pair/arbiter.h"
-#include "daemon/programs/hooks.h"
+#include "daemon/programs/audit.h"
 #include "daemon/programs/units.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
@@ -42,7 +42,7 @@ struct view_deps
     const struct addresses *addresses;
     struct vip_routes *routes;
     const struct kernel *kernel;
-    struct hooks *hooks;
+    struct audit *audit;
     struct units *units;
     const struct resets *resets;
     const struct tickles *tickles;

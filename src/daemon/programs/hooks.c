@@ -18,7 +18,6 @@
 
 #include "api/vip/hook_event.h"
 #include "base/file.h"
-#include "daemon/programs/secret_scan.h"
 #include "daemon/timer.h"
 #include "io/process/program.h"
 #include "table/target.h"
@@ -29,10 +28,6 @@
 #define HOOKS_END_MS 5000       /* at the daemon's end what is asked for may take so long */
 #define HOOKS_FAILURES_MAX 64   /* whose words are remembered */
 #define LATELY_MS 600000
-#define LOOKS_MAX 32 /* programs of which it is known whether they can be run */
-#define LOOK_AGAIN_MS 30000
-#define LOOK_SOON_MS 2000 /* at one that cannot: somebody may be mending it */
-#define LOOK_TIMEOUT_MS 5000
 #define DRY_RUN_MARK "vipd: supports dry-run"
 #define DRY_RUN_MARK_WITHIN_BYTES 4096
 
@@ -46,15 +41,6 @@ struct hook_job
     uint64_t by_ms;      /* that the core waits for: of no use any more; others: has waited for too long */
     struct child *child; /* NULL: it waits */
     uint64_t begun_ms;
-};
-
-/* Whether a program can be run. */
-struct look
-{
-    char program[HOOK_PROGRAM_SIZE]; /* "" = free */
-    char why[CHILD_WHY_SIZE];        /* "": it can, or nothing is known yet */
-    uint64_t at_ms;
-    struct child *child; /* until it is gone */
 };
 
 struct hooks
@@ -76,8 +62,6 @@ struct hooks
     } records[VIPS_MAX][HOOK_RUNS_N];
     char failures[HOOKS_FAILURES_MAX][CHILD_WHY_SIZE];
     uint64_t n_run, n_failed, n_dropped, dropped_ms;
-    struct look looks[LOOKS_MAX];
-    struct secret_scan *secret_scan;
 };
 
 bool hooks_make_path(const struct config *config, const char *program, char ret[PATH_MAX])
@@ -335,90 +319,14 @@ static bool last(const void *ud, int vip, enum hook_point point, struct api_hook
     return record->at_ms && addr_equal(&record->addr, context_vip_addr(h->context, vip));
 }
 
-/* By a process of its own: the disk may hang. */
-static int look_at(const char *path)
+bool hooks_are_busy(const struct hooks *h)
 {
-    char why[CHILD_WHY_SIZE];
-    return program_verify_trusted(path, why, sizeof why) && dprintf(STDOUT_FILENO, "%s", why) >= 0;
-}
-
-static void on_looked(void *ud, const struct child_result *result)
-{
-    struct look *look = ud;
-
-    if (result->passed) {
-        look->why[0] = '\0';
-    } else {
-        TEXT_COPY(look->why, result->end == CHILD_TIMED_OUT ? "the disk that holds hooks-dir is not responding" : result->output);
-    }
-}
-
-static void on_look_gone(void *look)
-{
-    ((struct look *)look)->child = NULL;
-}
-
-/* The one of that program, or the place of the one that nobody has asked for the longest. */
-static struct look *look_of(struct hooks *h, const char *program)
-{
-    struct look *oldest = NULL;
-
-    FOR_ALL(look, h->looks) {
-        if (streq(look->program, program)) {
-            return look;
-        }
-        oldest = !look->child && (!oldest || look->at_ms < oldest->at_ms) ? look : oldest;
-    }
-    if (oldest) {
-        *oldest = (struct look){0};
-        TEXT_COPY(oldest->program, program);
-    }
-    return oldest;
-}
-
-static bool fit(const void *ud, const char *program, char *ret_why, size_t size)
-{
-    static const struct child_ops OPS = {.ended = on_looked, .gone = on_look_gone};
-    struct hooks *h = (struct hooks *)ud; /* hooks_get_api_callbacks() got it without const. */
-    struct look *look = look_of(h, program);
-    char path[PATH_MAX];
-
-    if (look && !look->child && !context_is_closed(h->context) && (!look->at_ms || daemon_now_ms() >= look->at_ms + (look->why[0] ? LOOK_SOON_MS : LOOK_AGAIN_MS))) {
-        (void)hooks_make_path(h->context->config, program, path);
-        (void)!child_start(&look->child, h->context->launcher, &(struct child_spec){.program = {.path = path, .instead = look_at}, .timeout_ms = LOOK_TIMEOUT_MS}, &OPS, look);
-        look->at_ms = daemon_now_ms();
-    }
-    text_copy(ret_why, size, look ? look->why : "");
-    return !ret_why[0];
-}
-
-void hooks_check_programs(struct hooks *h)
-{
-    const char *last = "";
-    char why[CHILD_WHY_SIZE];
-
-    (void)secret_scan_poll(h->secret_scan, h->n < HOOKS_RUNNING_MAX); /* hooks_get_api_callbacks() reports the result. */
-    FOR_USED_VIPS(slot, vip, h->context->table) {
-        for (int i = 0; i < HOOK_POINTS_N; i++) {
-            const struct hook *hook = table_hook(h->context->table, vip, (enum hook_point)i);
-            if (hook && !streq(hook->program, last)) {
-                last = hook->program;
-                (void)fit(h, last, why, sizeof why);
-            }
-        }
-        if (vip_is_attached(vip)) {
-            (void)fit(h, vip->settings.attach, why, sizeof why);
-        }
-    }
-    if (pair_get_arbiter_kind(&h->context->table->pair) == ARBITER_PROGRAM) {
-        (void)fit(h, h->context->table->pair.arbiter, why, sizeof why);
-    }
+    return h->n >= HOOKS_RUNNING_MAX;
 }
 
 struct api_hooks hooks_get_api_callbacks(struct hooks *h)
 {
-    return (struct api_hooks){.ud = h, .last = last, .fit = fit, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
-                              .exposed_secret = secret_scan_poll(h->secret_scan, h->n < HOOKS_RUNNING_MAX),
+    return (struct api_hooks){.ud = h, .last = last, .run = h->n_run, .failed = h->n_failed, .dropped = h->n_dropped,
                               .dropped_lately = h->dropped_ms && daemon_now_ms() - h->dropped_ms < LATELY_MS};
 }
 
@@ -429,7 +337,6 @@ struct hooks *hooks_new(const struct context *context)
     struct hooks *h = daemon_alloc(sizeof *h);
 
     h->context = context;
-    h->secret_scan = secret_scan_new(context);
     TAILQ_INIT(&h->queue);
     timer_init(&h->next, context, h);
     timer_init(&h->end, context, h);
@@ -440,9 +347,6 @@ struct hooks *hooks_new(const struct context *context)
 
 void hooks_free(struct hooks *h)
 {
-    if (h != NULL) {
-        secret_scan_free(h->secret_scan);
-    }
     free(h);
 }
 
@@ -461,10 +365,6 @@ static void give_up(void *ud)
 
 void hooks_close(struct hooks *h, bool has_addresses_left)
 {
-    FOR_ALL(look, h->looks) {
-        child_abandon(look->child);
-    }
-    secret_scan_close(h->secret_scan);
     if (h->context->is_restart) {
         give_up(h); /* what is held stays held; the next run asks for after-take again */
         return;

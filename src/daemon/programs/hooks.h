@@ -36,8 +36,8 @@ void hooks_queue_event(struct hooks *hooks, const struct hook_event *event, cons
  * cut short by the daemon's exit. */
 bool hooks_are_pending(const struct hooks *hooks, int vip);
 
-/* Starts to check whether the hook programs that VIPs name can be run, for `vipctl doctor`. */
-void hooks_check_programs(struct hooks *hooks);
+/* Returns whether so many hooks are queued that a further one would have to wait. */
+bool hooks_are_busy(const struct hooks *hooks);
 
 /* Returns the counters of hooks, and the callbacks through which the API (api/) reads their last results. */
 struct api_hooks hooks_get_api_callbacks(struct hooks *hooks);

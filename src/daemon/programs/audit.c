@@ -1,6 +1,6 @@
-/* Scans the files in hooks-dir and checks-dir, and the credentials of notifications, for exposed secrets. */
+/* Examines the programs in hooks-dir and checks-dir, and their settings; see audit.h. */
 
-#include "daemon/programs/secret_scan.h"
+#include "daemon/programs/audit.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -15,8 +15,9 @@
 #include "io/control/access.h"
 #include "io/process/child.h"
 
+#define AUDITED_PROGRAMS_MAX 32
 #define SCAN_INTERVAL_MS 30000
-#define SHORT_SCAN_INTERVAL_MS 2000 /* after a secret was found, which somebody may be fixing */
+#define SHORT_SCAN_INTERVAL_MS 2000 /* after a fault was found, which somebody may be fixing */
 #define SCAN_TIMEOUT_MS 5000
 #define FOLDER_ENTRIES_MAX 4096
 #define SCANNED_BYTES_MAX 16384 /* bytes that are read from each file */
@@ -50,6 +51,24 @@ struct secret_scan
     uint64_t revision; /* the revision of the cluster configuration at the last scan's start */
     char exposed_path[CHILD_OUTPUT_KEPT + 1];
 };
+
+struct audited_program
+{
+    char name[HOOK_PROGRAM_SIZE]; /* "" if the entry is free */
+    char why[CHILD_WHY_SIZE]; /* why the program cannot be run; "" if it can, or if that is not known yet */
+    uint64_t started_ms;
+    struct child *child;
+};
+
+struct audit
+{
+    const struct context *context;
+    struct hooks *hooks;
+    struct secret_scan scan;
+    struct audited_program programs[AUDITED_PROGRAMS_MAX];
+};
+
+/* ---------------------------------------------------------------- Scanning settings for exposed secrets */
 
 /*
  * Returns whether the file's mode gives a permission, such as reading, to everybody or to the group
@@ -199,7 +218,7 @@ static void start_scan(struct secret_scan *scan)
     (void)!child_start(&scan->child, scan->context->launcher, &spec, &OPS, scan);
 }
 
-const char *secret_scan_poll(struct secret_scan *scan, bool may_start)
+static void start_scan_if_due(struct secret_scan *scan)
 {
     bool has_finding = scan->exposed_path[0] != '\0';
     /* A change of the configuration often comes with a new program and its settings. */
@@ -207,27 +226,173 @@ const char *secret_scan_poll(struct secret_scan *scan, bool may_start)
     uint64_t interval_ms = may_have_changed ? SHORT_SCAN_INTERVAL_MS : SCAN_INTERVAL_MS;
     bool is_due = scan->started_ms == 0 || daemon_now_ms() >= scan->started_ms + interval_ms;
 
-    if (may_start && is_due && scan->child == NULL && !context_is_closed(scan->context)) {
+    if (is_due && scan->child == NULL && !context_is_closed(scan->context)) {
         start_scan(scan);
     }
-    return has_finding ? scan->exposed_path : NULL;
 }
 
-struct secret_scan *secret_scan_new(const struct context *context)
-{
-    struct secret_scan *scan = daemon_alloc(sizeof *scan);
+/* ---------------------------------------------------------------- Verifying that programs can be run */
 
-    scan->context = context;
-    return scan;
+/* Makes the launcher stop after it has found and verified the program, just as for a real run. */
+static bool skip_execution(const char *path)
+{
+    return false;
 }
 
-void secret_scan_close(struct secret_scan *scan)
+static void on_verification_ended(void *ud, const struct child_result *result)
 {
-    child_abandon(scan->child);
-    scan->child = NULL;
+    struct audited_program *program = ud;
+
+    if (result->passed) {
+        program->why[0] = '\0';
+    } else if (result->end == CHILD_TIMED_OUT) {
+        TEXT_COPY(program->why, "the disk that holds hooks-dir is not responding");
+    } else {
+        TEXT_COPY(program->why, result->output);
+    }
 }
 
-void secret_scan_free(struct secret_scan *scan)
+static void on_verification_process_gone(void *ud)
 {
-    free(scan);
+    struct audited_program *program = ud;
+
+    program->child = NULL;
+}
+
+static void start_verification(const struct context *context, struct audited_program *program)
+{
+    static const struct child_ops OPS = {.ended = on_verification_ended,
+                                         .gone = on_verification_process_gone};
+    char path[PATH_MAX];
+    const struct child_spec spec = {
+        .program = {.path = path, .trusted = true, .only_if = skip_execution},
+        .timeout_ms = SCAN_TIMEOUT_MS,
+    };
+
+    program->started_ms = daemon_now_ms();
+    if (!hooks_make_path(context->config, program->name, path)) {
+        TEXT_COPY(program->why, HOOKS_NO_PROGRAM);
+        return;
+    }
+    /* An error is ignored, because the next attempt follows after the usual interval. */
+    (void)!child_start(&program->child, context->launcher, &spec, &OPS, program);
+}
+
+/* Returns the program's entry. A new one replaces the oldest idle entry. Returns NULL if none is idle. */
+static struct audited_program *find_or_add_program(struct audit *audit, const char *name)
+{
+    struct audited_program *oldest = NULL;
+
+    FOR_ALL(program, audit->programs) {
+        if (streq(program->name, name)) {
+            return program;
+        }
+        if (program->child == NULL && (oldest == NULL || program->started_ms < oldest->started_ms)) {
+            oldest = program;
+        }
+    }
+    if (oldest != NULL) {
+        *oldest = (struct audited_program){0};
+        TEXT_COPY(oldest->name, name);
+    }
+    return oldest;
+}
+
+/* Starts to verify the program if the last result is old. Returns that result: why it cannot be run, or "".
+ */
+static const char *poll_program(struct audit *audit, const char *name)
+{
+    struct audited_program *program = find_or_add_program(audit, name);
+
+    if (program == NULL) {
+        return "";
+    }
+    uint64_t interval_ms = program->why[0] != '\0' ? SHORT_SCAN_INTERVAL_MS : SCAN_INTERVAL_MS;
+    bool is_due = program->started_ms == 0 || daemon_now_ms() >= program->started_ms + interval_ms;
+    if (is_due && program->child == NULL && !context_is_closed(audit->context)) {
+        start_verification(audit->context, program);
+    }
+    return program->why;
+}
+
+static bool can_run_program(const void *ud, const char *name, char *ret_why, size_t size)
+{
+    struct audit *audit = (struct audit *)ud; /* audit_get_api_callbacks() got it without const. */
+
+    text_copy(ret_why, size, poll_program(audit, name));
+    return ret_why[0] == '\0';
+}
+
+/* ---------------------------------------------------------------- Polling, and the module's life cycle */
+
+void audit_poll(struct audit *audit)
+{
+    const struct table *table = audit->context->table;
+    const char *previous = "";
+
+    if (!hooks_are_busy(audit->hooks)) {
+        start_scan_if_due(&audit->scan);
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        for (int point = 0; point < HOOK_POINTS_N; point++) {
+            const struct hook *hook = table_hook(table, vip, (enum hook_point)point);
+            if (hook != NULL && !streq(hook->program, previous)) {
+                previous = hook->program;
+                poll_program(audit, hook->program);
+            }
+        }
+        if (vip_is_attached(vip)) {
+            poll_program(audit, vip->settings.attach);
+        }
+    }
+    if (pair_get_arbiter_kind(&table->pair) == ARBITER_PROGRAM) {
+        poll_program(audit, table->pair.arbiter);
+    }
+}
+
+static bool get_last_hook_run(const void *ud, int vip, enum hook_point point, struct api_hook *ret)
+{
+    const struct audit *audit = ud;
+    const struct api_hooks runs = hooks_get_api_callbacks(audit->hooks);
+
+    return runs.last(runs.ud, vip, point, ret);
+}
+
+struct api_hooks audit_get_api_callbacks(struct audit *audit)
+{
+    struct api_hooks callbacks = hooks_get_api_callbacks(audit->hooks);
+
+    if (!hooks_are_busy(audit->hooks)) {
+        start_scan_if_due(&audit->scan);
+    }
+    callbacks.ud = audit;
+    callbacks.last = get_last_hook_run;
+    callbacks.fit = can_run_program;
+    callbacks.exposed_secret = audit->scan.exposed_path[0] != '\0' ? audit->scan.exposed_path : NULL;
+    return callbacks;
+}
+
+struct audit *audit_new(const struct context *context, struct hooks *hooks)
+{
+    struct audit *audit = daemon_alloc(sizeof *audit);
+
+    audit->context = context;
+    audit->hooks = hooks;
+    audit->scan.context = context;
+    return audit;
+}
+
+void audit_close(struct audit *audit)
+{
+    FOR_ALL(program, audit->programs) {
+        child_abandon(program->child);
+        program->child = NULL;
+    }
+    child_abandon(audit->scan.child);
+    audit->scan.child = NULL;
+}
+
+void audit_free(struct audit *audit)
+{
+    free(audit);
 }
