@@ -34,6 +34,15 @@ foreach(program vipd-web vipd-notify vipd-https vipd-units) # vipctl and vipd lo
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()
 endforeach()
+# The daemon finds the arbiters and providers where it finds those programs, so the build directory has them, too.
+foreach(kind arbiter provider)
+  file(GLOB programs LIST_DIRECTORIES false CONFIGURE_DEPENDS src/programs/${kind}s/*)
+  foreach(program ${programs})
+    get_filename_component(name ${program} NAME)
+    configure_file(${program} ${kind}-${name} COPYONLY)
+    install(PROGRAMS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd RENAME ${kind}-${name})
+  endforeach()
+endforeach()
 install(TARGETS libvipd LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/libvipd.a DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install(DIRECTORY include/vipd DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
@@ -73,6 +82,7 @@ install(FILES src/cli/vipctl.zsh DESTINATION share/zsh/site-functions RENAME _vi
 install(FILES src/cli/vipctl.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES README.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR}) # messages of both programs name its pages
+# Users' scripts copy the programs from here.
 install(DIRECTORY src/programs/providers/ src/programs/arbiters/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples USE_SOURCE_PERMISSIONS)
 install(DIRECTORY cluster-examples DESTINATION ${CMAKE_INSTALL_DOCDIR} USE_SOURCE_PERMISSIONS)
 

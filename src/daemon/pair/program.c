@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "daemon/programs/hooks.h"
+#include "io/process/program.h"
 
 #define PROGRAM_TIMEOUT_MS 10000
 #define PROGRAM_REFUSES 1 /* the exit status that means "no" */
@@ -18,8 +19,9 @@ const char *arbiter_program_start(struct child **ret_child, const struct context
     char variables[N_VARIABLES][VARIABLE_SIZE];
     const char *const env[N_VARIABLES + 1] = {variables[0], variables[1], variables[2],
                                               variables[3], variables[4], variables[5]};
-    struct child_spec spec = {.program = {.path = path, .env = env, .trusted = true},
-                              .timeout_ms = PROGRAM_TIMEOUT_MS};
+    struct child_spec spec = {
+        .program = {.path = path, .env = env, .trusted = true, .included_prefix = PROGRAM_ARBITER_PREFIX},
+        .timeout_ms = PROGRAM_TIMEOUT_MS};
 
     TEXT_PRINT(variables[0], "VIPD_CLUSTER=%.63s", context->config->cluster);
     TEXT_PRINT(variables[1], "VIPD_CLUSTER_ID=%016jx", cluster_id);

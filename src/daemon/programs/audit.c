@@ -14,6 +14,7 @@
 #include "base/buffer.h"
 #include "io/control/access.h"
 #include "io/process/child.h"
+#include "io/process/program.h"
 
 #define AUDITED_PROGRAMS_MAX 32
 #define SCAN_INTERVAL_MS 30000
@@ -259,13 +260,30 @@ static void on_verification_process_gone(void *ud)
     program->child = NULL;
 }
 
+/* Returns the prefix of included programs for the purpose that the table gives to `name`, or NULL. */
+static const char *find_included_prefix(const struct table *table, const char *name)
+{
+    if (streq(table->pair.arbiter, name)) {
+        return PROGRAM_ARBITER_PREFIX;
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        if (streq(vip->settings.attach, name)) {
+            return PROGRAM_PROVIDER_PREFIX;
+        }
+    }
+    return NULL;
+}
+
 static void start_verification(const struct context *context, struct audited_program *program)
 {
     static const struct child_ops OPS = {.ended = on_verification_ended,
                                          .gone = on_verification_process_gone};
     char path[PATH_MAX];
     const struct child_spec spec = {
-        .program = {.path = path, .trusted = true, .only_if = skip_execution},
+        .program = {.path = path,
+                    .trusted = true,
+                    .included_prefix = find_included_prefix(context->table, program->name),
+                    .only_if = skip_execution},
         .timeout_ms = SCAN_TIMEOUT_MS,
     };
 

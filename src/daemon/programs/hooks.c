@@ -191,7 +191,8 @@ static void start(struct hook_job *job)
     job->begun_ms = daemon_now_ms();
     h->n_run++;
     hook_text(&job->event, h->context->name, h->context->config->cluster, &text);
-    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env, .only_if = job->event.cause == HOOK_DRY_RUN ? supports_dry_run : NULL},
+    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env, .included_prefix = is_attach(job) ? PROGRAM_PROVIDER_PREFIX : NULL,
+                                                .only_if = job->event.cause == HOOK_DRY_RUN ? supports_dry_run : NULL},
                                     .input = text.json,
                                     .input_len = text.json_len,
                                     .timeout_ms = is_awaited(job) ? (uint32_t)(MAX(job->by_ms, job->begun_ms + 1) - job->begun_ms) : job->within_ms};

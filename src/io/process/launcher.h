@@ -43,6 +43,10 @@ struct launcher_program
     bool trusted;   /* The program is started only if it passes program_verify_trusted(). */
     bool is_helper; /* `path` is only a name, for which the new process calls program_find_helper(). */
 
+    /* NULL, or a string literal that is a prefix for program_find_included(). An included program gets the
+     * variable VIPD_SETTINGS, which is `path` with ".conf". */
+    const char *included_prefix;
+
     /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
     int (*instead)(const char *path);
 

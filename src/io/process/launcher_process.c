@@ -11,11 +11,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
 #include "io/process/program.h"
 
 #define DAEMON_SOCKET_FD 3
+#define SETTINGS_VARIABLE "VIPD_SETTINGS="
 #define EXIT_NOT_STARTED 127 /* A shell uses the same exit status for a command that it cannot run. */
 #define OOM_SCORE_TEXT_SIZE 16
 #define FREE_SLOT_ID 0
@@ -122,8 +124,9 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
 {
     char helper_path[PATH_MAX];
     char *path = request->is_helper ? helper_path : request->strings;
-    char *args[] = {path, NULL};
-    char *env[LAUNCHER_ENV_VARIABLES_MAX + 1];
+    char settings[sizeof SETTINGS_VARIABLE + PATH_MAX];
+    char *env[LAUNCHER_ENV_VARIABLES_MAX + 2];
+    int n_own_variables = 0;
     char message[LAUNCHER_MESSAGE_SIZE];
 
     (void)setsid();
@@ -142,13 +145,24 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
     if (request->instead != NULL) {
         _exit(request->instead(path));
     }
-    if (request->trusted && program_verify_trusted(path, message, sizeof message) < 0) {
+    if (request->included_prefix != NULL &&
+        program_find_included(request->strings, request->included_prefix, helper_path)) {
+        /* An included program is as trustworthy as the daemon, with which it was installed. */
+        path = helper_path;
+        text_format(settings, sizeof settings, SETTINGS_VARIABLE "%s.conf", request->strings);
+        if (program_verify_settings(settings + strlen(SETTINGS_VARIABLE), message, sizeof message) < 0) {
+            report_start_failure_and_exit(request->id, message);
+        }
+        env[0] = settings;
+        n_own_variables = 1;
+    } else if (request->trusted && program_verify_trusted(path, message, sizeof message) < 0) {
         report_start_failure_and_exit(request->id, message);
     }
     if (request->only_if != NULL && !request->only_if(path)) {
         _exit(0);
     }
-    parse_request_environment(request, size, env);
+    parse_request_environment(request, size, env + n_own_variables);
+    char *args[] = {path, NULL};
     (void)execve(path, args, env);
     TEXT_PRINT(message, "%.150s: %s", path, describe_exec_error(path, errno));
     report_start_failure_and_exit(request->id, message);

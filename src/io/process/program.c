@@ -132,7 +132,8 @@ static int expand_symlink(struct path_walk *walk, size_t end)
     return 0;
 }
 
-int program_verify_trusted(const char *path, char *ret_why, size_t size)
+/* Verifies every component of the path, and stores the status of the last in *ret. Returns 0 or -errno. */
+static int verify_path(const char *path, struct stat *ret, char *ret_why, size_t size)
 {
     const struct rejection_message message = {.text = ret_why, .size = size};
     struct path_walk walk = {.verified_len = 0};
@@ -165,7 +166,27 @@ int program_verify_trusted(const char *path, char *ret_why, size_t size)
             return reject_with_errno(&message, err, path);
         }
     }
-    if (!S_ISREG(walk.component.st_mode) || (walk.component.st_mode & ANY_EXECUTE_BIT) == 0) {
+    *ret = walk.component;
+    return 0;
+}
+
+int program_verify_settings(const char *path, char *ret_why, size_t size)
+{
+    struct stat file;
+
+    return verify_path(path, &file, ret_why, size);
+}
+
+int program_verify_trusted(const char *path, char *ret_why, size_t size)
+{
+    const struct rejection_message message = {.text = ret_why, .size = size};
+    struct stat file = {0};
+    int err = verify_path(path, &file, ret_why, size);
+
+    if (err < 0) {
+        return err;
+    }
+    if (!S_ISREG(file.st_mode) || (file.st_mode & ANY_EXECUTE_BIT) == 0) {
         return reject_with_reason(&message, -EACCES, path, "is not an executable file: run chmod +x");
     }
     return 0;
@@ -182,4 +203,18 @@ void program_find_helper(const char *name, char ret_path[PATH_MAX])
     if (access(ret_path, X_OK) < 0) {
         text_format(ret_path, PATH_MAX, "%.*s/../libexec/vipd/%s", folder_len, own_path, name);
     }
+}
+
+bool program_find_included(const char *path, const char *prefix, char ret_path[PATH_MAX])
+{
+    const char *slash = strrchr(path, '/');
+    char name[PATH_MAX];
+    struct stat file;
+
+    if (slash == NULL || lstat(path, &file) == 0 || errno != ENOENT) {
+        return false;
+    }
+    text_format(name, sizeof name, "%s%s", prefix, slash + 1);
+    program_find_helper(name, ret_path);
+    return access(ret_path, X_OK) == 0;
 }

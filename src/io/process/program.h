@@ -18,4 +18,16 @@ NODISCARD int program_verify_trusted(const char *path, char *ret_why, size_t siz
  * executable, as after a build, or in ../libexec/vipd. The function may block on a slow file system. */
 void program_find_helper(const char *name, char ret_path[PATH_MAX]);
 
+/* The programs that vipd includes are beside the helper programs. A prefix restricts each to its purpose. */
+#define PROGRAM_ARBITER_PREFIX "arbiter-"
+#define PROGRAM_PROVIDER_PREFIX "provider-"
+
+/* Returns whether nothing exists at `path`, and vipd includes a program of that name and prefix. Its path is
+ * then in `ret_path`. The function may block on a slow file system. */
+bool program_find_included(const char *path, const char *prefix, char ret_path[PATH_MAX]);
+
+/* Verifies the settings file of an included program like program_verify_trusted(), because a shell script
+ * executes its settings. */
+NODISCARD int program_verify_settings(const char *path, char *ret_why, size_t size);
+
 #endif

@@ -4,8 +4,8 @@
 %global __os_install_post %{nil}
 %global _build_id_links none
 %global _binary_payload w9.gzdio
-# The examples need programs that vipd does not.
-%global __requires_exclude_from ^/usr/share/
+# The examples and providers need programs that vipd does not.
+%global __requires_exclude_from ^/usr/(share/|libexec/vipd/provider-)
 # libvipd.pc must not make every node install pkg-config.
 %global __requires_exclude pkg-config
 
