@@ -14,7 +14,7 @@ struct fence
     uint64_t *lease, *lifetime; /* the kernel's memory */
     int lock_fd;
     int vips_fd, kernel_has_fd, vip_links_fd, interfaces_fd;
-    bool vips_set;
+    _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
     bool allows_downgrade;
     bool sealed; /* lease 0 for good */
     int prog_fd[2][FENCE_SIDES_N]; /* [bare][side] */
