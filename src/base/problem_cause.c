@@ -70,6 +70,7 @@ static const char *const CAUSES[] = {
     [PROBLEM_BACKENDS_FAILING] = "backends-failing",
     [PROBLEM_BACKEND_ROLE_DUPLICATED] = "backend-role-duplicated",
     [PROBLEM_BACKEND_UNRESPONSIVE] = "backend-unresponsive",
+    [PROBLEM_BACKEND_ROUTE_MISSING] = "backend-route-missing",
     [PROBLEM_FLOW_TABLE_FULL] = "flow-table-full",
     [PROBLEM_NOTIFICATION_FAILING] = "notification-failing",
     [PROBLEM_NOTIFICATION_LOST] = "notification-lost",

@@ -68,7 +68,7 @@
 #endif
 #define BACKENDS_MAX 32         /* of one service; a set of them is one uint32_t */
 #define SERVICE_VIPS_MAX 16     /* VIPs of one service */
-#define SERVICE_PORTS_MAX 16    /* its ports */
+#define SERVICE_PORTS_MAX 16    /* its ports or ranges of ports */
 #define SERVICE_ALLOW_MAX 16    /* prefixes of clients that may use it */
 #define SERVICE_TARGET_SIZE 128 /* of what its health check asks for, with the NUL */
 #define RECEIVERS_MAX 16        /* receivers of notifications */

@@ -12,6 +12,7 @@
 #include "table/check_spec.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
+#include "table/port_range.h"
 
 enum service_protocol
 {
@@ -28,6 +29,9 @@ enum service_mode
     /* In direct mode (direct server return), the backends also have the VIP and reply to clients themselves.
      * They must be on the same link and use the service's port. */
     SERVICE_DIRECT,
+    /* In DNAT mode, the backends see the client's address, and route their replies through the VIP's owner.
+     * It exists since format 7. */
+    SERVICE_DNAT,
 };
 
 #define BACKEND_WEIGHT_DEFAULT 100
@@ -71,8 +75,8 @@ struct service
     uint8_t n_ports;
     uint8_t n_allow;
     uint8_t n_backends;
-    uint16_t vips[SERVICE_VIPS_MAX]; /* the indexes of the service's VIPs in the VIP table */
-    uint16_t ports[SERVICE_PORTS_MAX];
+    uint16_t vips[SERVICE_VIPS_MAX];            /* the indexes of the service's VIPs in the VIP table */
+    struct port_range ports[SERVICE_PORTS_MAX]; /* Adjacent ranges are merged. */
     /* Packets from clients outside these prefixes are dropped. An empty list allows every client. */
     struct prefix allow[SERVICE_ALLOW_MAX];
     struct check_spec check;

@@ -7,6 +7,7 @@
 
 #include "table/detail.h"
 #include "table/service_pool.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
@@ -25,7 +26,7 @@ static bool validate_service_list_lengths(const struct service *service, struct 
         service->n_backends > BACKENDS_MAX || service->n_allow > SERVICE_ALLOW_MAX) {
         return detail_say(
             outcome, OUTCOME_LIMIT,
-            "a service can have at most 16 VIPs, 16 ports, 32 backends and 16 allowed networks");
+            "a service can have at most 16 VIPs, 16 ranges of ports, 32 backends and 16 allowed networks");
     }
     if (__builtin_popcount(service_get_backup_backends(service)) == service->n_backends) {
         return detail_say(outcome, OUTCOME_INVALID, "a service needs a backend that is not a backup");
@@ -36,18 +37,13 @@ static bool validate_service_list_lengths(const struct service *service, struct 
 /* Validates that the VIPs and ports of a service are in strictly ascending order, and that no port is 0. */
 static bool validate_vip_and_port_order(const struct service *service, struct outcome *outcome)
 {
-    uint16_t previous_port = 0;
-
     for (int i = 1; i < service->n_vips; i++) {
         if (service->vips[i - 1] >= service->vips[i]) {
             return detail_say(outcome, OUTCOME_INVALID, "a VIP is given twice");
         }
     }
-    FOR_FIRST(port, service->ports, service->n_ports) {
-        if (*port <= previous_port) {
-            return detail_say(outcome, OUTCOME_INVALID, "a port is 0, or given twice");
-        }
-        previous_port = *port;
+    if (!service_has_valid_ports(service)) {
+        return detail_say(outcome, OUTCOME_INVALID, "a port is 0, or given twice");
     }
     return true;
 }
@@ -161,8 +157,13 @@ static bool validate_backend(const struct service *service, int index, const str
                           SERVICE_ENDPOINT_TEXT(&backend->at), is_ipv6 ? "IPv6" : "IPv4", vips[0].name,
                           is_ipv6 ? "IPv4" : "IPv6");
     }
-    bool needs_port_translation =
-        backend->at.port != 0 && (service->n_ports > 1 || backend->at.port != service->ports[0]);
+    bool check_needs_port = service->check.kind != CHECK_PORT && service->check.kind != CHECK_EXEC;
+    if (check_needs_port && service->check.port == 0 && service_get_backend_port(service, backend) == 0) {
+        return reject_backend(outcome, backend,
+                              "serves all ports, so the health check needs one (--check-port)");
+    }
+    bool needs_port_translation = backend->at.port != 0 && (service_count_ports(service) > 1 ||
+                                                            backend->at.port != service->ports[0].first);
     if (service->mode == SERVICE_DIRECT && needs_port_translation) {
         return reject_backend(outcome, backend,
                               "has its own port, but mode direct cannot change the port of a connection");
@@ -230,16 +231,6 @@ bool service_validate(const struct service *service, const struct service_vip *v
     return true;
 }
 
-static bool service_has_port(const struct service *service, uint16_t wanted)
-{
-    FOR_FIRST(port, service->ports, service->n_ports) {
-        if (*port == wanted) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool service_has_vip(const struct service *service, uint16_t vip_slot)
 {
     FOR_FIRST(vip, service->vips, service->n_vips) {
@@ -250,27 +241,17 @@ static bool service_has_vip(const struct service *service, uint16_t vip_slot)
     return false;
 }
 
-/* Returns the first port of service `a` that service `b` also has, or 0 if there is none. */
-static uint16_t find_common_port(const struct service *a, const struct service *b)
-{
-    FOR_FIRST(port, a->ports, a->n_ports) {
-        if (service_has_port(b, *port)) {
-            return *port;
-        }
-    }
-    return 0;
-}
-
 uint16_t service_find_port_conflict(const struct service *a, const struct service *b, int *ret_vip)
 {
-    if (a->protocol != b->protocol) {
+    /* A service for all ports leaves other services theirs. */
+    if (a->protocol != b->protocol || service_has_all_ports(a) != service_has_all_ports(b)) {
         return 0;
     }
     for (int i = 0; i < a->n_vips; i++) {
         if (!service_has_vip(b, a->vips[i])) {
             continue;
         }
-        uint16_t port = find_common_port(a, b);
+        uint16_t port = service_find_common_port(a, b);
         if (port != 0) {
             *ret_vip = i;
         }
@@ -289,7 +270,7 @@ static bool forwards_to_service_port(const struct service *a, const struct backe
     if (backend->at.port != 0) {
         return service_has_port(b, backend->at.port);
     }
-    return find_common_port(a, b) != 0;
+    return service_find_common_port(a, b) != 0;
 }
 
 const struct backend *service_find_backend_that_is_other_service(const struct service *a,
@@ -312,6 +293,11 @@ void service_report_port_conflict(struct outcome *outcome, const struct service 
 {
     const char *protocol = other->protocol == SERVICE_UDP ? "udp" : "tcp";
 
+    if (service_has_all_ports(other)) {
+        detail_set_error(outcome, OUTCOME_CONFLICT, ERROR_ADDRESS_IN_USE,
+                         "all/%s of VIP %s is used by service %s", protocol, vip, other->name);
+        return;
+    }
     detail_set_error(outcome, OUTCOME_CONFLICT, ERROR_ADDRESS_IN_USE,
                      "port %u/%s of VIP %s is used by service %s", port, protocol, vip, other->name);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "table/service_ports.h"
 #include "table/target.h"
 
 #define DECIMAL_DIGITS "0123456789"
@@ -58,56 +59,53 @@ static bool parse_decimal_number(const char *text, uint64_t *ret)
     return rest != NULL && *rest == '\0';
 }
 
-static const char *add_port(struct service *service, uint16_t port)
-{
-    unsigned index = 0;
-
-    while (index < service->n_ports && service->ports[index] < port) {
-        index++;
-    }
-    if (index < service->n_ports && service->ports[index] == port) {
-        return "is given twice";
-    }
-    if (service->n_ports == SERVICE_PORTS_MAX) {
-        return "exceeds the limit of 16 ports for a service";
-    }
-    uint16_t *entry = &service->ports[index];
-    memmove(entry + 1, entry, (service->n_ports - index) * sizeof *entry);
-    *entry = port;
-    service->n_ports++;
-    return NULL;
-}
-
 struct service_port_range
 {
-    uint16_t first, last;
+    struct port_range ports;
     enum service_protocol protocol;
 };
 
-/* Parses a port or range with an optional protocol, such as "443", "53/udp" or "8000-8003". Returns whether
- * it is valid. */
-static bool parse_service_port_range(const char *text, struct service_port_range *ret)
+/* Parses the port, the range or the word "all" at the start of `text`. Returns the rest of the string, or
+ * NULL if there is none of these. */
+static const char *parse_leading_ports(const char *text, struct port_range *ret)
 {
+    if (strncmp(text, "all", strlen("all")) == 0) {
+        *ret = PORT_RANGE_ALL;
+        return text + strlen("all");
+    }
     uint64_t first = 0;
     const char *rest = parse_leading_number(text, &first);
 
     if (rest == NULL) {
-        return false;
+        return NULL;
     }
     uint64_t last = first;
     if (*rest == '-') {
         rest = parse_leading_number(rest + 1, &last);
         if (rest == NULL) {
-            return false;
+            return NULL;
         }
     }
     if (first < 1) {
-        return false;
+        return NULL;
     }
     if (last < first) {
-        return false;
+        return NULL;
     }
     if (last > UINT16_MAX) {
+        return NULL;
+    }
+    *ret = (struct port_range){(uint16_t)first, (uint16_t)last};
+    return rest;
+}
+
+/* Parses a port or range with an optional protocol, such as "443", "53/udp" or "8000-8003". Returns whether
+ * it is valid. */
+static bool parse_service_port_range(const char *text, struct service_port_range *ret)
+{
+    const char *rest = parse_leading_ports(text, &ret->ports);
+
+    if (rest == NULL) {
         return false;
     }
     bool is_udp = strcasecmp(rest, UDP_SUFFIX) == 0;
@@ -115,8 +113,6 @@ static bool parse_service_port_range(const char *text, struct service_port_range
     if (!is_udp && !is_tcp) {
         return false;
     }
-    ret->first = (uint16_t)first;
-    ret->last = (uint16_t)last;
     ret->protocol = is_udp ? SERVICE_UDP : SERVICE_TCP;
     return true;
 }
@@ -126,22 +122,15 @@ static const char *add_port_range(struct service *service, const char *text)
     struct service_port_range range;
 
     if (!parse_service_port_range(text, &range)) {
-        return "is not a valid port: expected 1 to 65535, or a range like 8000-8003, followed by /udp for "
-               "UDP";
+        return "is not a valid port: expected 1 to 65535, a range like 8000-8003, or all, followed by /udp "
+               "for UDP";
     }
     if (service->n_ports > 0 && service->protocol != range.protocol) {
         return "does not have the same protocol as the previous port: create one service for TCP and one for "
                "UDP";
     }
     service->protocol = range.protocol;
-    for (unsigned port = range.first; port <= range.last; port++) {
-        const char *err = add_port(service, (uint16_t)port);
-
-        if (err != NULL) {
-            return err;
-        }
-    }
-    return NULL;
+    return service_add_port_range(service, range.ports);
 }
 
 bool service_parse_endpoint(const char *text, struct endpoint *ret)
@@ -468,7 +457,11 @@ void service_adjust_health_check_defaults(struct service *service, bool every_gi
 
 uint16_t service_get_backend_port(const struct service *service, const struct backend *backend)
 {
-    return backend->at.port != 0 ? backend->at.port : service->ports[0];
+    if (backend->at.port != 0) {
+        return backend->at.port;
+    }
+    uint16_t fixed_port = service_find_fixed_port(service);
+    return fixed_port != 0 ? fixed_port : service->ports[0].first;
 }
 
 bool service_backend_lacks_ipv6_brackets(const struct service *service, const struct backend *backend,
@@ -492,8 +485,8 @@ bool service_backend_lacks_ipv6_brackets(const struct service *service, const st
         return false;
     }
     bool looks_like_port = last_group >= LIKELY_PORT_MIN;
-    FOR_FIRST(port, service->ports, service->n_ports) {
-        if (*port == last_group) {
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        if (!port_range_is_wide(range) && last_group >= range->first && last_group <= range->last) {
             looks_like_port = true;
         }
     }

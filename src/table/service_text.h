@@ -110,7 +110,8 @@ int service_compare_endpoints(const struct endpoint *a, const struct endpoint *b
  * SLOT_NONE if none matches, or SERVICE_BACKEND_AMBIGUOUS if several do. */
 int service_find_backend(const struct service *service, const struct endpoint *at);
 
-/* Returns the backend's own port or, if it has none, the first port of the service. */
+/* Returns the backend's own port or, if it has none, the first port of the service, preferably outside
+ * its wide ranges. For `all` that is 0. */
 uint16_t service_get_backend_port(const struct service *service, const struct backend *backend);
 
 /* Returns whether the user probably forgot the brackets around a backend's IPv6 address. For example,

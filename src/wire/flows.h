@@ -37,6 +37,7 @@ struct flow_copy
     uint16_t port;       /* the client's source port as the backend sees it */
     bool udp;
     bool seen;        /* whether the backend sees the client's own address */
+    bool dnat;        /* whether the backend also routes its replies through the owner; since data format 7 */
     bool ended;       /* whether the connection is closed */
     bool begins;      /* whether the flow is new and not yet sent to any node; not encoded */
     uint64_t backend; /* the backend's id from slots_compute_backend_id() */

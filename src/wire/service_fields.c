@@ -1,6 +1,7 @@
 /* The field table of a service, which the commands of the Raft log and snapshots share. */
 
 #include "table/service_pool.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 #include "wire/table_fields.h"
 
@@ -116,9 +117,53 @@ static void unpack_backends(struct unpacker *unpacker, void *ret)
     }
 }
 
-/* clang-format off */
-static FIELDS(PORT_FIELDS, ITEM_UINT(uint16_t, UINT16_MAX));
+#define FORMAT_WITH_PORT_RANGES 7
 
+static FIELDS(PORT_RANGE_FIELDS, UINT(port_range, first), UINT(port_range, last));
+static FIELDS(PORTS_FIELDS, LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_RANGE_FIELDS));
+
+/* Writes a service's ports as ranges or, in the earlier formats, one by one. */
+static void pack_ports(struct packer *packer, const void *from)
+{
+    const struct service *service = from;
+
+    if (packer->format >= FORMAT_WITH_PORT_RANGES) {
+        pack_fields(packer, PORTS_FIELDS, service);
+        return;
+    }
+    if (!packer_allows(packer, service->n_ports, SERVICE_PORTS_MAX) ||
+        !packer_allows(packer, service_count_ports(service), SERVICE_PORTS_MAX)) {
+        return;
+    }
+    pack_array(packer, service_count_ports(service));
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        for (unsigned port = range->first; port <= range->last; port++) {
+            pack_uint(packer, port);
+        }
+    }
+}
+
+static void unpack_ports(struct unpacker *unpacker, void *ret)
+{
+    struct service *service = ret;
+
+    if (unpacker->format >= FORMAT_WITH_PORT_RANGES) {
+        unpack_fields(unpacker, PORTS_FIELDS, service);
+        return;
+    }
+    service->n_ports = 0;
+    for (uint32_t n = unpack_array(unpacker, 0, SERVICE_PORTS_MAX); n > 0; n--) {
+        uint16_t port = (uint16_t)unpack_uint(unpacker, UINT16_MAX);
+
+        if (service->n_ports > 0 && service->ports[service->n_ports - 1].last + 1 == port) {
+            service->ports[service->n_ports - 1].last = port;
+        } else {
+            service->ports[service->n_ports++] = (struct port_range){port, port};
+        }
+    }
+}
+
+/* clang-format off */
 FIELDS(SERVICE_FIELDS,
     TEXT(service, name),
     UINT_UPTO(service, protocol, SERVICE_PROTOCOLS_N - 1),
@@ -126,7 +171,7 @@ FIELDS(SERVICE_FIELDS,
     OTHER(service, check.kind, check_kind),
     TEXT(service, check.target),
     LIST(service, vips, n_vips, SERVICE_VIPS_MAX, VIP_SLOT_FIELDS),
-    LIST(service, ports, n_ports, SERVICE_PORTS_MAX, PORT_FIELDS),
+    ITEM_OTHER(ports),
     LIST(service, allow, n_allow, SERVICE_ALLOW_MAX, PREFIX_FIELDS),
     ITEM_OTHER(backends),
     UINT(service, seed),

@@ -29,6 +29,7 @@ struct api_backend_report
     uint32_t open;       /* open connections through the reporting node */
     uint32_t rate;       /* new connections per second */
     uint32_t unanswered; /* open connections without a response from the backend, if there are many */
+    bool lacks_route;    /* In mode dnat, the backend's replies do not come to the reporting node. */
     char why[API_BACKEND_WHY_SIZE]; /* the output of the backend's last health check */
 };
 

@@ -12,6 +12,7 @@
 #include "base/buffer.h"
 #include "placement/slots.h"
 #include "table/service_pool.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 
@@ -239,20 +240,22 @@ enum kept
     KEPT_NONE,
 };
 
-static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned n_before,
-                                                const uint16_t *after, unsigned n_after)
+static unsigned count_common_vips(const struct service *before, const struct service *after)
 {
-    unsigned n_kept = 0;
+    unsigned n = 0;
 
-    for (unsigned i = 0; i < n_before; i++) {
-        for (unsigned k = 0; k < n_after; k++) {
-            if (before[i] == after[k]) {
-                n_kept++;
-                break;
+    FOR_FIRST(old_vip, before->vips, before->n_vips) {
+        FOR_FIRST(new_vip, after->vips, after->n_vips) {
+            if (*old_vip == *new_vip) {
+                n++;
             }
         }
     }
+    return n;
+}
 
+static enum kept classify_how_many_items_remain(unsigned n_before, unsigned n_kept)
+{
     if (n_kept == n_before) {
         return KEPT_ALL;
     }
@@ -263,9 +266,9 @@ static enum kept classify_how_many_items_remain(const uint16_t *before, unsigned
 static enum kept classify_how_many_vips_and_ports_remain(const struct service *before,
                                                          const struct service *after)
 {
-    enum kept vips = classify_how_many_items_remain(before->vips, before->n_vips, after->vips, after->n_vips);
-    enum kept ports =
-        classify_how_many_items_remain(before->ports, before->n_ports, after->ports, after->n_ports);
+    enum kept vips = classify_how_many_items_remain(before->n_vips, count_common_vips(before, after));
+    enum kept ports = classify_how_many_items_remain(service_count_ports(before),
+                                                     service_count_common_ports(before, after));
 
     if (before->protocol != after->protocol) {
         return KEPT_NONE;

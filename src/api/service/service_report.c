@@ -67,12 +67,13 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
     struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju, fresh %d", name,
                                    report->created, report->changed, report->checked, report->fresh);
     FOR_FIRST(backend, report->backends, report->n) {
-        value_push(
-            arena, rows,
-            value_row(arena,
-                      "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, why %s",
-                      service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
-                      backend->failing, backend->open, backend->rate, backend->unanswered, backend->why));
+        value_push(arena, rows,
+                   value_row(arena,
+                             "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
+                             "lacks_route %d, why %s",
+                             service_format_endpoint(&backend->at, endpoint), backend->verdict,
+                             backend->since_ms, backend->failing, backend->open, backend->rate,
+                             backend->unanswered, backend->lacks_route, backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -99,6 +100,7 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->open = get_saturated_uint32(row, "open");
     ret->rate = get_saturated_uint32(row, "rate");
     ret->unanswered = get_saturated_uint32(row, "unanswered");
+    ret->lacks_route = value_get_bool(row, "lacks_route", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);
 }

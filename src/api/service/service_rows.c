@@ -12,10 +12,12 @@
 #include "api/request/object.h"
 #include "api/request/row_cause.h"
 #include "api/service/service.h"
+#include "api/service/service_gateway.h"
 #include "api/service/service_report.h"
 #include "base/buffer.h"
 #include "table/attribute/type.h"
 #include "table/service_pool.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 
@@ -149,6 +151,10 @@ const char *api_describe_unanswered_connections(const struct api_call *call, int
         api_find_backend_report(api_get_primary_service_report(call, slot), &backend->at);
     uint64_t n_unanswered = api_sum_backend_load(call, slot, backend_index).unanswered;
 
+    const char *route_advice = api_advise_on_missing_route(call, slot, backend_index);
+    if (route_advice != NULL) {
+        return api_format(call, "its replies do not come back through the VIP's owner; %s", route_advice);
+    }
     if (n_unanswered == 0 || report == NULL || report->verdict != API_BACKEND_PASSES) {
         return NULL;
     }
@@ -323,6 +329,23 @@ static const char *protocol_to_string(enum service_protocol protocol)
     return "tcp";
 }
 
+/* Appends a service's ports to `numbers`. If there are many, its ranges go to `ranges` as strings instead. */
+static void list_ports(const struct api_call *call, const struct service *service, struct value *numbers,
+                       struct value *ranges)
+{
+    char text[PORT_RANGE_TEXT_SIZE];
+
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        if (range->first != range->last && !service_has_few_ports(service)) {
+            value_say(call->arena, ranges, "%s", service_format_port_range(range, text));
+            continue;
+        }
+        for (unsigned port = range->first; port <= range->last; port++) {
+            value_push(call->arena, numbers, value_uint(call->arena, port));
+        }
+    }
+}
+
 struct value *api_make_service_row(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
@@ -330,15 +353,14 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         api_get_service_health(service, api_get_primary_service_report(call, slot));
     struct value *vips = value_array(call->arena);
     struct value *ports = value_array(call->arena);
+    struct value *port_ranges = value_array(call->arena);
     struct value *backends = value_array(call->arena);
     bool all_failed = false;
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
         value_say(call->arena, vips, "%s", call->table->vips[*vip].name);
     }
-    FOR_FIRST(port, service->ports, service->n_ports) {
-        value_push(call->arena, ports, value_uint(call->arena, *port));
-    }
+    list_ports(call, service, ports, port_ranges);
     for (int i = 0; i < service->n_backends; i++) {
         value_push(call->arena, backends, make_backend_row(call, slot, i));
     }
@@ -346,6 +368,9 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
         value_row(call->arena, "name %s, vips %p, ports %p, protocol %s, mode %s, backends %p", service->name,
                   vips, ports, protocol_to_string(service->protocol),
                   SERVICE_ATTRIBUTES[SERVICE_MODE].words[service->mode], backends);
+    if (!service_has_few_ports(service)) {
+        value_fill(call->arena, row, "port_ranges %p", port_ranges);
+    }
     (void)service_select_backends_for_new_flows(service, &health,
                                                 &all_failed); /* Only `all_failed` is needed here. */
     value_fill(call->arena, row, "all_failed %d, node %s, sticky %s, on_fail %s, on_all_failed %s",

@@ -6,6 +6,7 @@
 #include "api/problems/finding.h"
 #include "api/request/call.h"
 #include "api/service/service.h"
+#include "api/service/service_gateway.h"
 #include "api/service/service_rows.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
@@ -134,15 +135,20 @@ static void diagnose_several_backends_with_role(const struct api_call *call, int
     }
 }
 
-/* Adds a problem for each backend that leaves several connections of clients without a response. */
+/* Adds a problem for each backend that lacks a route, or leaves several connections without a response. */
 static void diagnose_unanswered_connections(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
 
     for (int i = 0; i < service->n_backends; i++) {
         uint64_t n_unanswered = api_sum_backend_load(call, slot, i).unanswered;
+        const char *route_advice = api_advise_on_missing_route(call, slot, i);
 
-        if (n_unanswered >= UNANSWERED_CONNECTIONS_MIN) {
+        if (route_advice != NULL) {
+            api_add_problem(call, "services", PROBLEM_BACKEND_ROUTE_MISSING, route_advice,
+                            "service %s: the replies of backend %s do not come back through the VIP's owner",
+                            service->name, SERVICE_ENDPOINT_TEXT(&service->backends[i].at));
+        } else if (n_unanswered >= UNANSWERED_CONNECTIONS_MIN) {
             add_service_problem(call, service, PROBLEM_BACKEND_UNRESPONSIVE,
                                 api_format(call, "backend %s has not answered %ju connections",
                                            SERVICE_ENDPOINT_TEXT(&service->backends[i].at), n_unanswered));

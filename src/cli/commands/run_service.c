@@ -167,9 +167,12 @@ int run_service_undrain(struct cli *cli)
 static const char *format_service_ports(const struct vipd_value *service, char buf[TEXT_SIZE])
 {
     char ports[TEXT_SIZE];
+    char ranges[TEXT_SIZE];
 
     text_join(vipd_get(service, "ports"), ",", ports);
-    return text_format(buf, TEXT_SIZE, "%.240s%s", ports, has_text(service, "protocol", "udp") ? "/udp" : "");
+    text_join(vipd_get(service, "port_ranges"), ",", ranges);
+    return text_format(buf, TEXT_SIZE, "%s%s%s%s", ports, ports[0] != '\0' && ranges[0] != '\0' ? "," : "",
+                       ranges, has_text(service, "protocol", "udp") ? "/udp" : "");
 }
 
 static uint32_t count_backends_in_state(const struct vipd_value *backends, const char *state)

@@ -173,6 +173,9 @@ const char *text_backend(const struct vipd_value *row, char buf[TEXT_SIZE])
     const char *address = get_text(row, "address");
     bool six = strchr(address, ':') != NULL;
 
+    if (get_uint(row, "port") == 0) { /* The backend serves all ports. */
+        return text_format(buf, TEXT_SIZE, "%s", address);
+    }
     return text_format(buf, TEXT_SIZE, "%s%s%s:%ju", six ? "[" : "", address, six ? "]" : "", get_uint(row, "port"));
 }
 

@@ -5,6 +5,7 @@
 
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
@@ -82,11 +83,20 @@ static struct checked_backend *find_backend(const struct checked_service *servic
 
 /* ---------------------------------------------------------------- Recording the results of health checks */
 
+/* Returns whether the default check has no port to test, because those of a wide range are usually closed. */
+static bool is_only_pinged(const struct checked_backend *backend)
+{
+    const struct service *service = get_service(backend);
+
+    return service->check.kind == CHECK_PORT && service->check.port == 0 && backend->status.at.port == 0 &&
+           service_find_fixed_port(service) == 0;
+}
+
 static bool is_udp_port_check(const struct checked_backend *backend)
 {
     const struct service *service = get_service(backend);
 
-    return service->check.kind == CHECK_PORT && service->protocol == SERVICE_UDP;
+    return service->check.kind == CHECK_PORT && service->protocol == SERVICE_UDP && !is_only_pinged(backend);
 }
 
 /* Counts the other UDP ports of the backend's host that have been refused lately. */
@@ -178,7 +188,7 @@ static struct endpoint make_backend_endpoint(const struct checked_backend *backe
     if (port != 0) {
         endpoint.port = port;
     } else if (endpoint.port == 0) {
-        endpoint.port = get_service(backend)->ports[0];
+        endpoint.port = service_get_backend_port(get_service(backend), &(struct backend){.at = endpoint});
     }
     return endpoint;
 }
@@ -279,13 +289,14 @@ static void prepare_check_job(void *ud, struct check_job *job)
     const struct service *service = get_service(backend);
     const struct addr *own = find_source_for_vip_test(backend);
 
-    bool makes_connection = service->check.kind != CHECK_EXEC && !is_udp_port_check(backend);
+    bool makes_connection =
+        service->check.kind != CHECK_EXEC && !is_udp_port_check(backend) && !is_only_pinged(backend);
     backend->checks_at_vip = own && makes_connection;
     if (!own) {
         backend->lacks_vip = false;
     } else if (makes_connection) {
         select_vip_to_test(backend, false);
-    } else if (!backend->vip_probe) {
+    } else if (!backend->vip_probe && make_backend_endpoint(backend, 0).port != 0) {
         select_vip_to_test(backend, !backend->lacks_vip);
         start_vip_probe(backend, own);
     }
@@ -304,6 +315,7 @@ static void prepare_check_job(void *ud, struct check_job *job)
     job->node = context->name;
     job->backend = make_backend_endpoint(backend, 0);
     job->is_udp = service->protocol == SERVICE_UDP;
+    job->skips_port = is_only_pinged(backend);
     job->own = backend->checks_at_vip ? own : NULL;
     job->opening = redirect_check_connection_to_vip;
     job->opening_ud = backend;
@@ -519,6 +531,7 @@ void backends_store_flow_counts(struct backends *backends, const struct balance_
     status->flows_per_s =
         status->is_counted && elapsed_ms > 0 ? (uint32_t)(n_new_flows * 1000 / elapsed_ms) : 0;
     status->n_open = count->open;
+    status->lacks_route = count->lacks_route;
     /*
      * After a retransmitted SYN, the scan takes a connection for new, and not for unanswered, for two
      * seconds. So a connection that was counted as unanswered stays counted until it has a reply.

@@ -21,6 +21,7 @@ struct backend_status
     bool is_counted;          /* The following numbers have been read from the flow table. */
     uint32_t n_open;
     uint32_t n_unanswered;
+    bool lacks_route; /* See struct balance_count. */
     uint32_t flows_per_s;
     struct api_traffic traffic;
 };

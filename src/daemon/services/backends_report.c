@@ -79,6 +79,7 @@ static void fill_backend_report(const struct backends_report *report, const stru
     ret->open = status->n_open;
     ret->rate = status->flows_per_s;
     ret->unanswered = status->n_unanswered;
+    ret->lacks_route = status->lacks_route;
     if (error[0] != '\0') {
         ret->verdict = API_BACKEND_UNCHECKED;
         ret->failing = true;

@@ -29,6 +29,7 @@ struct map_contents
     struct balance_node nodes[NODES_MAX];
     struct subnet subnets[BALANCE_SUBNETS_MAX];
     size_t n_services;
+    bool has_dnat; /* At least one service is in mode dnat. */
 };
 
 struct service_maps *service_maps_new(const struct context *context, struct datapath *datapath,
@@ -83,6 +84,24 @@ static int write_nodes(const struct service_maps *maps, struct map_contents *con
     return balance_set_nodes(datapath_get_load_balancer(maps->datapath), contents->nodes, NODES_MAX);
 }
 
+/* Returns whether another node has an address of its own in the subnet of this host's address `own`. */
+static bool is_shared_subnet(const struct context *context, const struct prefix *own)
+{
+    const int self = context_own_slot(context);
+
+    FOR_EACH_NODE(slot, node, context->table) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            FOR_FIRST(other, link->prefixes, link->n_prefixes) {
+                if (slot != self && prefix_contains(own, &other->addr) &&
+                    !addr_equal(&own->addr, &other->addr)) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
 /* Writes the host's own addresses with their interfaces. Returns 0 or a negative errno. */
 static int write_subnets(const struct service_maps *maps, struct map_contents *contents)
 {
@@ -93,6 +112,9 @@ static int write_subnets(const struct service_maps *maps, struct map_contents *c
             contents->subnets[n_subnets++] = (struct subnet){
                 .address = {.addr = entry->addr, .len = entry->len}, .ifindex = (unsigned)entry->ifindex};
         }
+    }
+    FOR_FIRST(subnet, contents->subnets, n_subnets) {
+        subnet->is_shared = contents->has_dnat && is_shared_subnet(maps->context, &subnet->address);
     }
     return balance_set_subnets(datapath_get_load_balancer(maps->datapath), contents->subnets, n_subnets);
 }
@@ -156,6 +178,25 @@ static bool is_forwarding_node(const struct table *table, const struct addr *add
     return node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
 }
 
+/* Returns the prefix length of this host's subnet that contains `addr`, or else that of a single address. */
+static uint8_t find_subnet_length(const struct context *context, const struct addr *addr)
+{
+    FOR_ADDRESSES(entry, netlink_mirror(context->netlink)) {
+        if (prefix_contains(&(struct prefix){.addr = entry->addr, .len = entry->len}, addr)) {
+            return entry->len;
+        }
+    }
+    return addr_bits(addr);
+}
+
+/* Returns whether a backend runs on a node that may hold VIPs, and so cannot use one as its gateway. */
+static bool is_backend_on_node(const struct table *table, const struct addr *addr)
+{
+    int node = table_node_by_addr(table, addr);
+
+    return (node != SLOT_NONE && !table->nodes[node].witness) || table_vip_by_addr(table, addr) != SLOT_NONE;
+}
+
 static void make_backend_map_entries(const struct service_maps *maps, int slot, const struct service *chooser,
                                      struct balance_backend ret[BACKENDS_MAX])
 {
@@ -178,6 +219,10 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
             .node = is_forwarding_node(context->table, &backend->at.addr),
             .own = own ? *own : (struct addr){0},
         };
+        if (service->mode == SERVICE_DNAT && !is_backend_on_node(context->table, &backend->at.addr)) {
+            ret[i].dnat = true;
+            ret[i].subnet_len = find_subnet_length(context, &backend->at.addr);
+        }
     }
 }
 
@@ -185,11 +230,13 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
 {
     const struct service *service = &maps->context->table->services[slot];
     const struct service *chooser = service_find_oldest_with_shared_hash(maps->context->table, service);
+    const struct node *self = context_find_node(maps->context, maps->context->self);
     size_t position = contents->n_services++;
 
     for (int i = 0; i < service->n_vips; i++) {
         contents->vips[position][i] = make_vip_map_entry(maps, service->vips[i]);
     }
+    contents->has_dnat = contents->has_dnat || service->mode == SERVICE_DNAT;
     make_backend_map_entries(maps, slot, chooser, contents->backends[position]);
     contents->services[position] = (struct balance_service){
         .id = (uint16_t)slot,
@@ -201,6 +248,7 @@ static void append_service(struct service_maps *maps, int slot, struct map_conte
         .clients = chooser->seed,
         .vips = contents->vips[position],
         .ports = service->ports,
+        .probe_port = self ? self->at.port : 0,
         .allow = service->allow,
         .backends = contents->backends[position],
         .n_vips = service->n_vips,

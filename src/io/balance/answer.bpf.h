@@ -46,6 +46,9 @@ static __always_inline void update_flow_for_reply(struct work *work, struct orig
     if (!flow) {
         return;
     }
+    if (flow->kind == FLOW_DNAT) {
+        flow->answer_flags |= FLOW_ROUTED_BACK;
+    }
     update_flow_last_seen(work, &work->reply, flow);
     if (ends) {
         flow->answer_flags |= work->tcp_flags & TCP_RST ? FLOW_RESET : FLOW_FIN_BACKEND;
@@ -63,4 +66,28 @@ static __always_inline void prepare_reply_rewrite(struct work *work, struct orig
     work->next.target[1] = origin->client[1];
     work->next.target_port = origin->client_port;
     update_flow_for_reply(work, origin);
+}
+
+/* Rewrites a backend's reply and forwards it to the client. */
+static __always_inline int forward_reply_to_client(struct __sk_buff *skb, struct work *work,
+                                                   const struct place *place, struct origin *origin)
+{
+    prepare_reply_rewrite(work, origin);
+    if (!origin->ifindex) {
+        __u32 client_ifindex = find_client_interface(work, work->next.target);
+        origin->ifindex = client_ifindex ? client_ifindex : place->ifindex;
+    }
+    return rewrite_and_forward(skb, work, origin->ifindex, 0);
+}
+
+/* Returns whether a packet for a VIP is a backend's reply, although `replies` has no entry for it. The host's
+ * stack would reset that connection, which the client's next packet can still restore. */
+static __always_inline bool is_reply_of_unknown_flow(struct __sk_buff *skb, struct work *work)
+{
+    const __u32 source = lookup_source_flags(work, work->packet.protocol);
+    if (!source || (work->tcp_flags & (TCP_SYN | TCP_ACK)) == TCP_SYN) {
+        return false;
+    }
+    const __u32 state = find_local_socket_state(skb, work, false);
+    return state == NO_SOCKET || (state == BPF_TCP_LISTEN && !(source & SOURCE_WIDE));
 }

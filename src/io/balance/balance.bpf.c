@@ -46,27 +46,28 @@
 #include "io/balance/client.bpf.h"
 #include "io/balance/answer.bpf.h"
 #include "io/balance/error.bpf.h"
+#include "io/balance/dnat.bpf.h"
 
 /* Returns the service at the packet's destination address and port, or NULL. The last hit is cached. */
 static __always_inline struct service_value *lookup_service(struct work *work)
 {
-    work->service.vip[0] = work->packet.target[0];
-    work->service.vip[1] = work->packet.target[1];
-    work->service.port = work->packet.target_port;
-    work->service.protocol = work->packet.protocol;
-    work->service.family = work->packet.family;
-    if (work->service_changes == work->changes && work->cached_service_key.vip[0] == work->service.vip[0] &&
-        work->cached_service_key.vip[1] == work->service.vip[1] &&
-        work->cached_service_key.port == work->service.port &&
-        work->cached_service_key.protocol == work->service.protocol &&
-        work->cached_service_key.family == work->service.family) {
+    const __u16 port = bpf_ntohs(work->packet.target_port);
+
+    if (work->service_changes == work->changes && work->cached_service_key.vip[0] == work->packet.target[0] &&
+        work->cached_service_key.vip[1] == work->packet.target[1] && port >= work->service_value.first_port &&
+        port <= work->service_value.last_port && work->cached_service_key.protocol == work->packet.protocol &&
+        work->cached_service_key.family == work->packet.family) {
         return &work->service_value;
     }
+    build_service_key(work, work->packet.target, work->packet.target_port, work->packet.protocol);
     struct service_value *found = bpf_map_lookup_elem(&services, &work->service);
     if (!found) {
         return NULL;
     }
     work->service_value = *found;
+    if (!work->service_value.last_port) {
+        work->service_value.first_port = work->service_value.last_port = port;
+    }
     work->cached_service_key = work->service;
     work->service_changes = work->changes;
     return &work->service_value;
@@ -83,18 +84,6 @@ static __always_inline bool is_for_direct_service(struct work *work)
         service = lookup_service(work);
     }
     return service && service->flags & SERVICE_ANY_NODE;
-}
-
-/* Rewrites a backend's reply and forwards it to the client. */
-static __always_inline int forward_reply_to_client(struct __sk_buff *skb, struct work *work,
-                                                   const struct place *place, struct origin *origin)
-{
-    prepare_reply_rewrite(work, origin);
-    if (!origin->ifindex) {
-        __u32 client_ifindex = find_client_interface(work, work->next.target);
-        origin->ifindex = client_ifindex ? client_ifindex : place->ifindex;
-    }
-    return rewrite_and_forward(skb, work, origin->ifindex, 0);
 }
 
 /* Handles a packet for a VIP on this host. `held` says whether this node may hold the VIP now. If it may not,
@@ -130,10 +119,10 @@ static __always_inline int handle_packet_for_vip(struct __sk_buff *skb, struct w
         }
         return forward_reply_to_client(skb, work, place, origin);
     }
-    if (!is_from_backend(work) || has_local_socket(skb, work, false)) {
-        return TC_ACT_UNSPEC;
+    if (is_reply_of_unknown_flow(skb, work)) {
+        return drop_packet(COUNT_UNKNOWN);
     }
-    return drop_packet(COUNT_UNKNOWN);
+    return TC_ACT_UNSPEC;
 }
 
 /* Handles a packet that another node has forwarded to a backend on this host, while this node does not hold
@@ -161,9 +150,9 @@ static __always_inline int handle_packet_for_local_backend(struct __sk_buff *skb
 }
 
 /*
- * Handles a client that contacts a backend on this host at the backend's own address, from a source port
- * that it has used for the VIP before. This deletes the old flow, so that the replies do not get the VIP as
- * their source.
+ * Handles a client that contacts a backend on or behind this host at the backend's own address, from a source
+ * port that it has used for the VIP before. This deletes the old flow, so that the replies do not get the VIP
+ * as their source.
  */
 static __always_inline void delete_flow_if_client_bypasses_vip(struct work *work)
 {
@@ -244,14 +233,17 @@ static __always_inline int forward_direct_reply(struct __sk_buff *skb, struct wo
 static __always_inline int handle_packet_for_host(struct __sk_buff *skb, struct work *work,
                                                   const struct balance_settings *setting)
 {
-    if (!(setting->local_ports || setting->service_ports) || !(work->has_ports || work->is_fragment)) {
+    if (!setting->backend_ports) {
         return TC_ACT_UNSPEC;
+    }
+    if (!work->has_ports && !work->is_fragment) {
+        return handle_dnat_icmp(skb, work);
     }
     store_fragment_ports(work);
     work->vip.addr[0] = work->packet.source[0];
     work->vip.addr[1] = work->packet.source[1];
     int reorder_action = NOT_HANDLED;
-    if (work->is_fragment && bpf_map_lookup_elem(&places, &work->vip)) {
+    if (work->is_fragment && (bpf_map_lookup_elem(&places, &work->vip) || is_from_dnat_backend(work))) {
         reorder_action = reorder_fragments(skb, work);
     }
     if (reorder_action != NOT_HANDLED) {
@@ -260,7 +252,15 @@ static __always_inline int handle_packet_for_host(struct __sk_buff *skb, struct 
     if (!work->has_ports) {
         return TC_ACT_UNSPEC;
     }
+    if (setting->backend_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
+        int action = handle_dnat_reply(skb, work);
+        if (action != NOT_HANDLED) {
+            return action;
+        }
+    }
     if (setting->service_ports & BALANCE_PORT_BIT(work->packet.source_port)) {
+        work->vip.addr[0] = work->packet.source[0];
+        work->vip.addr[1] = work->packet.source[1];
         struct place *place = bpf_map_lookup_elem(&places, &work->vip);
         struct origin *origin = NULL;
         if (place) {
@@ -273,7 +273,8 @@ static __always_inline int handle_packet_for_host(struct __sk_buff *skb, struct 
             return forward_direct_reply(skb, work);
         }
     }
-    if (setting->local_ports & BALANCE_PORT_BIT(work->packet.target_port)) {
+    const __u64 bypassed_ports = setting->local_ports | setting->dnat_ports;
+    if (bypassed_ports & BALANCE_PORT_BIT(work->packet.target_port)) {
         delete_flow_if_client_bypasses_vip(work);
     }
     return TC_ACT_UNSPEC;

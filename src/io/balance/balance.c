@@ -245,6 +245,7 @@ static void create_shadow_maps(struct balance *balance)
     balance->node_addrs = shadow_map_create(skeleton->maps.node_addrs);
     balance->near = shadow_map_create(skeleton->maps.near);
     balance->mtus = shadow_map_create(skeleton->maps.mtus);
+    balance->shared_links = shadow_map_create(skeleton->maps.shared_links);
     balance->greedy = shadow_map_create(skeleton->maps.greedy);
 }
 

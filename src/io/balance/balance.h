@@ -18,6 +18,7 @@
  */
 
 #include "io/fence/fence.h"
+#include "table/port_range.h"
 #include "wire/flows.h"
 
 #define BALANCE_SERVICES_MAX 256
@@ -89,6 +90,10 @@ struct balance_backend
      * Where possible, such a backend sees the client's address as the source of the packets.
      */
     bool node;
+    /* The backend sees the addresses of clients, and routes its replies through the VIP's owner. A client in
+     * the backend's subnet, whose prefix length is `subnet_len`, appears as the VIP instead. */
+    bool dnat;
+    uint8_t subnet_len;
 };
 
 struct balance_service
@@ -98,10 +103,13 @@ struct balance_service
     bool direct; /* The backends have the VIP too, and reply to clients directly. */
     bool sticky; /* The client's address alone, without its port, selects the backend. */
     bool refuse; /* A TCP client gets a RST if no backend of its address family accepts new flows. */
+    /* Other nodes probe a VIP's reachability at this TCP port. A wide range leaves these probes to the host.
+     */
+    uint16_t probe_port;
     uint64_t seed;
     uint64_t clients; /* seed of the client hash that selects a backend; 0 to use `seed` */
     const struct balance_vip *vips;
-    const uint16_t *ports;
+    const struct port_range *ports;
     const struct prefix *allow;             /* allowed clients; an empty list allows all */
     const struct balance_backend *backends; /* A VIP uses the backends of its own address family. */
     unsigned n_vips, n_ports, n_allow, n_backends;
@@ -207,6 +215,7 @@ struct subnet
 {
     struct prefix address;
     unsigned ifindex;
+    bool is_shared; /* Other nodes are in this subnet too. Only mode dnat depends on this. */
 };
 
 #define BALANCE_SUBNETS_MAX 2048
@@ -221,8 +230,8 @@ NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *
 #define BALANCE_RESET_GRACE_S 5
 
 /* Replaces all services, and writes only the difference to the maps. An open flow stays with its backend if
- * that backend keeps flows. If several services have the same VIP, port and protocol, the first one gets the
- * packets.
+ * that backend keeps flows. The ports of services with the same VIP and protocol must not overlap, except
+ * that PORT_RANGE_ALL gets the ports that no other service has.
  *
  * Returns 0, -EINVAL, -ENOSPC, -ENOMEM or another negative errno. After an error the maps are partly updated,
  * and the caller must set the services again. */
@@ -267,6 +276,7 @@ struct balance_count
     uint32_t open;       /* TCP connections that are not closed, and UDP flows seen in the last two minutes */
     uint32_t unanswered; /* open TCP connections whose client has waited for seconds without any reply */
     uint32_t awaiting;   /* open TCP connections without a reply, including those that have just sent a SYN */
+    bool lacks_route;    /* In mode dnat, the backend's packets for some client do not come to this node. */
     uint64_t total;      /* number of flows that were ever started */
     uint64_t packets, bytes; /* traffic from clients to the backend through this node */
 };

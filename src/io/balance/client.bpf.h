@@ -158,6 +158,20 @@ static __always_inline bool is_source_a_node(struct work *work)
     return bpf_map_lookup_elem(&node_addrs, &work->client) != NULL;
 }
 
+/*
+ * Returns whether a BACKEND_DNAT can reach the client through any owner of the VIP. It would reply directly
+ * to a client in its own subnet. A node cannot route replies to itself, nor to another node's containers.
+ */
+static __always_inline bool can_route_replies_back(struct work *work, const struct backend_value *backend)
+{
+    const __u64 subnet_difference = ((work->packet.source[0] ^ backend->addr[0]) & backend->netmask[0]) |
+                                    ((work->packet.source[1] ^ backend->addr[1]) & backend->netmask[1]);
+    if (!subnet_difference || work->from == LOOPBACK_IFINDEX || is_source_a_node(work)) {
+        return false;
+    }
+    return !work->is_transit || bpf_map_lookup_elem(&shared_links, &work->from);
+}
+
 static __always_inline __u16 choose_flow_kind(struct work *work, const struct backend_value *backend)
 {
     /* An IPv6 socket of this host that was bound to a port has the VIP itself as its source address. */
@@ -167,6 +181,9 @@ static __always_inline __u16 choose_flow_kind(struct work *work, const struct ba
                              work->packet.source[1] == work->packet.target[1]);
     if (backend->flags & BACKEND_LOCAL) {
         return is_local_client ? FLOW_NAT : FLOW_LOCAL;
+    }
+    if (backend->flags & BACKEND_DNAT && can_route_replies_back(work, backend)) {
+        return FLOW_DNAT;
     }
     if (!(backend->flags & BACKEND_LINK) ||
         (backend->flags & BACKEND_NODE && (is_local_client || work->is_transit || is_source_a_node(work)))) {
@@ -228,12 +245,19 @@ static __always_inline int create_flow(struct work *work, const struct backend_v
     bool transit = work->flow.kind == FLOW_TRANSIT;
     work->reply.source[0] = transit ? work->packet.target[0] : backend->addr[0];
     work->reply.source[1] = transit ? work->packet.target[1] : backend->addr[1];
-    work->reply.target[0] = transit                         ? backend->own[0]
-                            : work->flow.kind == FLOW_LOCAL ? work->packet.source[0]
-                                                            : work->packet.target[0];
-    work->reply.target[1] = transit                         ? backend->own[1]
-                            : work->flow.kind == FLOW_LOCAL ? work->packet.source[1]
-                                                            : work->packet.target[1];
+    work->reply.target[0] = work->packet.source[0];
+    work->reply.target[1] = work->packet.source[1];
+    COMPILER_BARRIER(); /* This keeps the compiler from merging the cases into a computed pointer. */
+    if (transit) {
+        work->reply.target[0] = backend->own[0];
+        work->reply.target[1] = backend->own[1];
+    } else if (work->flow.kind == FLOW_NAT) {
+        work->reply.target[0] = work->packet.target[0];
+        work->reply.target[1] = work->packet.target[1];
+    }
+    if (work->flow.kind == FLOW_DNAT) {
+        work->origin.seen_s = 0; /* This makes the first reply update the flow. */
+    }
     work->reply.source_port = backend->port ? backend->port : work->packet.target_port;
     work->reply.protocol = work->packet.protocol;
     work->reply.family = work->packet.family;
@@ -487,17 +511,50 @@ static __noinline int refuse_connection(struct __sk_buff *skb, struct work *work
     return redirect_by_route(skb, work->from);
 }
 
-/* Returns whether the packet's source is the address and port of a backend. */
-static __always_inline bool is_from_backend(struct work *work)
+static __always_inline void build_service_key(struct work *work, const __u64 addr[2], __u16 port,
+                                              __u16 protocol)
 {
-    work->service.vip[0] = work->packet.source[0];
-    work->service.vip[1] = work->packet.source[1];
-    work->service.port = work->packet.source_port;
-    return bpf_map_lookup_elem(&sources, &work->service) != NULL;
+    work->service.bits = SERVICE_KEY_BITS;
+    work->service.protocol = protocol;
+    work->service.family = work->packet.family;
+    work->service.vip[0] = addr[0];
+    work->service.vip[1] = addr[1];
+    work->service.port = port;
+}
+
+/* Returns the SOURCE_* flags of the packet's source, or 0 if that is not the address and port of a backend.
+ */
+static __always_inline __u32 lookup_source_flags(struct work *work, __u16 protocol)
+{
+    build_service_key(work, work->packet.source, work->packet.source_port, protocol);
+    __u32 *flags = bpf_map_lookup_elem(&sources, &work->service);
+    return flags ? *flags : 0;
+}
+
+/*
+ * Returns whether a packet without a flow is a reply that happens to arrive at a service's port: that of a
+ * backend, or one to a process of this host that uses the VIP as its source address. In a wide range even the
+ * reply of an unknown flow must not begin a new one, or two backends would reply to each other for ever.
+ */
+static __always_inline bool is_reply_at_service_port(struct __sk_buff *skb, struct work *work,
+                                                     const struct service_value *service)
+{
+    const __u32 source = lookup_source_flags(work, work->packet.protocol);
+    if (source && bpf_map_lookup_elem(&replies, &work->packet)) {
+        return true;
+    }
+    if (!(service->flags & SERVICE_WIDE)) {
+        return false;
+    }
+    if (source & SOURCE_NAT) {
+        return true;
+    }
+    const __u32 state = find_local_socket_state(skb, work, false);
+    return state != NO_SOCKET && state != BPF_TCP_LISTEN && state != BPF_TCP_CLOSE;
 }
 
 /* Forwards a client's packet to the backend of its flow, which is created if necessary. Returns NOT_HANDLED
- * if the packet is really a backend's reply to a flow whose source port equals a service's port. */
+ * if the packet is really a reply; see is_reply_at_service_port(). */
 static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work *work,
                                               const struct service_value *service)
 {
@@ -545,8 +602,11 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         }
     }
     if (!backend) {
-        if (!flow && !begins && is_from_backend(work) && bpf_map_lookup_elem(&replies, &work->packet)) {
+        if (!flow && !begins && is_reply_at_service_port(skb, work, service)) {
             return NOT_HANDLED;
+        }
+        if (work->packet.target_port == service->probe_port && is_source_a_node(work)) {
+            return TC_ACT_UNSPEC;
         }
         if (!flow && !begins && work->packet.protocol == IPPROTO_TCP &&
             (work->is_transit ? has_vip_just_moved_here(work)
@@ -581,10 +641,12 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         count_new_flow(work);
     }
     count_backend_traffic(skb, work);
-    if (work->flow.kind == FLOW_NAT) {
+    if (flow_is_translated(&work->flow)) {
         set_backend_as_destination(work, backend);
-        work->next.source[0] = work->packet.target[0];
-        work->next.source[1] = work->packet.target[1];
+        if (work->flow.kind == FLOW_NAT) {
+            work->next.source[0] = work->packet.target[0];
+            work->next.source[1] = work->packet.target[1];
+        }
         if (work->needs_reply_refresh && !refresh_reply_entry(work)) {
             return drop_packet(COUNT_NO_PORT);
         }

@@ -14,6 +14,7 @@
 
 #define LOOKUP_BATCH_SIZE 4096
 #define PORT_CACHE_SIZE 64
+#define ROUTE_PROBES_MAX 8 /* probes of its route that a backend gets during one scan */
 
 /* time for a removed UDP backend to reply to the datagrams that it has received */
 #define UDP_REPLY_GRACE_S 5
@@ -28,6 +29,7 @@ struct counted_backend
     uint64_t id;
     struct balance_count *count;
     bool keeps_flows;
+    unsigned n_route_probes;
 };
 
 struct lookup_batch
@@ -49,7 +51,7 @@ static int compare_backend_ids(const void *a, const void *b)
     return compare_u64(((const struct counted_backend *)a)->id, ((const struct counted_backend *)b)->id);
 }
 
-/* The entries of the maps `places` and `services` for one port of a VIP. */
+/* The entries of the maps `places` and `services` for one port of a VIP, or for a range of ports. */
 struct port_info
 {
     struct service_key port;
@@ -70,15 +72,25 @@ struct port_cache
     size_t n;
 };
 
+static bool is_info_for_port(const struct port_info *info, const struct service_key *key)
+{
+    const uint16_t port = ntohs(key->port);
+    const bool is_in_range = port >= info->service.first_port && port <= info->service.last_port;
+
+    return (is_in_range || key->port == info->port.port) &&
+           memcmp(&info->port, key, offsetof(struct service_key, port)) == 0;
+}
+
 static const struct port_info *lookup_service_port_cached(struct port_cache *cache, const struct tuple *key)
 {
-    const struct service_key port = {.vip = {key->target[0], key->target[1]},
+    const struct service_key port = {.bits = SERVICE_KEY_BITS,
+                                     .vip = {key->target[0], key->target[1]},
                                      .port = key->target_port,
                                      .protocol = key->protocol,
                                      .family = key->family};
     const struct fence_key vip = tuple_get_vip(key);
     for (size_t i = 0; i < cache->n; i++) {
-        if (memcmp(&cache->entries[i].port, &port, sizeof port) == 0) {
+        if (is_info_for_port(&cache->entries[i], &port)) {
             return &cache->entries[i];
         }
     }
@@ -203,17 +215,35 @@ static void delete_flow(const struct balance *balance, const struct tuple *key, 
     struct backend_value backend;
     if (!(flow->flags & FLOW_MUST_RESET) &&
         bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0) {
-        const struct tuple reply = make_reply_tuple(key, &backend, flow->port);
+        const struct tuple reply = make_reply_tuple(key, &backend, flow);
         (void)bpf_map_delete_elem(MAP_FD(balance, replies), &reply);
     }
     (void)bpf_map_delete_elem(MAP_FD(balance, flows), key);
+}
+
+/* Probes the backend's route to the client of a FLOW_DNAT that has seen no reply, and reports a missing route
+ * if the earlier probes got no reply either. */
+static void test_route_to_client(const struct flow_tally *tally, const struct tuple *key,
+                                 const struct flow_value *flow, struct counted_backend *backend)
+{
+    if (flow->kind != FLOW_DNAT || flow->answer_flags & FLOW_ROUTED_BACK ||
+        backend->n_route_probes == ROUTE_PROBES_MAX) {
+        return;
+    }
+    backend->n_route_probes++;
+    if (flow->answer_flags & FLOW_ROUTE_PROBED_TWICE) {
+        backend->count->lacks_route = true;
+    }
+    if (tally->keepalive.dead_flows) {
+        inject_route_probe(tally->keepalive.balance, key);
+    }
 }
 
 static void count_and_probe_open_flow(void *ud, const struct tuple *key, const struct flow_value *flow,
                                       const struct port_info *port)
 {
     struct flow_tally *tally = ud;
-    const struct counted_backend *backend = find_backend_by_id(tally, flow->backend);
+    struct counted_backend *backend = find_backend_by_id(tally, flow->backend);
     const struct balance *balance = tally->keepalive.balance;
     const uint32_t now_s = tally->keepalive.now_s;
 
@@ -248,6 +278,7 @@ static void count_and_probe_open_flow(void *ud, const struct tuple *key, const s
     if (!backend) {
         return;
     }
+    test_route_to_client(tally, key, flow, backend);
     backend->count->open++;
     if (is_backend_reply_overdue(key, flow, now_s)) {
         backend->count->unanswered++;
@@ -439,6 +470,7 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
     count->open = 0;
     count->unanswered = 0;
     count->awaiting = 0;
+    count->lacks_route = false;
     /* A backend without an entry has had no flows. */
     (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &id, &count->total);
     int err = fence_sum_per_cpu_counters(MAP_FD(balance, traffic), &id, traffic, LENGTH(traffic));

@@ -89,7 +89,7 @@ static __always_inline int forward_icmp_error_to_backend(struct __sk_buff *skb, 
     if (!backend || !(here || backend->flags & BACKEND_LOCAL)) {
         return TC_ACT_SHOT;
     }
-    if (flow->kind != FLOW_NAT && !(backend->flags & BACKEND_LOCAL)) {
+    if (!flow_is_translated(flow) && !(backend->flags & BACKEND_LOCAL)) {
         return forward_unchanged(skb, work, backend->ifindex, backend->addr, 0);
     }
     work->inner_next.target[0] = backend->addr[0];
@@ -98,14 +98,16 @@ static __always_inline int forward_icmp_error_to_backend(struct __sk_buff *skb, 
     work->inner_next.source_port = flow->port;
     work->next.target[0] = backend->addr[0];
     work->next.target[1] = backend->addr[1];
-    if (flow->kind != FLOW_NAT) {
+    if (!flow_is_translated(flow)) {
         if (rewrite_icmp_error(skb, work, offset) == 0) {
             return TC_ACT_UNSPEC;
         }
         return drop_packet(COUNT_UNREADABLE);
     }
-    work->inner_next.source[0] = work->next.source[0] = work->packet.target[0];
-    work->inner_next.source[1] = work->next.source[1] = work->packet.target[1];
+    if (flow->kind == FLOW_NAT) {
+        work->inner_next.source[0] = work->next.source[0] = work->packet.target[0];
+        work->inner_next.source[1] = work->next.source[1] = work->packet.target[1];
+    }
     __u32 ifindex = backend->ifindex;
     if (!decrement_ttl(skb, work) || rewrite_icmp_error(skb, work, offset) != 0) {
         return drop_packet(COUNT_UNREADABLE);

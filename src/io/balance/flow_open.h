@@ -15,6 +15,13 @@ static inline __attribute__((always_inline)) __u32 flow_get_flags(const struct f
     return flow->flags | flow->answer_flags;
 }
 
+/* Returns whether the VIP's owner rewrites the packets of both directions, and forwards them by its routes.
+ */
+static inline __attribute__((always_inline)) int flow_is_translated(const struct flow_value *flow)
+{
+    return flow->kind == FLOW_NAT || flow->kind == FLOW_DNAT;
+}
+
 /*
  * Returns whether a flow is neither closed nor timed out. If the flow's packets are forwarded unchanged
  * (FLOW_LINK), this host sees only those of the client, so the client's FIN alone closes the flow.

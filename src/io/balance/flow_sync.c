@@ -116,11 +116,12 @@ static void add_flow_to_batch(const struct backend_value *backend, const struct 
     if (flow->ended) {
         value.flags |= FLOW_FIN_CLIENT | FLOW_FIN_BACKEND;
     }
-    if (flow->seen) {
+    if (flow->seen && !flow->dnat) {
         value.kind = transit_ifindex ? FLOW_TRANSIT : FLOW_LINK;
     } else {
-        value.kind = FLOW_NAT;
-        batch->reply_keys[batch->n_replies] = make_reply_tuple(&key, backend, value.port);
+        value.kind = flow->dnat ? FLOW_DNAT : FLOW_NAT;
+        value.answer_flags = flow->dnat ? FLOW_ROUTED_BACK : 0;
+        batch->reply_keys[batch->n_replies] = make_reply_tuple(&key, backend, &value);
         batch->origins[batch->n_replies] = make_rewrite_entry(&flow->vip, &flow->client);
         batch->n_replies++;
     }

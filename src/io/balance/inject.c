@@ -135,6 +135,25 @@ static struct tuple reverse_tuple(const struct tuple *packet)
                           .family = packet->family};
 }
 
+/* Fills in the checksum of an ICMP or ICMPv6 message, and sends it. */
+static void send_icmp_message(const struct balance *balance, const struct tuple *tuple, uint32_t ifindex,
+                              uint8_t *message, size_t size)
+{
+    const bool ipv6 = tuple->family == 6;
+    uint16_t checksum;
+
+    if (ipv6) {
+        checksum = htons(checksum_with_addresses(
+            (const uint8_t *)tuple->source, (const uint8_t *)tuple->target, IPPROTO_ICMPV6, message, size));
+    } else {
+        checksum = htons(checksum_compute(message, size));
+    }
+    memcpy(message + 2, &checksum, sizeof checksum);
+    if (balance->inject_fd >= 0) {
+        send_ip_packet(balance, tuple, ifindex, ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP, message, size);
+    }
+}
+
 /* The ICMP error quotes as much of the oversized packet as its sender needs (RFC 1191, 4; RFC 4443, 3.2). */
 void inject_packet_too_big(const struct balance *balance, const struct too_big *packet)
 {
@@ -154,18 +173,33 @@ void inject_packet_too_big(const struct balance *balance, const struct too_big *
     memcpy(quoted, &packet->packet.source_port, 2);
     memcpy(quoted + 2, &packet->packet.target_port, 2);
     memcpy(quoted + 4, &packet->sequence, 4);
+    send_icmp_message(balance, &reply, packet->from, message, size);
+}
 
-    uint16_t checksum;
-    if (ipv6) {
-        checksum = htons(checksum_with_addresses((const uint8_t *)reply.source, (const uint8_t *)reply.target,
-                                                 IPPROTO_ICMPV6, message, size));
-    } else {
-        checksum = htons(checksum_compute(message, size));
+void inject_route_probe(const struct balance *balance, const struct tuple *key)
+{
+    struct flow_value flow;
+    struct backend_value backend;
+
+    if (balance->inject_fd < 0 || bpf_map_lookup_elem(MAP_FD(balance, flows), key, &flow) != 0 ||
+        flow.answer_flags & FLOW_ROUTED_BACK) {
+        return;
     }
-    memcpy(message + 2, &checksum, sizeof checksum);
-    if (balance->inject_fd >= 0) {
-        send_ip_packet(balance, &reply, packet->from, ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP, message, size);
+    if (bpf_map_lookup_elem(MAP_FD(balance, backends), &flow.backend, &backend) != 0 || !backend.ifindex) {
+        return;
     }
+    flow.answer_flags |= flow.answer_flags & FLOW_ROUTE_PROBED ? FLOW_ROUTE_PROBED_TWICE : FLOW_ROUTE_PROBED;
+    if (bpf_map_update_elem(MAP_FD(balance, flows), key, &flow, BPF_EXIST) != 0) {
+        return;
+    }
+    const struct tuple reply = make_reply_tuple(key, &backend, &flow);
+    const struct tuple request = reverse_tuple(&reply);
+    struct route_probe probe = {.type = key->family == 6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
+                                .backend_port = reply.source_port,
+                                .client_port = reply.target_port,
+                                .protocol = key->protocol,
+                                .magic = ROUTE_PROBE_MAGIC};
+    send_icmp_message(balance, &request, backend.ifindex, (uint8_t *)&probe, sizeof probe);
 }
 
 /* Sends a segment from the VIP to the flow's client. If the interface to the client is unknown, it uses the

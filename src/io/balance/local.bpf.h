@@ -10,15 +10,17 @@
 struct cgroup_scratch
 {
     __u64 vip[3];     /* holds a struct fence_key */
-    __u64 service[3]; /* holds a struct service_key */
+    __u64 service[4]; /* holds a struct service_key */
     __u64 own[4];     /* holds a struct sockaddr_in or sockaddr_in6 */
 };
 
-/* Builds the last 64-bit word of a struct service_key. */
+/* These macros build the first and the last 64-bit word of a struct service_key. */
 #if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
-#define SERVICE_TAIL(port, protocol, family) ((__u64)(port) | (__u64)(protocol) << 16 | (__u64)(family) << 32)
+#define SERVICE_HEAD(protocol, family) (SERVICE_KEY_BITS | (__u64)(protocol) << 32 | (__u64)(family) << 48)
+#define SERVICE_TAIL(port) ((__u64)(port))
 #else
-#define SERVICE_TAIL(port, protocol, family) ((__u64)(port) << 48 | (__u64)(protocol) << 32 | (__u64)(family))
+#define SERVICE_HEAD(protocol, family) ((__u64)SERVICE_KEY_BITS << 32 | (__u64)(protocol) << 16 | (family))
+#define SERVICE_TAIL(port) ((__u64)(port) << 48)
 #endif
 
 /* Returns the entry of `places` for the socket's destination if a service listens there and the socket is in
@@ -35,9 +37,10 @@ static __always_inline struct place *lookup_destination_vip(struct bpf_sock_addr
     local->vip[0] = family;
     local->vip[1] = first;
     local->vip[2] = second;
-    local->service[0] = first;
-    local->service[1] = second;
-    local->service[2] = SERVICE_TAIL((__u16)ctx->user_port, ctx->protocol, family);
+    local->service[0] = SERVICE_HEAD(ctx->protocol, family);
+    local->service[1] = first;
+    local->service[2] = second;
+    local->service[3] = SERVICE_TAIL((__u16)ctx->user_port);
     if (!bpf_map_lookup_elem(&services, local->service)) {
         return NULL;
     }

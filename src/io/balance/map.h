@@ -22,7 +22,8 @@
 #define BALANCE_LINKS_MAX 4096
 #define BALANCE_NEAR_MAX 4096 /* this host's own addresses, and their subnets */
 #define BALANCE_GREEDY_MAX 4096
-#define BALANCE_PORTS_MAX 65536 /* service ports: 16 for each of BALANCE_PLACES_MAX VIPs */
+/* Each VIP of a service has up to 16 ranges of ports, and a range consists of up to 30 blocks. */
+#define BALANCE_PORT_BLOCKS_MAX (BALANCE_PLACES_MAX * 16 * 30)
 
 /* A packet's addresses and ports. */
 struct tuple
@@ -62,14 +63,32 @@ struct place
     __u64 beside[2]; /* in state PLACE_CO_FORWARDING, the owner's address on the VIP's link */
 };
 
-/* The key of the maps `services` and `sources`: an address, a port and a protocol. */
+/*
+ * The key of the tries `services` and `sources`: a protocol, an address and a block of ports. The ports of a
+ * block have a common prefix, like the addresses of a subnet.
+ */
 struct service_key
 {
+    __u32 bits; /* SERVICE_KEY_BITS for one port, and one less for each doubling of the block */
+    __u16 protocol;
+    __u16 family;
     __u64 vip[2];
     __u16 port; /* network order */
-    __u16 protocol;
-    __u32 family;
+    __u16 unused[3];
 };
+#define PORT_BITS 16
+#define SERVICE_KEY_BITS (32 + 128 + PORT_BITS)
+
+/* The values of the trie `sources`. */
+enum source_flag
+{
+    SOURCE_BACKEND = 1, /* Every entry has this flag. */
+    SOURCE_WIDE = 2,    /* The port is in a wide range, so the backend may also use it as a client. */
+    SOURCE_NAT = 4,     /* The backend sends its replies to the VIP. */
+};
+
+/* The address of a BACKEND_DNAT is also in `sources` with this protocol, for packets without ports. */
+#define SOURCE_PROTOCOL_DNAT 0
 
 enum service_flag
 {
@@ -79,6 +98,7 @@ enum service_flag
     SERVICE_GONE = 8,      /* The service is removed: packets of unknown flows go to the host's stack. */
     SERVICE_ANY_NODE = 16, /* Backends reply to clients directly, so any node can forward. */
     SERVICE_REFUSING = 32, /* No backend accepts new flows, and a SYN is answered with a RST. */
+    SERVICE_WIDE = 64,     /* The port is in a wide range, so replies to the VIP may arrive at it too. */
 };
 
 struct service_value
@@ -88,7 +108,11 @@ struct service_value
     __u32 table; /* index of the slot table and of its pool of backends */
     __u32 flags;
     __u32 until_s; /* when the entry of a removed service is deleted (CLOCK_BOOTTIME); else 0 */
-    __u32 reserved;
+    /* All ports of this range, in host order, have the same value, so one lookup can be cached for them. Both
+     * are 0 if other entries may lie within this one. */
+    __u16 first_port, last_port;
+    __u16 probe_port; /* network order, or 0; see struct balance_service */
+    __u16 unused[3];
 };
 
 enum backend_flag
@@ -98,13 +122,15 @@ enum backend_flag
     BACKEND_LOCAL = 4,       /* The backend's address belongs to this host. */
     BACKEND_LINK = 8,        /* The backend gets the client's packets unchanged. */
     BACKEND_NODE = 16,       /* The backend is a cluster node, so flows from cluster nodes need NAT. */
+    BACKEND_DNAT = 32,       /* The backend routes its replies to clients through the VIP's owner. */
 };
 
 /* The value of the map `backends`. The key is slots_compute_backend_id(), which is the same on every node. */
 struct backend_value
 {
     __u64 addr[2];
-    __u64 own[2]; /* this host's address on the link to a BACKEND_LINK; 0 if unknown */
+    __u64 own[2];     /* this host's address on the link to a BACKEND_LINK; 0 if unknown */
+    __u64 netmask[2]; /* the mask of the subnet of a BACKEND_DNAT */
     __u32 ifindex;
     __u16 port; /* network order; 0 keeps the port to which the client has connected */
     __u16 flags;
@@ -168,6 +194,8 @@ struct balance_settings
      */
     __u64 service_ports;
     __u64 ports6;          /* BALANCE_PORT_BIT()s of services with an IPv6 VIP */
+    __u64 backend_ports;   /* BALANCE_PORT_BIT()s of the ports of all backends */
+    __u64 dnat_ports;      /* BALANCE_PORT_BIT()s of the ports of each BACKEND_DNAT */
     __u32 has_direct;      /* whether there are backends in mode direct, which this host health-checks */
     __u32 mtu;             /* smallest MTU of the interfaces that lead to backends */
     __u32 changes;         /* generation number, incremented after each change of the maps */
@@ -183,6 +211,7 @@ enum flow_kind
     FLOW_LOCAL,   /* The backend is on this host and sees the client's address. */
     FLOW_LINK,    /* Packets are forwarded unchanged. */
     FLOW_TRANSIT, /* The backend has no route to the client, so it sees this host's address. */
+    FLOW_DNAT,    /* The backend sees the client's address, and routes its replies through this host. */
 };
 
 /*
@@ -206,6 +235,10 @@ enum flow_flag
     /* The flow's backend or service is gone, or its client is no longer allowed. The daemon resets both ends
      * with the sequence numbers of the client's last packet. */
     FLOW_MUST_RESET = 16,
+    /* These three are in the answer_flags of a FLOW_DNAT; see inject_route_probe(). */
+    FLOW_ROUTED_BACK = 32, /* A packet from the backend to the client has passed this host. */
+    FLOW_ROUTE_PROBED = 64,
+    FLOW_ROUTE_PROBED_TWICE = 128,
     /* In answer_flags, the bits from this one up count the keepalive probes that were sent since the client's
      * last packet. */
     FLOW_PROBE_UNIT = 256,
@@ -246,6 +279,17 @@ struct flow_news
 /* The daemon injects packets from a VIP through `lo` (inject.c). Their source MAC address is this value, and
  * their destination MAC address contains the outgoing interface. */
 #define INJECTED_MAC 0x027669706400ull
+
+/* An ICMP echo request or reply that tests a backend's route to the client of a FLOW_DNAT. */
+struct route_probe
+{
+    __u8 type, code;
+    __u16 checksum;
+    __u16 backend_port, client_port; /* the echo's identifier and sequence number */
+    __u16 protocol;                  /* the flow's protocol */
+    __u16 magic;
+};
+#define ROUTE_PROBE_MAGIC 0x7676
 
 /* An event in the ring buffer `news`: a packet exceeds the MTU of the outgoing interface. The daemon sends an
  * ICMP error to the packet's sender, as a router would. */

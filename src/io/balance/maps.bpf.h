@@ -74,9 +74,9 @@ struct
 /* The service at each VIP, port and protocol. */
 struct
 {
-    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(type, BPF_MAP_TYPE_LPM_TRIE);
     __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, BALANCE_PORTS_MAX);
+    __uint(max_entries, BALANCE_PORT_BLOCKS_MAX);
     __type(key, struct service_key);
     __type(value, struct service_value);
 } services SEC(".maps");
@@ -111,12 +111,12 @@ struct
     __type(value, struct backend_value);
 } backends SEC(".maps");
 
-/* The set of addresses and ports from which backends reply. The value is unused. */
+/* The addresses and ports from which backends reply. The value has the bits of enum source_flag. */
 struct
 {
-    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(type, BPF_MAP_TYPE_LPM_TRIE);
     __uint(map_flags, BPF_F_NO_PREALLOC);
-    __uint(max_entries, BALANCE_PORTS_MAX);
+    __uint(max_entries, BALANCE_PORT_BLOCKS_MAX);
     __type(key, struct service_key);
     __type(value, __u32);
 } sources SEC(".maps");
@@ -160,6 +160,16 @@ struct
     __type(key, __u32);
     __type(value, __u32);
 } mtus SEC(".maps");
+
+/* The set of interfaces that lead to a network of other nodes too, unlike a bridge for containers. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, BALANCE_LINKS_MAX);
+    __type(key, __u32);
+    __type(value, __u32);
+} shared_links SEC(".maps");
 
 /* The set of MAC addresses of the cluster's nodes. See FORWARDER(). */
 struct
@@ -400,6 +410,7 @@ struct work
     __u16 ports[2];
     struct tcp_head head;
     __u32 options[3];
+    struct route_probe route_probe;
     __u32 near[5]; /* holds a struct bpf_redir_neigh */
     struct bpf_sock_tuple socket;
     __u64 forwarder;

@@ -108,10 +108,29 @@ static int add_subnet_entries(struct balance *balance, const struct subnet *subn
     return 0;
 }
 
+static int write_shared_links(struct balance *balance, const struct subnet *subnets, size_t n)
+{
+    shadow_map_discard(&balance->shared_links);
+    for (size_t i = 0; i < n; i++) {
+        if (!subnets[i].is_shared) {
+            continue;
+        }
+        int err = shadow_map_add(&balance->shared_links, &subnets[i].ifindex, MAP_SET_VALUE);
+        if (err) {
+            return err;
+        }
+    }
+    return shadow_map_commit(&balance->shared_links);
+}
+
 int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n)
 {
+    int err = write_shared_links(balance, subnets, n);
+    if (err) {
+        return err;
+    }
     balance->safe_frame_size = UINT32_MAX;
-    int err = add_subnet_entries(balance, subnets, n);
+    err = add_subnet_entries(balance, subnets, n);
     if (err) {
         shadow_map_discard(&balance->mtus);
         shadow_map_discard(&balance->near);

@@ -12,9 +12,9 @@
 #include "io/process/clock.h"
 
 #define LOCAL_PROGRAMS_N 4 /* cgroup programs: connect and sendmsg, for IPv4 and IPv6 */
-#define SHADOW_MAPS_N 11
-#define SHADOW_KEY_MAX 24
-#define SHADOW_VALUE_MAX 56
+#define SHADOW_MAPS_N 12
+#define SHADOW_KEY_MAX 32
+#define SHADOW_VALUE_MAX 64
 #define TRIE_KEY_HEADER_BITS 32u /* In a trie's key, one word precedes the address. */
 
 struct map_entry
@@ -53,7 +53,7 @@ struct balance
         {
             /* balance_set_services() writes these six maps, in this order. */
             struct shadow_map backends, pools, allowed, sources, services, places;
-            struct shadow_map forwarders, node_addrs, near, mtus, greedy;
+            struct shadow_map forwarders, node_addrs, near, mtus, shared_links, greedy;
         };
         struct shadow_map maps[SHADOW_MAPS_N];
     };
@@ -64,7 +64,7 @@ struct balance
     uint64_t pool_hashes[BALANCE_TABLES_MAX];
 
     /* These fields are copied to struct balance_settings, which describes them. */
-    uint64_t local_ports, service_ports, ports6;
+    uint64_t local_ports, service_ports, ports6, backend_ports, dnat_ports;
     bool has_direct;
     uint32_t changes;
     uint32_t mtu;
@@ -109,13 +109,17 @@ struct shadow_map shadow_map_create(const struct bpf_map *map);
 /* Adds an entry to the desired content of the map. Returns 0 or -ENOMEM. */
 NODISCARD int shadow_map_add(struct shadow_map *map, const void *key, const void *value);
 
+typedef bool shadow_map_retainer(const struct shadow_map *map, const void *key, void *value, uint32_t now_s);
+
 /*
  * Delays the deletion of entries that are in the BPF map but no longer desired: an entry is kept for as long
  * as `retain` returns true for it. `retain` may change the value. Call this before shadow_map_write().
  * Returns the number of kept entries, or -ENOMEM.
  */
-NODISCARD int shadow_map_retain_removed(struct shadow_map *map, bool (*retain)(void *value, uint32_t now_s),
-                                        uint32_t now_s);
+NODISCARD int shadow_map_retain_removed(struct shadow_map *map, shadow_map_retainer *retain, uint32_t now_s);
+
+/* Returns whether `key` is desired. Only a shadow_map_retainer may call this, with its argument `map`. */
+bool shadow_map_is_desired(const struct shadow_map *map, const void *key);
 
 /* Writes the desired entries that are new or changed. If a key was added twice, the first value counts.
  * Returns 0 or a negative errno, after which the content of the BPF map is unknown. */
@@ -185,9 +189,9 @@ struct tuple make_tuple(const struct endpoint *from, const struct endpoint *to, 
  * `to`. */
 struct origin make_rewrite_entry(const struct endpoint *from, const struct endpoint *to);
 
-/* Returns the tuple of a backend's replies to a NAT flow. `port` is the client's port as the backend sees it,
- * in network order. */
-struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port);
+/* Returns the tuple of a backend's replies to a FLOW_NAT or FLOW_DNAT. */
+struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend,
+                              const struct flow_value *flow);
 
 /* Converts an entry of the map `flows` to the form in which it is sent to other nodes. */
 void make_flow_sync_record(const struct tuple *key, const struct flow_value *value, struct flow_copy *ret);
@@ -234,6 +238,13 @@ struct keepalive_pass
  */
 void inject_keepalive_if_due(struct keepalive_pass *pass, const struct tuple *key,
                              const struct flow_value *flow, enum keepalive_reason reason);
+
+/*
+ * Tests whether the backend of a FLOW_DNAT routes its packets for the client through this host. A missing
+ * reply does not prove the opposite, because some servers never reply. So this sends the backend an ICMP echo
+ * request from the client's address. If the echo reply comes here, the flow gets FLOW_ROUTED_BACK.
+ */
+void inject_route_probe(const struct balance *balance, const struct tuple *key);
 
 /* Sends an ICMP "packet too big" error to the sender of a packet. */
 void inject_packet_too_big(const struct balance *balance, const struct too_big *packet);

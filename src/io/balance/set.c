@@ -30,13 +30,44 @@ static void copy_addr_to_words(const struct addr *addr, __u64 ret[2])
     memcpy(ret, addr->bytes, sizeof addr->bytes);
 }
 
-static struct service_key make_service_key(const struct balance_service *service, const struct addr *addr,
-                                           uint16_t port)
+static uint16_t get_ip_protocol(const struct balance_service *service)
 {
-    struct service_key key = {
-        .port = htons(port), .protocol = service->udp ? IPPROTO_UDP : IPPROTO_TCP, .family = addr->family};
+    return service->udp ? IPPROTO_UDP : IPPROTO_TCP;
+}
+
+/* Adds a range of ports to the trie `services` or `sources`, as the fewest blocks that cover it. */
+static int add_port_blocks(struct shadow_map *trie, uint16_t protocol, const struct addr *addr,
+                           const struct port_range *range, const void *value)
+{
+    struct service_key key = {.protocol = protocol, .family = addr->family};
+
     copy_addr_to_words(addr, key.vip);
-    return key;
+    for (uint32_t port = range->first; port <= range->last;) {
+        unsigned free_bits = (unsigned)__builtin_ctz(port | 1u << PORT_BITS);
+        while (port + (1u << free_bits) - 1 > range->last) {
+            free_bits--;
+        }
+        key.bits = SERVICE_KEY_BITS - free_bits;
+        key.port = htons((uint16_t)port);
+        int err = shadow_map_add(trie, &key, value);
+        if (err) {
+            return err;
+        }
+        port += 1u << free_bits;
+    }
+    return 0;
+}
+
+/* Returns the BALANCE_PORT_BIT()s of a range. Any 128 consecutive ports have all bits, which ends the loop.
+ */
+static uint64_t compute_port_bits(const struct port_range *range)
+{
+    uint64_t bits = 0;
+
+    for (uint32_t port = range->first; port <= range->last && bits != UINT64_MAX; port++) {
+        bits |= BALANCE_PORT_BIT(htons((uint16_t)port));
+    }
+    return bits;
 }
 
 /* Returns 0 for IPv4 and 1 for IPv6. */
@@ -73,6 +104,8 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
         flags |= BACKEND_LINK | BACKEND_NODE;
     } else if (service->direct) {
         flags |= BACKEND_LINK;
+    } else if (backend->dnat) {
+        flags |= BACKEND_DNAT;
     }
     return flags;
 }
@@ -82,22 +115,43 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
  * port of its own uses those of the service.
  */
 static int add_backend_ports(struct balance *balance, const struct balance_service *service,
-                             const struct balance_backend *backend, bool is_local)
+                             const struct balance_backend *backend, uint16_t flags)
 {
-    const uint16_t *ports = backend->at.port ? &backend->at.port : service->ports;
+    const struct port_range own_port = {backend->at.port, backend->at.port};
+    const struct port_range *ports = backend->at.port ? &own_port : service->ports;
     const unsigned n_ports = backend->at.port ? 1 : service->n_ports;
+    const uint32_t source =
+        flags & (BACKEND_LOCAL | BACKEND_LINK | BACKEND_DNAT) ? SOURCE_BACKEND : SOURCE_BACKEND | SOURCE_NAT;
 
-    for (unsigned i = 0; i < n_ports; i++) {
-        struct service_key key = make_service_key(service, &backend->at.addr, ports[i]);
-        if (is_local) {
-            balance->local_ports |= BALANCE_PORT_BIT(key.port);
+    FOR_FIRST(range, ports, n_ports) {
+        const uint32_t value = port_range_is_wide(range) ? source | SOURCE_WIDE : source;
+        const uint64_t bits = compute_port_bits(range);
+        balance->backend_ports |= bits;
+        if (flags & BACKEND_LOCAL) {
+            balance->local_ports |= bits;
         }
-        int err = shadow_map_add(&balance->sources, &key, MAP_SET_VALUE);
+        if (flags & BACKEND_DNAT) {
+            balance->dnat_ports |= bits;
+        }
+        int err =
+            add_port_blocks(&balance->sources, get_ip_protocol(service), &backend->at.addr, range, &value);
         if (err) {
             return err;
         }
     }
+    if (flags & BACKEND_DNAT) {
+        return add_port_blocks(&balance->sources, SOURCE_PROTOCOL_DNAT, &backend->at.addr, &PORT_RANGE_ALL,
+                               &source);
+    }
     return 0;
+}
+
+static void make_netmask(uint8_t len, __u64 ret[2])
+{
+    struct prefix ones = {.len = len};
+
+    memset(ones.addr.bytes, 0xff, sizeof ones.addr.bytes);
+    prefix_to_words(&ones, ret);
 }
 
 /*
@@ -132,11 +186,12 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
     value.flags = compute_backend_flags(balance, service, backend, &route);
     copy_addr_to_words(&backend->at.addr, value.addr);
     copy_addr_to_words(&backend->own, value.own);
+    make_netmask(backend->subnet_len, value.netmask);
     err = shadow_map_add(&balance->backends, &id, &value);
     if (err) {
         return err;
     }
-    return add_backend_ports(balance, service, backend, route.local);
+    return add_backend_ports(balance, service, backend, value.flags);
 }
 
 static bool has_accepting_backend(const struct balance_service *service, unsigned family)
@@ -147,6 +202,27 @@ static bool has_accepting_backend(const struct balance_service *service, unsigne
         }
     }
     return false;
+}
+
+static int add_service_ports(struct balance *balance, const struct balance_service *service,
+                             const struct addr *vip, const struct port_range *range,
+                             struct service_value value)
+{
+    const uint64_t bits = compute_port_bits(range);
+
+    balance->service_ports |= bits;
+    if (vip->family == 6) {
+        balance->ports6 |= bits;
+    }
+    if (port_range_is_wide(range)) {
+        value.flags |= SERVICE_WIDE;
+        value.probe_port = htons(service->udp ? 0 : service->probe_port);
+    }
+    if (!port_range_is_all(range)) {
+        value.first_port = range->first;
+        value.last_port = range->last;
+    }
+    return add_port_blocks(&balance->services, get_ip_protocol(service), vip, range, &value);
 }
 
 static int add_vip_entries(struct balance *balance, const struct balance_service *service,
@@ -195,13 +271,8 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
     if (err) {
         return err;
     }
-    for (unsigned i = 0; i < service->n_ports; i++) {
-        struct service_key port = make_service_key(service, &vip->addr, service->ports[i]);
-        balance->service_ports |= BALANCE_PORT_BIT(port.port);
-        if (vip->addr.family == 6) {
-            balance->ports6 |= BALANCE_PORT_BIT(port.port);
-        }
-        err = shadow_map_add(&balance->services, &port, &value);
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        err = add_service_ports(balance, service, &vip->addr, range, value);
         if (err) {
             return err;
         }
@@ -370,6 +441,8 @@ static int write_settings_map(const struct balance *balance)
         .local_ports = balance->local_ports,
         .service_ports = balance->service_ports,
         .ports6 = balance->ports6,
+        .backend_ports = balance->backend_ports,
+        .dnat_ports = balance->dnat_ports,
         .has_direct = balance->has_direct,
         .mtu = balance->mtu,
         .changes = balance->changes,
@@ -391,20 +464,38 @@ static bool start_or_check_grace_period(uint32_t *until_s, uint32_t now_s)
     return now_s < *until_s;
 }
 
-static bool retain_removed_vip(void *value, uint32_t now_s)
+static bool retain_removed_vip(const struct shadow_map *map, const void *key, void *value, uint32_t now_s)
 {
     struct place *place = value;
     return start_or_check_grace_period(&place->until_s, now_s);
 }
 
-static bool retain_removed_port(void *value, uint32_t now_s)
+static bool is_within_desired_block(const struct shadow_map *services, const struct service_key *block)
+{
+    struct service_key wider = *block;
+
+    for (unsigned free_bits = SERVICE_KEY_BITS - block->bits + 1; free_bits <= PORT_BITS; free_bits++) {
+        wider.bits = SERVICE_KEY_BITS - free_bits;
+        wider.port = htons((uint16_t)(ntohs(block->port) >> free_bits << free_bits));
+        if (shadow_map_is_desired(services, &wider)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool retain_removed_port(const struct shadow_map *map, const void *key, void *value, uint32_t now_s)
 {
     struct service_value *service = value;
+    if (is_within_desired_block(map, key)) {
+        return false; /* The ports are still served, and this entry would hide the wider one. */
+    }
+    service->first_port = service->last_port = 0;
     service->flags |= SERVICE_RESETTING | SERVICE_GONE;
     return start_or_check_grace_period(&service->until_s, now_s);
 }
 
-static bool retain_removed_backend(void *value, uint32_t now_s)
+static bool retain_removed_backend(const struct shadow_map *map, const void *key, void *value, uint32_t now_s)
 {
     struct backend_value *backend = value;
     backend->flags &= (uint16_t) ~(BACKEND_ACCEPTS_NEW | BACKEND_KEEPS_FLOWS);
@@ -521,6 +612,8 @@ int balance_set_services(struct balance *balance, const struct balance_service *
     balance->local_ports = 0;
     balance->service_ports = 0;
     balance->ports6 = 0;
+    balance->backend_ports = 0;
+    balance->dnat_ports = 0;
     balance->has_direct = false;
     balance->has_pending_resets = false;
     balance->mtu = 0;

@@ -114,14 +114,20 @@ int shadow_map_write(struct shadow_map *map)
     return 0;
 }
 
-int shadow_map_retain_removed(struct shadow_map *map, bool (*retain)(void *value, uint32_t now_s),
-                              uint32_t now_s)
+bool shadow_map_is_desired(const struct shadow_map *map, const void *key)
+{
+    return find_entry(map, map->desired, map->n_desired, key) != NULL;
+}
+
+int shadow_map_retain_removed(struct shadow_map *map, shadow_map_retainer *retain, uint32_t now_s)
 {
     sort_desired_entries(map);
     const uint32_t n = map->n_desired;
     FOR_FIRST(written, map->written, map->n_written) {
         struct map_entry entry = *written;
-        if (find_entry(map, map->desired, n, entry.key) || !retain(entry.value, now_s)) {
+        struct shadow_map sorted = *map;
+        sorted.n_desired = n; /* This leaves out the entries that this loop has appended. */
+        if (shadow_map_is_desired(&sorted, entry.key) || !retain(&sorted, entry.key, entry.value, now_s)) {
             continue;
         }
         int err = shadow_map_add(map, entry.key, entry.value);

@@ -25,12 +25,24 @@
 
 /*
  * Returns whether a flow belongs to a transit client: its packets arrive on an interface that is neither the
- * VIP's nor `lo`, and it is not a FLOW_LOCAL to a backend on this host.
+ * VIP's nor `lo`, and it is neither a FLOW_LOCAL nor a FLOW_DNAT.
  */
 static bool is_transit_flow(const struct flow_value *flow, const struct place *place)
 {
     return place->ifindex && flow->ifindex && flow->ifindex != place->ifindex &&
-           flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL;
+           flow->ifindex != LO_IFINDEX && flow->kind != FLOW_LOCAL && flow->kind != FLOW_DNAT;
+}
+
+/* Returns whether a flow's client is in a network of the cluster and uses a service in mode dnat. Its packets
+ * then follow the gateway VIP to the next owner, which must know the client by its own address. */
+static bool follows_gateway_vip(const struct balance *balance, const struct flow_value *flow)
+{
+    struct backend_value backend;
+    uint32_t unused;
+
+    return bpf_map_lookup_elem(MAP_FD(balance, shared_links), &flow->ifindex, &unused) == 0 &&
+           bpf_map_lookup_elem(MAP_FD(balance, backends), &flow->backend, &backend) == 0 &&
+           backend.flags & BACKEND_DNAT;
 }
 
 /*
@@ -100,7 +112,7 @@ void transit_export_flow(const struct balance *balance, const struct tuple *key,
     }
     if (bpf_map_lookup_elem(MAP_FD(balance, replies), key, &rewrite) == 0) {
         ret->client = make_endpoint(rewrite.vip, rewrite.vip_port, key->family);
-    } else if (place->state == PLACE_HERE && ret->begins) {
+    } else if (place->state == PLACE_HERE && ret->begins && !follows_gateway_vip(balance, flow)) {
         struct endpoint own = allocate_transit_endpoint(balance, key, flow, place);
         if (own.port) {
             ret->client = own;
@@ -176,7 +188,7 @@ static void adopt_masqueraded_flow(void *ud, const struct masquerade *connection
         return;
     }
     if (flow.kind == FLOW_NAT) {
-        const struct tuple backend_reply = make_reply_tuple(&client_key, &backend, flow.port);
+        const struct tuple backend_reply = make_reply_tuple(&client_key, &backend, &flow);
         if (bpf_map_update_elem(replies_fd, &backend_reply, &to_client, BPF_ANY) != 0) {
             return;
         }

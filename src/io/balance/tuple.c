@@ -54,14 +54,15 @@ struct origin make_rewrite_entry(const struct endpoint *from, const struct endpo
     return origin;
 }
 
-struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend, uint16_t port)
+struct tuple make_reply_tuple(const struct tuple *key, const struct backend_value *backend,
+                              const struct flow_value *flow)
 {
     struct tuple reply = {.source_port = backend->port ? backend->port : key->target_port,
-                          .target_port = port,
+                          .target_port = flow->port,
                           .protocol = key->protocol,
                           .family = key->family};
     memcpy(reply.source, backend->addr, sizeof reply.source);
-    memcpy(reply.target, key->target, sizeof reply.target);
+    memcpy(reply.target, flow->kind == FLOW_DNAT ? key->source : key->target, sizeof reply.target);
     return reply;
 }
 
@@ -76,6 +77,7 @@ void make_flow_sync_record(const struct tuple *key, const struct flow_value *val
         .port = ntohs(value->port),
         .udp = key->protocol == IPPROTO_UDP,
         .seen = value->kind != FLOW_NAT,
+        .dnat = value->kind == FLOW_DNAT,
         .ended = flags & (FLOW_RESET | FLOW_MUST_RESET) || (flags & closing_fins) == closing_fins,
         .begins = flags == 0,
         .backend = value->backend,

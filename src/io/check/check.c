@@ -359,14 +359,14 @@ static int send_empty_datagram(struct check_run *run)
     return 0;
 }
 
-static int send_ping(struct check_run *run, const struct echo_source *source)
+static int send_ping(struct check_run *run, const struct check_job *job, const struct echo_source *source)
 {
     int err = handles_add_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
 
     if (err < 0) {
         return err;
     }
-    if (run->kind == CHECK_PORT) {
+    if (run->kind == CHECK_PORT && !job->skips_port) {
         err = send_empty_datagram(run);
         if (err < 0) {
             return err;
@@ -393,7 +393,7 @@ static void start_ping(struct check_run *run, const struct check_job *job)
         abort();
     }
     run->echo = (struct echo){.family = to->addr.family, .id = (uint16_t)run->tag.token};
-    int err = send_ping(run, &source);
+    int err = send_ping(run, job, &source);
     if (err < 0) {
         REPORT(run, check_classify_error(err), "%s", strerror(-err));
     }
@@ -568,7 +568,7 @@ static void start_check_by_kind(struct check_run *run, const struct check_job *j
         start_connection(run, job);
         break;
     case CHECK_PORT:
-        if (job->is_udp) {
+        if (job->is_udp || job->skips_port) {
             start_ping(run, job);
         } else {
             start_connection(run, job);

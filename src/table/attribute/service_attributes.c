@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 #include "table/attribute/type.h"
 #include "table/service_pool.h"
+#include "table/service_ports.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
@@ -78,11 +79,19 @@ static void format_ports(struct attribute_writer *writer, const struct attribute
 {
     const struct service *service = object;
     const char *suffix = service->protocol == SERVICE_UDP ? "/udp" : "";
+    char range_text[PORT_RANGE_TEXT_SIZE];
     char text[PORT_TEXT_SIZE];
 
     writer->begin_list(writer);
-    FOR_FIRST(port, service->ports, service->n_ports) {
-        writer->put_keyword(writer, text_format(text, sizeof text, "%u%s", *port, suffix));
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        if (!service_has_few_ports(service)) {
+            service_format_port_range(range, range_text);
+            writer->put_keyword(writer, text_format(text, sizeof text, "%s%s", range_text, suffix));
+            continue;
+        }
+        for (unsigned port = range->first; port <= range->last; port++) {
+            writer->put_keyword(writer, text_format(text, sizeof text, "%u%s", port, suffix));
+        }
     }
     writer->end(writer);
 }
@@ -369,14 +378,14 @@ static const struct attribute_type CHECK_METHOD = {
 const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     [SERVICE_VIPS] = {"vips", .type = &VIP_LIST, LIST(n_vips), .expected = "a list of VIPs, like [web]",
         .option = "vip", .value = "VIP,..", .help = "the VIPs on which the service accepts connections, by name or address"},
-    [SERVICE_PORTS] = {"ports", .type = &PORT_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587 or 8000-8003", .is_lenient = true,
-        .option = "port", .value = "PORT,..", .help = "the ports to load-balance, like 443, 53/udp, 25,587 or 8000-8003; traffic to other ports still goes to the node that holds the VIP"},
+    [SERVICE_PORTS] = {"ports", .type = &PORT_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587, 10000-20000 or all", .is_lenient = true,
+        .option = "port", .value = "PORT,..", .help = "the ports to load-balance, like 443, 53/udp, 25,587, 10000-20000/udp or all; traffic to other ports still goes to the node that holds the VIP"},
     [SERVICE_TO] = {"to", .type = &BACKEND_LIST, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12", .is_lenient = true,
         .value = "BACKEND,..", .help = "the backends, each as ADDRESS[:PORT][=WEIGHT] (default: the service's port, and weight 100)"},
     [SERVICE_BACKUP] = {"backup", .type = &BACKEND_LIST, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13", .is_lenient = true,
         .value = "BACKEND,..", .help = "backends that are used only while all other backends are down; \"none\" clears the list"},
-    [SERVICE_MODE] = {"mode", 0, &ATTRIBUTE_WORD, FIELD(mode), .max = 1, .words = {"nat", "direct"}, .is_lenient = true,
-        .value = "MODE", .help = "nat (default): SNAT, which needs no setup on the backends; direct: direct server return (DSR), for which each backend must have the VIP configured"},
+    [SERVICE_MODE] = {"mode", 0, &ATTRIBUTE_WORD, FIELD(mode), .max = SERVICE_DNAT, .words = {"nat", "direct", "dnat"}, .is_lenient = true,
+        .value = "MODE", .help = "nat (default): SNAT, which needs no setup on the backends; dnat: the backends see the client's address, and route their replies through a VIP of the same group; direct: direct server return (DSR), for which each backend must have the VIP configured"},
     [SERVICE_STICKY] = {"sticky", 0, &ATTRIBUTE_WORD, FIELD(sticky), .max = 1, .words = {"none", "client"}, .is_lenient = true,
         .value = "client|none", .help = "client: send all connections from one client address to the same backend (default: none)"},
     [SERVICE_ON_FAIL] = {"on-fail", 0, &ATTRIBUTE_WORD, FIELD(keep), .max = 1, .words = {"reset", "keep"}, .is_lenient = true,

@@ -482,7 +482,7 @@ function renderServiceList(services) {
         createElement(
           "p",
           { class: "what" },
-          `Port ${service.ports.join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
+          `Port ${[...service.ports, ...(service.port_ranges ?? [])].join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
           service.all_failed ? ` · every backend fails its check, so ${allFailedEffect}` : "",
         ),
         createElement(

@@ -493,7 +493,7 @@ static void test_a_full_table_of_flows_is_told(void **state)
     assert_int_equal(add(bench, "10.0.0.50/24", "name", "web", "nodes*", "b", NULL), CONTROL_DONE);
     cluster_pass(bench->cluster, 500);
     owner = table->vips[0].owner;
-    table->services[0] = (struct service){ .name = "shop", .n_vips = 1, .n_ports = 1, .ports = { 80 }, .n_backends = 2,
+    table->services[0] = (struct service){ .name = "shop", .n_vips = 1, .n_ports = 1, .ports = { { 80, 80 } }, .n_backends = 2,
                                              .backends = { { .at.port = 1 }, { .at.port = 2 } } };
     table->services_end = 1;
     bench->cluster->daemon.services = &services;

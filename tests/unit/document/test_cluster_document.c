@@ -122,7 +122,7 @@ static void services_arrive_whole(void **state)
     assert_int_equal(validate_document(SAMPLE, false), CONTROL_DONE);
     apply_validated_document();
     const struct service *web = &table.services[table_service_by_name(&table, "web")], *dns = &table.services[table_service_by_name(&table, "dns")];
-    assert_true(web->n_vips == 2 && web->n_ports == 1 && web->ports[0] == 443 && web->protocol == SERVICE_TCP && web->keep);
+    assert_true(web->n_vips == 2 && web->n_ports == 1 && web->ports[0].first == 443 && web->protocol == SERVICE_TCP && web->keep);
     assert_true(web->n_backends == 3 && web->backends[0].at.port == 8443 && web->backends[1].weight == 50 && web->backends[0].weight == 100);
     assert_true(web->check.kind == CHECK_HTTP && web->check.every_ms == 500 && web->check.timeout_ms == 500 && web->check.fall == 5);
     assert_true(dns->protocol == SERVICE_UDP && dns->sticky && dns->n_allow == 1 && dns->backends[0].at.port == 0 && dns->n_vips == 1);

@@ -77,7 +77,7 @@ static void test_client_may_use_service_port_as_source(void **state)
     for (unsigned family = 0; family < 2; family++) {
         for (unsigned i = 0; i < COUNT(ports); i++) {
             int fd;
-            struct bed_peer peer = connect_client_to_vip(VIPS[family], ports[i], &fd);
+            struct bed_peer peer = connect_client_to_vip(VIPS[family], ports[i].first, &fd);
             assert_true(bed_transfer_byte(fd, peer.fd));
             assert_true(bed_transfer_byte(peer.fd, fd));
             /* Closing with a RST frees the port at once. */
@@ -87,7 +87,7 @@ static void test_client_may_use_service_port_as_source(void **state)
             (void)close(peer.fd);
 
             struct sockaddr_in6 vip = bed_make_sockaddr(VIPS[family], 443);
-            fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", ports[i]);
+            fd = bed_open_socket(CLIENT, SOCK_DGRAM, "::", ports[i].first);
             assert_int_equal(connect(fd, (const struct sockaddr *)&vip, sizeof vip), 0);
             assert_int_equal(send(fd, "q", 1, 0), 1);
             peer = bed_wait_until_server_receives_client(true, WAIT_TIMEOUT_MS);

@@ -40,7 +40,7 @@ static struct fence *fence;
 static struct balance *balance;
 static struct balance_vip vips[2];
 static struct balance_backend backends[8];
-static const uint16_t ports[] = {80, 443};
+static const struct port_range ports[] = {{80, 80}, {443, 443}};
 static const char *const VIPS[] = {VIP4, VIP6};
 static struct balance_service services[2];
 

@@ -259,7 +259,7 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
         hash = digest_number(hash, *vip);
     }
     FOR_FIRST(port, service->ports, service->n_ports) {
-        hash = digest_number(hash, *port);
+        hash = digest_number(digest_number(hash, port->first), port->last);
     }
     for (int i = 0; i < service->n_allow; i++) {
         hash = digest_number(digest_addr(hash, &service->allow[i].addr), service->allow[i].len);

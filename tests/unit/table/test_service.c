@@ -252,7 +252,15 @@ static void test_attributes_are_parsed_and_formatted_canonically(void **state)
         {SERVICE_PORTS, "8000-8002,443", "[443, 8000, 8001, 8002]"},
         {SERVICE_PORTS, "53,5000-5001/udp", "[53/udp, 5000/udp, 5001/udp]"},
         {SERVICE_PORTS, "65535-65535", "[65535]"},
-        {SERVICE_PORTS, "8000-8016", NULL},
+        {SERVICE_PORTS, "8000-8016", "[8000-8016]"},
+        {SERVICE_PORTS, "300-400,21,100-199,200-299", "[21, 100-400]"},
+        {SERVICE_PORTS, "1-65535/udp", "[1-65535/udp]"},
+        {SERVICE_PORTS, "all", "[all]"},
+        {SERVICE_PORTS, "all/udp", "[all/udp]"},
+        {SERVICE_PORTS, "all,80", NULL},
+        {SERVICE_PORTS, "allo", NULL},
+        {SERVICE_PORTS, "0-65535", NULL},
+        {SERVICE_PORTS, "100-200,200-300", NULL},
         {SERVICE_PORTS, "8002-8000", NULL},
         {SERVICE_PORTS, "65530-65536", NULL},
         {SERVICE_PORTS, "0-3", NULL},
@@ -351,7 +359,7 @@ static void test_lists_reject_items_beyond_their_limit(void **state)
     for (int i = 0; i < BACKENDS_MAX + 1; i++) {
         snprintf(text, sizeof text, "10.0.0.%d", 200 - i);
         assert_true((service_parse_attribute(&service, SERVICE_TO, text) == NULL) == (i < BACKENDS_MAX));
-        snprintf(text, sizeof text, "%d", 100 - i);
+        snprintf(text, sizeof text, "%d", 100 - 2 * i);
         assert_true((service_parse_attribute(&service, SERVICE_PORTS, text) == NULL) ==
                     (i < SERVICE_PORTS_MAX));
         snprintf(text, sizeof text, "10.%d.0.0/16", i);
@@ -359,7 +367,7 @@ static void test_lists_reject_items_beyond_their_limit(void **state)
                     (i < SERVICE_ALLOW_MAX));
     }
     assert_int_equal(service.backends[0].at.addr.bytes[3], 200 - BACKENDS_MAX + 1);
-    assert_int_equal(service.ports[SERVICE_PORTS_MAX - 1], 100);
+    assert_int_equal(service.ports[SERVICE_PORTS_MAX - 1].first, 100);
 }
 
 static void test_ipv6_port_without_brackets_is_detected(void **state)
@@ -382,7 +390,7 @@ static void test_ipv6_port_without_brackets_is_detected(void **state)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct service service = {.n_ports = 1, .ports = {80}};
+        struct service service = {.n_ports = 1, .ports = {{80, 80}}};
         struct endpoint meant;
         char text[ENDPOINT_TEXT_MAX] = "";
 

@@ -125,7 +125,7 @@ static struct service largest_service(void)
     service.n_backends = BACKENDS_MAX;
     for (int i = 0; i < SERVICE_VIPS_MAX; i++) {
         service.vips[i] = (uint16_t)(VIPS_MAX - SERVICE_VIPS_MAX + i);
-        service.ports[i] = (uint16_t)(65520 + i);
+        service.ports[i] = (struct port_range){(uint16_t)(65500 + 2 * i), (uint16_t)(65500 + 2 * i)};
         service.allow[i] = prefix_of("2001:db8::/32");
         service.allow[i].len = (uint8_t)(32 + i);
     }

@@ -738,7 +738,7 @@ static void largest_services(void)
         service->n_backends = BACKENDS_MAX;
         for (int k = 0; k < SERVICE_VIPS_MAX; k++) {
             service->vips[k] = (uint16_t)(VIPS_MAX - SERVICE_VIPS_MAX + k);
-            service->ports[k] = (uint16_t)(UINT16_MAX - SERVICE_PORTS_MAX + 1 + k);
+            service->ports[k] = (struct port_range){(uint16_t)(65500 + 2 * k), (uint16_t)(65500 + 2 * k)};
             service->allow[k] = table.vips[k].address;
         }
         for (int k = 0; k < BACKENDS_MAX; k++) {

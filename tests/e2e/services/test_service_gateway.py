@@ -1,0 +1,162 @@
+"""Tests mode dnat and wide ranges of ports with real servers, which are in a second network behind the nodes."""
+
+import contextlib
+import ftplib
+import http.client
+import json
+import random
+import shutil
+import socket
+
+import kernel
+import pytest
+from backend_hosts import BackendHost
+from cluster import CALM, CONFLICT, PATIENCE_S, USAGE, Cluster, ip_batch, wait_until
+from service_probes import read_metric
+
+VIP, VIP6, GATEWAY, GATEWAY6 = "10.77.1.1", "fd77::1:1", "10.80.0.100", "fd80::100"
+CLIENT, CLIENT6 = "10.77.0.250", "fd77::c"
+NUMBERS = (201, 202)
+BACKENDS = ",".join(f"10.80.0.{number}" for number in NUMBERS)
+BACKENDS6 = ",".join(f"fd80::{number}" for number in NUMBERS)
+FILE = random.Random(0).randbytes(8 << 20)  # This is more than the sockets of a transfer can buffer.
+VSFTPD_CONFIG = """listen=YES
+run_as_launching_user=YES
+seccomp_sandbox=NO
+anonymous_enable=YES
+anon_root={folder}
+pasv_address={vip}
+pasv_min_port=30000
+pasv_max_port=60000
+"""
+
+pytestmark = pytest.mark.skipif(not all(map(shutil.which, ["nginx", "vsftpd"])), reason="packages are missing: tests/install all")
+
+
+def add_inside_network(cluster):
+    ip_batch(["link add inside up type bridge mcast_snooping 0"], cluster.bridge)
+    for number, node in enumerate(cluster, 1):
+        node.extra["interfaces"] = "[eth0, eth1]"
+        ip_batch([f"link add i-{node.name} up master inside type veth peer name eth1 netns {node.netns}"], cluster.bridge)
+        ip_batch(["link set eth1 up", f"addr add 10.80.0.{number}/24 dev eth1", f"addr add fd80::{number}/64 dev eth1 nodad"], node.netns)
+
+
+def add_server(cluster, stack, number):
+    host = BackendHost(cluster, stack, str(number), [f"10.80.0.{number}/24", f"fd80::{number}/64"], bridge="inside")
+    host.ip(f"route add default via {GATEWAY}", f"route add ::/0 via {GATEWAY6}")
+    host.start_nginx(80)
+    (host.folder / "file").write_bytes(FILE)
+    (host.folder / "file").chmod(0o644)
+    (host.folder / "vsftpd.conf").write_text(VSFTPD_CONFIG.format(folder=host.folder, vip=VIP))
+    host.start("vsftpd", host.folder / "vsftpd.conf")
+    return host
+
+
+@contextlib.contextmanager
+def run_site(n_nodes):
+    with Cluster(n_nodes, profile=CALM) as cluster, contextlib.ExitStack() as stack:
+        add_inside_network(cluster)
+        servers = [add_server(cluster, stack, number) for number in NUMBERS]
+        cluster.start().wait_formed()
+        for name, address in {"web": f"{VIP}/16", "web6": f"{VIP6}/64", "gateway": f"{GATEWAY}/24", "gateway6": f"{GATEWAY6}/64"}.items():
+            cluster["a"].vipctl("vip", "add", address, "--name", name, "--group", "front", "--wait")
+        yield cluster, servers
+
+
+@pytest.fixture(scope="module")
+def single():
+    with run_site(1) as site:
+        yield site
+
+
+def add_service(cluster, name, ports, *options, **expected):
+    return cluster["a"].vipctl("service", "add", name, "--vip", "web", "--port", ports, "--to", BACKENDS, *options, **expected)
+
+
+def wait_backends_up(cluster):
+    def are_up():
+        backends = [backend for row in cluster["a"].rows("service", "list") for backend in row["backends"]]
+        return all(backend["state"] == "up" and "elsewhere" not in backend for backend in backends)
+
+    wait_until(are_up, PATIENCE_S, "all backends pass", every=0.2)
+
+
+def open_http(netns, address):
+    connection = http.client.HTTPConnection(address, 80, timeout=PATIENCE_S)
+    connection.auto_open = False
+    kernel.inside(netns, connection.connect)
+    return connection
+
+
+def ask_for_own_address(connection):
+    connection.request("GET", "/")
+    return connection.getresponse().read().decode()
+
+
+def count_known_flows(node):
+    return read_metric(node, "vipd_service_flows_known")
+
+
+def start_download(cluster, ftp):
+    with kernel.inside(cluster.client, lambda: ftp.transfercmd("RETR file")) as data:
+        return data.makefile("rb")
+
+
+def test_nginx_and_vsftpd_keep_their_clients_through_a_power_loss():
+    with run_site(3) as (cluster, servers), contextlib.ExitStack() as stack:
+        cluster["a"].vipctl("service", "add", "web", "--vip", "web,web6", "--port", "80", "--to", f"{BACKENDS},{BACKENDS6}",
+                            "--mode", "dnat", "--on-fail", "keep", "--wait")  # fmt: skip
+        add_service(cluster, "ftp", "21,30000-60000", "--mode", "dnat", "--sticky", "client", "--on-fail", "keep", "--wait")
+        wait_backends_up(cluster)
+        # A client in the backends' own subnet appears as the VIP.
+        paths = 4 * [(cluster.client, VIP, CLIENT), (cluster.client, VIP6, CLIENT6), (servers[0].netns, VIP, VIP)]
+        browsers = {stack.enter_context(contextlib.closing(open_http(netns, vip))): seen for netns, vip, seen in paths}
+        assert list(map(ask_for_own_address, browsers)) == list(browsers.values())
+        ftp = stack.enter_context(contextlib.closing(kernel.inside(cluster.client, lambda: ftplib.FTP(VIP, "ftp", timeout=PATIENCE_S))))
+        ftp.voidcmd("TYPE I")
+        download = stack.enter_context(start_download(cluster, ftp))
+        assert download.read(1000) == FILE[:1000]
+        wait_until(lambda: all(count_known_flows(node) >= len(paths) + 2 for node in cluster), PATIENCE_S, "all have the flows", every=0.2)
+
+        owner = cluster.wait_held("web")[0]
+        ip_batch([f"link set {side}-{owner.name} nomaster" for side in "pi"], cluster.bridge)
+        owner.kill()
+        cluster.wait_held("web", "web6", "gateway", "gateway6", timeout=PATIENCE_S, but=[owner.name])
+
+        assert list(map(ask_for_own_address, browsers)) == list(browsers.values())
+        assert download.read() == FILE[1000:]
+        ftp.voidresp()
+        assert stack.enter_context(start_download(cluster, ftp)).read() == FILE
+        assert {client for server in servers for client in server.read_logged_clients()} == {CLIENT, CLIENT6, VIP}
+
+
+def test_status_names_the_missing_route_even_for_one_way_traffic(single):
+    cluster, servers = single
+
+    def find_problems():
+        status = json.loads(cluster["a"].vipctl_raw("status", "-o", "json").stdout)
+        return [problem for problem in status["problems"] if problem["cause"] == "backend-route-missing"]
+
+    add_service(cluster, "syslog", "10000-20000/udp", "--mode", "dnat", "--wait")
+    for server in servers:
+        server.ip("route del default")
+    with kernel.inside(cluster.client, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
+        problems = wait_until(lambda: sender.sendto(b"line", (VIP, 15000)) and find_problems(), PATIENCE_S, "the problem", every=0.2)
+    assert f"ip route replace default via {GATEWAY}" in json.dumps(problems)
+    for server in servers:
+        server.ip(f"route replace default via {GATEWAY}")
+    wait_until(lambda: not find_problems(), PATIENCE_S, "the problem ends", every=0.2)
+
+
+def test_ranges_must_not_overlap_and_all_gets_the_rest(single):
+    cluster, _ = single
+    add_service(cluster, "media", "1000-20000")
+    assert "service media" in str(add_service(cluster, "other", "20000-30000", code=CONFLICT))
+    add_service(cluster, "rest", "all", "--http", "/", code=USAGE)
+    add_service(cluster, "rest", "all", "--wait")
+    assert "service rest" in str(add_service(cluster, "other", "all", code=CONFLICT))
+    wait_backends_up(cluster)  # Nothing listens at the first port of the range.
+    with contextlib.closing(open_http(cluster.client, VIP)) as connection:
+        assert ask_for_own_address(connection) == VIP
+    rows = {row["name"]: row["port_ranges"] for row in cluster["a"].rows("service", "list") if row["protocol"] == "tcp"}
+    assert rows == {"media": ["1000-20000"], "rest": ["all"]}
