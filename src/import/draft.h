@@ -106,6 +106,8 @@ struct draft_backend
     unsigned weight;
 };
 
+#define DRAFT_ALL_PORTS 0 /* A service with this port has no other. */
+
 struct draft_service
 {
     const char *name;
@@ -115,6 +117,8 @@ struct draft_service
     size_t n_ports;
     bool is_udp;
     bool is_direct;
+    bool is_dnat;
+    bool is_failover; /* Only the backend with the highest weight gets clients. The others are backups. */
     bool is_sticky;
     bool keeps; /* Existing connections stay with a backend that has failed (`on-fail: keep`). */
     struct draft_backend *backends;

@@ -57,7 +57,10 @@ static bool would_balance_backend_twice(const struct draft *draft, const struct 
             continue;
         }
         FOR_FIRST(port, service->ports, service->n_ports) {
-            if (service_has_port(other, backend->port != 0 ? backend->port : *port)) {
+            unsigned backend_port = backend->port != 0 ? backend->port : *port;
+
+            if (backend_port == DRAFT_ALL_PORTS || service_has_port(other, DRAFT_ALL_PORTS) ||
+                service_has_port(other, backend_port)) {
                 return true;
             }
         }

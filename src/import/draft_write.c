@@ -351,20 +351,49 @@ static const char *format_service_check(struct import *import, const struct draf
     return IMPORT_PRINT(import, "%s}", text_get_string(&map));
 }
 
+static void add_backends_and_backups(struct import *import, struct text *line,
+                                     const struct draft_service *service)
+{
+    if (!service->is_failover || service->n_backends == 1) {
+        add_attribute(line, "to", format_service_backends(import, service));
+        return;
+    }
+    struct draft_service primary = {.backends = service->backends, .n_backends = 1};
+    struct draft_service backups = {0};
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->weight > primary.backends->weight) {
+            primary.backends = backend;
+        }
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend != primary.backends) {
+            APPEND(import, backups.backends, backups.n_backends, *backend);
+        }
+    }
+    add_attribute(line, "to", format_service_backends(import, &primary));
+    add_attribute(line, "backup", format_service_backends(import, &backups));
+}
+
 static void write_service_line(struct import *import, const struct draft_service *service)
 {
     struct text ports = {.arena = &import->arena};
     struct text line;
 
     for (size_t i = 0; i < service->n_ports; i++) {
-        text_append_format(&ports, "%s%u%s", i == 0 ? "" : ", ", service->ports[i],
-                           service->is_udp ? "/udp" : "");
+        const char *port = "all";
+
+        if (service->ports[i] != DRAFT_ALL_PORTS) {
+            port = IMPORT_PRINT(import, "%u", service->ports[i]);
+        }
+        text_append_format(&ports, "%s%s%s", i == 0 ? "" : ", ", port, service->is_udp ? "/udp" : "");
     }
     begin_yaml_object_line(import, &line, service->name);
     add_attribute(&line, "vips", format_string_list(import, service->vips, service->n_vips));
     add_attribute(&line, "ports", IMPORT_PRINT(import, "[%s]", text_get_string(&ports)));
-    add_attribute(&line, "to", format_service_backends(import, service));
+    add_backends_and_backups(import, &line, service);
     add_attribute(&line, "mode", service->is_direct ? "direct" : NULL);
+    add_attribute(&line, "mode", service->is_dnat ? "dnat" : NULL);
     add_attribute(&line, "sticky", service->is_sticky ? "client" : NULL);
     add_attribute(&line, "on-fail", service->keeps ? "keep" : NULL);
     add_attribute(&line, "check", format_service_check(import, service));

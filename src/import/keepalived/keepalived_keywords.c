@@ -186,7 +186,7 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_RS, "real_server", "a backend of the service, in `to`"},
     {BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "weight", "`weight` of the backend"},
     {BLOCK_VS | BLOCK_RS, KEYWORD_IMPORTED, BLOCK_NONE, "lvs_method lb_kind",
-     "`mode` of the service: `nat` or `direct`. vipd does not support tunnels, so `TUN` becomes `nat`; in that case, remove the VIP from the backends"},
+     "`mode` of the service: `nat`, `dnat` or `direct`. vipd does not support tunnels, so `TUN` becomes `nat`; in that case, remove the VIP from the backends"},
     {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_NONE, "protocol", "`/udp` after the port, for example `ports: [53/udp]`"},
     {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_NONE, "persistence_timeout", "`sticky: client`, without a time limit"},
     {BLOCK_VS, KEYWORD_IMPORTED, BLOCK_NONE, "lvs_sched lb_algo ops flag-2 sh-port mh-port",

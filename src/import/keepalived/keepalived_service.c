@@ -17,6 +17,8 @@
 #define DEFAULT_SCHEDULER "wlc"
 #define IPVS_WEIGHT_MAX 65535
 #define IPV4_LOOPBACK_NETWORK 127
+#define USUAL_IPV4_PREFIX_LEN 24
+#define USUAL_IPV6_PREFIX_LEN 64
 
 /* ------------------------------------------------------------------ VIPs and ports */
 
@@ -113,15 +115,16 @@ static unsigned parse_address_range(struct import *import, const char *word, str
 static void read_frontend_vip_and_port(struct import *import, const struct ka_statement *line,
                                        int address_index, struct draft_service *service)
 {
-    unsigned port = parse_port_or_zero(statement_get_word(line, address_index + 1));
+    const char *port_word = statement_get_word(line, address_index + 1);
+    unsigned port = parse_port_or_zero(port_word);
     struct addr addr;
     unsigned n_addresses = parse_address_range(import, statement_get_word(line, address_index), &addr);
 
-    if (n_addresses == 0 || port == 0) {
+    if (n_addresses == 0 || (port == 0 && !streq(port_word, "0"))) {
         import_add_note(
             import, IMPORT_LOST, line->at, "virtual_server",
-            "a service needs specific ports on at most %d VIPs; networks, firewall marks (fwmark) and "
-            "all-port servers are not supported. Create the service with `vipctl service add`",
+            "a service needs ports on at most %d VIPs; networks and firewall marks (fwmark) are not "
+            "supported. Create the service with `vipctl service add`, whose --port takes ranges",
             SERVICE_VIPS_MAX);
         return;
     }
@@ -197,7 +200,8 @@ static struct draft_service copy_service_for_port(struct import *import, const s
     return copy;
 }
 
-/* Searches the draft's services from index `first` for one with the VIPs of `wanted`. Returns it, or NULL. */
+/* Searches the draft's services from index `first` for one with the VIPs of `wanted`. Returns it, or NULL. A
+ * service for all ports is never returned. */
 static struct draft_service *find_service_with_same_vips(const struct draft *draft, size_t first,
                                                          const struct draft_service *wanted)
 {
@@ -205,12 +209,43 @@ static struct draft_service *find_service_with_same_vips(const struct draft *dra
         struct draft_service *service = &draft->services[i];
 
         /* Each VIP's name exists once in memory, so it is enough to compare the pointers. */
-        if (service->n_vips == wanted->n_vips &&
+        if (service->ports[0] != DRAFT_ALL_PORTS && service->n_vips == wanted->n_vips &&
             memcmp(service->vips, wanted->vips, wanted->n_vips * sizeof *wanted->vips) == 0) {
             return service;
         }
     }
     return NULL;
+}
+
+static const char *make_service_name(struct import *import, const char *vip, unsigned port)
+{
+    if (port == DRAFT_ALL_PORTS) {
+        return UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-all", vip));
+    }
+    return UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", vip, port));
+}
+
+/* A virtual server with port 0 is always persistent, and the port of a real server is only for its checker.
+ */
+static void adapt_service_to_all_ports(struct import *import, struct draft_service *service)
+{
+    bool check_needs_port = service->check == NULL || !streq(service->check, "exec");
+
+    service->is_sticky = true;
+    if (check_needs_port && service->check_port == 0) {
+        service->check_port = service->backends[0].port;
+    }
+    if (check_needs_port && service->check_port == 0) {
+        import_add_note(import, service->check != NULL ? IMPORT_LOST : IMPORT_NOTE, service->at,
+                        "virtual_server",
+                        "the service has all ports, and no connect_port says which one to check, so its "
+                        "backends are only pinged");
+        service->check = NULL;
+        service->check_host = NULL;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        backend->port = 0;
+    }
 }
 
 /*
@@ -231,14 +266,16 @@ static void split_frontends_into_services(struct import *import, const struct dr
         }
         struct draft_service added = copy_service_for_port(import, server, port);
         struct draft_service *service = find_service_with_same_vips(draft, first_service, &added);
-        if (service == NULL) {
+        if (service == NULL || port == DRAFT_ALL_PORTS) {
             if (i > 0) {
-                added.name =
-                    UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", server->vips[i], port));
+                added.name = make_service_name(import, server->vips[i], port);
             }
             /* Each service needs its own array of backends, because draft_enforce_limits() changes it. */
             added.backends = arena_alloc(&import->arena, backends_size);
             memcpy(added.backends, server->backends, backends_size);
+            if (port == DRAFT_ALL_PORTS) {
+                adapt_service_to_all_ports(import, &added);
+            }
             APPEND(import, draft->services, draft->n_services, added);
             service = &draft->services[draft->n_services - 1];
         }
@@ -262,15 +299,75 @@ static const struct ka_statement *find_last_synonym(const struct ka_statement *b
     return last;
 }
 
+/* Returns the statement that says how IPVS reaches a real server, or NULL for the default, which is NAT. */
+static const struct ka_statement *find_forwarding_method(const struct ka_statement *server,
+                                                         const struct ka_statement *real_server)
+{
+    const struct ka_statement *method = find_last_synonym(real_server, "lvs_method", "lb_kind");
+
+    if (method != NULL) {
+        return method;
+    }
+    return find_last_synonym(server, "lvs_method", "lb_kind");
+}
+
+/* A VIP without a prefix length is taken to be in a subnet of the usual size. */
+static bool is_in_subnet_of_vip(const struct draft_vip *vip, const struct addr *addr)
+{
+    struct prefix subnet = vip->address;
+
+    if (prefix_is_host(&subnet)) {
+        subnet.len = subnet.addr.family == 4 ? USUAL_IPV4_PREFIX_LEN : USUAL_IPV6_PREFIX_LEN;
+    }
+    return prefix_contains(&subnet, addr);
+}
+
+/* Returns whether a backend is in another subnet than `front`, and a VIP of the same group is in that one. */
+static bool has_inside_vip(const struct draft *draft, const struct draft_vip *front,
+                           const struct addr *backend)
+{
+    if (front->group == DRAFT_NO_GROUP || is_in_subnet_of_vip(front, backend)) {
+        return false;
+    }
+    FOR_FIRST(vip, draft->vips, draft->n_vips) {
+        if (vip->group == front->group && is_in_subnet_of_vip(vip, backend)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether all real servers use NAT, and have a gateway that moves with the service's VIPs. */
+static bool can_use_dnat(const struct draft *draft, const struct ka_statement *server,
+                         const struct ka_statement *const *real_servers, const struct draft_service *service)
+{
+    for (size_t i = 0; i < service->n_backends; i++) {
+        const struct ka_statement *method = find_forwarding_method(server, real_servers[i]);
+
+        if (method != NULL && !streq(statement_get_word(method, 1), "NAT")) {
+            return false;
+        }
+    }
+    const struct draft_vip *front = draft_find_vip_by_name(draft, service->vips[0]);
+    FOR_FIRST(name, service->vips, service->n_vips) {
+        if (draft_find_vip_by_name(draft, *name)->group != front->group) {
+            return false;
+        }
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (!has_inside_vip(draft, front, &backend->addr)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Returns whether IPVS reaches a real server by direct routing. A tunnel gets a warning. */
 static bool uses_direct_routing(struct import *import, const struct ka_statement *server,
                                 const struct ka_statement *real_server)
 {
-    const struct ka_statement *method = find_last_synonym(real_server, "lvs_method", "lb_kind");
+    const struct ka_statement *method = find_forwarding_method(server, real_server);
 
-    if (method == NULL) {
-        method = find_last_synonym(server, "lvs_method", "lb_kind");
-    }
     if (streq(statement_get_word(method, 1), "TUN")) {
         NOTE_STATEMENT(import, IMPORT_WARNING, method,
                        "vipd does not support tunnels, so the service uses `mode: nat`, which fails while "
@@ -562,6 +659,20 @@ static void report_scheduler_replaced(struct import *import, const struct ka_sta
         name, effect);
 }
 
+static void report_failover_differences(struct import *import, const struct ka_statement *scheduler,
+                                        const struct draft_service *service)
+{
+    if (service->n_backends > 2) {
+        NOTE_STATEMENT(import, IMPORT_LOST, scheduler,
+                       "keepalived uses one standby server at a time, but the backups of a service share the "
+                       "clients. If only one server may get clients, keep only one in `backup`");
+    } else if (service->n_backends == 2 && service->backends[0].weight == service->backends[1].weight) {
+        NOTE_STATEMENT(import, IMPORT_WARNING, scheduler,
+                       "both real servers have the same weight, so the second one becomes the backup. Check "
+                       "with `ipvsadm -L` that the first one has the clients");
+    }
+}
+
 /* Sets service->is_sticky and the weights from the persistence and the scheduler of a virtual server. vipd
  * always chooses a backend by a hash, so each scheduler that does something else gets a note. */
 static void convert_scheduler(struct import *import, const struct ka_statement *server,
@@ -589,7 +700,10 @@ static void convert_scheduler(struct import *import, const struct ka_statement *
                            statement_find_last(server, "flag-2") != NULL;
 
         service->is_sticky = service->is_sticky || !hashes_port;
-    } else if (word_list_contains("fo ovf", name)) {
+    } else if (streq(name, "fo")) {
+        service->is_failover = true;
+        report_failover_differences(import, scheduler, service);
+    } else if (streq(name, "ovf")) {
         NOTE_STATEMENT(import, IMPORT_LOST, scheduler,
                        "keepalived fills the server with the highest weight first, but the service sends "
                        "clients to all backends, including a standby server. Remove the standby server from "
@@ -629,8 +743,13 @@ static void convert_virtual_server_to_services(struct import *import, const stru
                         "the backends see the VIP instead of the client's address (SNAT). If you restrict "
                         "clients on the nodes or on the backends, use the service's `allow` list instead");
     }
-    service.name =
-        UNIQUE_NAME(import, services, IMPORT_PRINT(import, "%s-%u", service.vips[0], service.ports[0]));
+    service.name = make_service_name(import, service.vips[0], service.ports[0]);
+    service.is_dnat = can_use_dnat(&import->draft, server, real_servers, &service);
+    if (service.is_dnat && name_index_add(&import->arena, &import->seen, "note", "dnat", 0)) {
+        import_add_note(import, IMPORT_NOTE, server->at, "lb_kind",
+                        "NAT becomes `mode: dnat`, so the backends see the client's address. Their gateway "
+                        "must be the VIP in their subnet. If it is not, use `mode: nat`");
+    }
     convert_scheduler(import, server, &service);
     backend_checks_merge_into_service(import, real_servers, &service);
     split_frontends_into_services(import, &service);
