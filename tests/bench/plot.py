@@ -4,7 +4,7 @@ import math
 from html import escape
 
 WIDTH, PANEL, LEFT, RIGHT = 960, 420, 170, 50
-COLOURS = ["#1f6f8b", "#7fb7be", "#c8553d", "#f28f3b", "#6b705c", "#a5a58d", "#d4a373"]
+COLOURS = ["#1f6f8b", "#7fb7be", "#c8553d", "#f28f3b", "#6b705c", "#a5a58d", "#d4a373", "#6d597a", "#b56576"]
 STYLE = """<style>
 text{font:12px sans-serif;fill:#222}.title{font-size:15px;font-weight:bold}.small{font-size:10px;fill:#555}
 .grid{stroke:#ddd}.axis{stroke:#555}@media(prefers-color-scheme:dark){text{fill:#ddd}.small{fill:#aaa}.grid{stroke:#444}}

@@ -53,7 +53,8 @@ PLAN_CASES = {
     "every rule one gone": "With constraints: one node has failed",
 }
 METHODS = {
-    "nat": "vipd, SNAT",
+    "dnat": "vipd, DNAT", "range": "vipd, DNAT, 10,000 ports",
+           "nat": "vipd, SNAT",
     "direct": "vipd, DSR",
     "nodes": "vipd, nodes as backends",
     "routed": "Router",

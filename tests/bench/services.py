@@ -27,8 +27,12 @@ HOSTS = ["10.77.0.101", "10.77.0.102"]
 KINDS = ["ping_pong", "idle", "download", "upload", "slow_answer"]
 # Besides these forwarding methods there are two baselines, "server" and "node", which are direct connections
 # to a backend host and to a node.
-WAYS = ["nat", "direct", "nodes", "nftables", "HAProxy"]
-VIPD_WAYS = WAYS[:3]
+WAYS = ["nat", "direct", "nodes", "dnat", "range", "nftables", "HAProxy"]
+VIPD_WAYS = WAYS[:5]
+DNAT_WAYS = ["dnat", "range"]  # Both use mode dnat: the first one has one port, and the second one has RANGE.
+RANGE, PORT_IN_RANGE = "20000-29999", 25000
+CLIENT = "10.77.0.250"
+DISTANT_SOURCES = ["10.78.2.1", "10.78.2.2", "10.78.2.3", "10.78.2.4"]  # In mode dnat, clients must be outside the backends' subnet.
 ROUTED = ["routed", "one way"]  # These methods pass through a plain router, either in both directions or only towards the server.
 ROUTER, ROUTED_ADDRESSES, SOURCE = "10.77.0.111", ["10.78.0.1", "10.78.0.2"], "10.78.1.1"
 OPERATIONS = {"connect": 1000, "request": 2000, "stream": 150}  # number of operations in one measurement; for a stream, megabytes
@@ -112,7 +116,26 @@ class ServiceBench:
             direct, backends = way == "direct", ",".join(f"{address}:{PORT}" for address in to)
             a.vipctl("service", "add", way, "--vip", "films" if direct else "web", "--port", str(self.ways[way][1]), "--to", backends,
                      "--mode", "direct" if direct else "nat", "--wait")  # fmt: skip
+        self._add_dnat_services()
         clusters.wait_until(self._all_backends_are_up, 20, "backends that pass their checks", every=0.2)
+
+    def _add_dnat_services(self):
+        a, shop = self.cluster["a"], self.cluster.vip4(2).split("/")[0]
+        a.vipctl("vip", "add", f"{shop}/16", "--name", "shop", "--group", "front", "--wait")
+        self._route_replies_through(shop, [node.netns for node in self.cluster], DISTANT_SOURCES)
+        backends = ",".join(f"{address}:{PORT}" for address in HOSTS)
+        for way, ports, port in (("dnat", str(PORT), PORT), ("range", RANGE, PORT_IN_RANGE)):
+            a.vipctl("service", "add", way, "--vip", "shop", "--port", ports, "--to", backends, "--mode", "dnat", "--wait")
+            self.ways[way] = (shop, port)
+
+    def _route_replies_through(self, vip, balancers, sources):
+        """Gives the client the addresses `sources` for its connections to `vip`, and makes `vip` the backends' gateway to them."""
+        clusters.ip_batch([*(f"addr add {one}/32 dev lo" for one in sources), f"route add {vip} dev eth0 src {sources[0]}"],
+                          self.cluster.client)
+        for netns in balancers:
+            clusters.ip_batch([f"route add {one} via {CLIENT}" for one in sources], netns)
+        for netns in self.hosts.values():
+            clusters.ip_batch([f"route add {one} via {vip}" for one in sources], netns)
 
     def owner(self):
         return self.cluster.wait_held("web", "films")[0]
@@ -149,7 +172,7 @@ class ServiceBench:
     def _add_router(self):
         """Adds a plain router, to measure the cost of one extra hop alone. The client reaches two more addresses of the first server
         through it."""
-        router, (server, client) = self._add_host(ROUTER), (HOSTS[0], "10.77.0.250")
+        router, (server, client) = self._add_host(ROUTER), (HOSTS[0], CLIENT)
         for setting in ("ip_forward=1", "conf.all.send_redirects=0", "conf.eth0.send_redirects=0"):
             run_in(router, "sysctl", "-qw", f"net.ipv4.{setting}")
         clusters.ip_batch([*(f"route add {address} via {server}" for address in ROUTED_ADDRESSES), f"route add {SOURCE} via {client}"],
@@ -182,7 +205,8 @@ class ServiceBench:
         all_of_them = {}
         for way in ways:
             address, port = self.ways[way]
-            all_of_them[way] = start_in(self.cluster.client, program("traffic"), what, address, port, each, *SOURCES,
+            sources = DISTANT_SOURCES if way in DNAT_WAYS else SOURCES
+            all_of_them[way] = start_in(self.cluster.client, program("traffic"), what, address, port, each, *sources,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)  # fmt: skip
             self.running.append(all_of_them[way])
         for way, client in all_of_them.items():
