@@ -10,7 +10,7 @@ import pytest
 from cluster import PATIENCE_S, wait_until
 from seeds import RUN_SEED
 from sites import story
-from sites.plan import FEATURE_CHANCES, NODE_NAMES
+from sites.plan import FEATURE_CHANCES, NODE_NAMES, SERVICE_FEATURE_CHANCES
 from sites.rules import Referee
 from sites.run import draw
 from sites.site import Site
@@ -102,7 +102,7 @@ def test_planted_faults_are_found():
 def test_seeds_draw_every_shape_feature_and_step():
     drawn = [draw(seed) for seed in range(200)]
     assert {plan.shape for plan, _ in drawn} == set(NODE_NAMES)
-    assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == set(FEATURE_CHANCES)
+    assert {feature for plan, _ in drawn for vip in plan.vips for feature in vip.features} == {*FEATURE_CHANCES, *SERVICE_FEATURE_CHANCES}
     assert {type(step) for _, steps in drawn for step in steps} == {*story.KINDS, story.Mend}
 
 

@@ -1,11 +1,13 @@
 """The site's client, and the clock by which its outages are measured."""
 
+import random
 import socket
 import subprocess
 import threading
 import time
 
 import kernel
+from sites.plan import GATEWAY_PORT, PORT_RANGE
 
 TICK_S, TICK_MAX_S = 0.2, 0.22
 REQUEST_EVERY_S, REQUEST_TIMEOUT_S = 0.1, 0.9
@@ -45,10 +47,10 @@ class Clock:
         self.thread.join()
 
 
-def fetch_page(address, port, timeout_s=REQUEST_TIMEOUT_S):
-    """Returns the name of the node whose server has answered, or None."""
+def fetch_page(address, port, timeout_s=REQUEST_TIMEOUT_S, source=None):
+    """Returns the page, or None. The page of a node's server is that node's name."""
     try:
-        with socket.create_connection((address, port), timeout_s) as connection, connection.makefile("rb") as reply:
+        with socket.create_connection((address, port), timeout_s, source) as connection, connection.makefile("rb") as reply:
             connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
             return reply.read().partition(b"\r\n\r\n")[2].decode() or None
     except OSError:
@@ -70,10 +72,18 @@ class Client:
         self.thread = threading.Thread(target=kernel.inside, args=(netns, self._request), daemon=True)
         self.thread.start()
 
+    def _fetch_all_pages(self):
+        vip = self.vip
+        if not all(fetch_page(vip.address, port) for port in vip.client_ports):
+            return False
+        if "range" in vip.features and not fetch_page(vip.address, random.choice(PORT_RANGE)):
+            return False
+        return "gateway" not in vip.features or fetch_page(vip.address, GATEWAY_PORT, source=(vip.distant_client, 0)) == vip.distant_client
+
     def _request(self):
         while not self.ended.wait(REQUEST_EVERY_S):
             start = self.clock.now
-            if all(fetch_page(self.vip.address, port) for port in self.vip.client_ports):
+            if self._fetch_all_pages():
                 self.successes += 1
                 if self.is_served:
                     self.served_at = start

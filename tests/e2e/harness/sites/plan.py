@@ -1,6 +1,7 @@
 """What a site consists of, and what is broken in it. Nothing here touches the machine."""
 
 import dataclasses
+import random
 
 from pairs import ARBITERS
 
@@ -11,6 +12,10 @@ VIP_NAMES = ["web", "db", "mail"]
 # With "nodes", a VIP lists its nodes, as it does after an import from keepalived.
 FEATURE_CHANCES = {"check": 0.5, "hook": 0.3, "unit": 0.3, "service": 0.3, "dnat": 0.25, "nodes": 0.2}
 SERVICE_PORT, DNAT_PORT, FIRST_SERVER_PORT = 80, 81, 8000
+# These extend the feature "service". With "range", the service also has PORT_RANGE. With "gateway", the VIP has a second service, in mode
+# dnat, whose backend is not a node.
+SERVICE_FEATURE_CHANCES = {"range": 0.4, "gateway": 0.4}
+PORT_RANGE, GATEWAY_PORT = range(10000, 20000), 82
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,6 +32,11 @@ class Vip:
     @property
     def address(self):
         return f"10.77.1.{self.number + 1}"
+
+    @property
+    def distant_client(self):
+        """The client's address outside the subnet, which the backend of the feature "gateway" reaches through this VIP."""
+        return f"10.79.0.{self.number + 1}"
 
     @property
     def unit(self):
@@ -64,6 +74,9 @@ class Plan:
         # A service needs eBPF. Its backends are the servers on all nodes, but a unit runs on only one.
         if self.fence == "nftables" or "unit" in features:
             features.discard("service")
+        if "service" in features:
+            fork = random.Random(f"ports {rng.getstate()}")  # This draws nothing from `rng`, so a seed keeps its site and story.
+            features.update(feature for feature, chance in SERVICE_FEATURE_CHANCES.items() if fork.random() < chance)
         return Vip(number, rng.choice("aab"), frozenset(features))
 
     def __str__(self):

@@ -5,11 +5,12 @@ import shutil
 import sys
 
 import inbox
+from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, run, wait_until
 from pairs import ETCD_URL, GATEWAY, PROGRAMS, Pair
 from sites.client import Client, Clock
 from sites.host import Host
-from sites.plan import SERVICE_PORT, WITNESS, State
+from sites.plan import GATEWAY_PORT, PORT_RANGE, SERVICE_PORT, WITNESS, State
 from witness import spawn
 
 WEBHOOK_PORT, SMTP_PORT = 8080, 8025
@@ -104,7 +105,18 @@ class Site:
         host.vipctl("vip", "add", f"{vip.address}/16", "--name", vip, "--prefer", f"{vip.home}=100", *words)
         if "service" in vip.features:
             backends = ",".join(f"{self.network[name].ip4}:{vip.server_port}" for name in self.plan.holders)
-            host.vipctl("service", "add", vip, "--vip", vip, "--port", SERVICE_PORT, "--to", backends)
+            ports = f"{SERVICE_PORT},{PORT_RANGE[0]}-{PORT_RANGE[-1]}" if "range" in vip.features else SERVICE_PORT
+            host.vipctl("service", "add", vip, "--vip", vip, "--port", ports, "--to", backends)
+        if "gateway" in vip.features:
+            self._add_dnat_service(host, vip)
+
+    def _add_dnat_service(self, host, vip):
+        address = f"10.77.2.{vip.number + 1}"
+        backend = BackendHost(self.network, self.stack, f"behind-{vip}", [f"{address}/16"])
+        backend.ip(f"route add default via {vip.address}")
+        backend.start_nginx(GATEWAY_PORT)
+        ip_batch([f"addr add {vip.distant_client}/32 dev lo"], self.network.client)
+        host.vipctl("service", "add", f"{vip}-dnat", "--vip", vip, "--port", GATEWAY_PORT, "--to", address, "--mode", "dnat")
 
     def _is_ready(self):
         if not all(client.is_served for client in self.clients.values()):
