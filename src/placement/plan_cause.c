@@ -16,6 +16,19 @@ static struct stored_cause find_failing_check(const struct table *table, uint64_
     return (struct stored_cause){0};
 }
 
+/* Returns whether the node's lack of a BGP session is due to an interface that is down. */
+static bool has_lost_link_to_router(const struct node *node)
+{
+    FOR_FIRST(link, node->links, node->n_links) {
+        FOR_FIRST(router, node->neighbors, node->n_neighbors) {
+            if (!link->up && (router->dev[0] == '\0' || streq(router->dev, link->name))) {
+                return true;
+            }
+        }
+    }
+    return !node_has_link_up(node);
+}
+
 /* Returns the fault that keeps the VIP from working on `node`, if there is one. */
 static struct stored_cause find_fault(const struct plan *plan, int slot, int node)
 {
@@ -25,7 +38,7 @@ static struct stored_cause find_fault(const struct plan *plan, int slot, int nod
     if (kind == CONDITION_CHECK_FAILS) {
         return find_failing_check(table, table_checks_of(table, &table->vips[slot]) & table->required, node);
     }
-    if (kind == CONDITION_NO_BGP_ROUTER && !node_has_link_up(&table->nodes[node])) {
+    if (kind == CONDITION_NO_BGP_ROUTER && has_lost_link_to_router(&table->nodes[node])) {
         return (struct stored_cause){.kind = CONDITION_INTERFACE_DOWN};
     }
     if (condition_get_message(kind, VIEW_MOVE) == NULL) {
@@ -39,7 +52,7 @@ static struct stored_cause find_fault(const struct plan *plan, int slot, int nod
 static struct stored_cause find_shared_fault(const struct plan *plan, const struct move *move)
 {
     const struct table *table = plan->table;
-    int owner = table->vips[move->vip].owner;
+    int8_t owner = table->vips[move->vip].owner;
     uint64_t checks = 0;
 
     FOR_UNIT(slot, plan, plan_leader(plan, move->vip)) {
