@@ -182,6 +182,9 @@ uint64_t health_get_unconfirmed_checks(const struct core *core);
 void health_result(struct core *core, const struct event *event, struct actions *actions);
 /* The leader: brings what a node says of its checks into the table; whether something was proposed. */
 bool health_lead(struct core *core, time_ns now, struct actions *actions);
+void doubt_record_run(struct core *core, int check, const struct damping *before, time_ns now);
+uint64_t doubt_get_own_checks(const struct core *core, time_ns now);
+bool doubt_collect_from_nodes(struct core *core, time_ns now);
 
 /* outage.c: what bears on how long VIPs are without a holder, as this node learns of it. */
 void outage_table_changed(struct core *core, time_ns now);

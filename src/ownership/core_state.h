@@ -524,6 +524,12 @@ struct core
         time_ns faulty_since[VIPS_MAX]; /* 0 if the VIP has had no fault since it last served */
     } serving;
 
+    struct /* doubt.c */
+    {
+        time_ns until[CHECKS_MAX];    /* This node doubts a check that has recovered until then. */
+        uint64_t of_nodes[NODES_MAX]; /* on the leader: the set of checks that each node doubts */
+    } doubt;
+
     struct /* reach.c */
     {
         struct asked_vip queue[REACH_QUEUE]; /* for the next heartbeats, a ring */

@@ -9,6 +9,7 @@
  *         answered the node since its interface came up (its owner excepted), unless that is so of none. A node that cannot forward
  *         services is able to hold a VIP that has one only if no other node is. For a new place, also
  *         usable: heard by the leader and with a lease. Nor may it be a node that has a VIP which this one must be apart from.
+ *         A VIP does not flee from a failing check to a node on which that check has failed a moment ago.
  *         A group is asked as one; when no node can have all of it, its VIPs go their own ways.
  *      3. The node that it is pinned to (`vip move --to`).
  *      4. Where a check with a weight fails that makes it prefer another node where less fails: that one.
@@ -359,6 +360,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     set_costs(ret);
     plan_units(ret);
     put_fixed(ret);
+    for_undecided(ret, any, plan_exclude_doubting_nodes);
     for_undecided(ret, any, put_at_fallback_node);
     for_undecided(ret, any, put_stuck);
     for_undecided(ret, is_where_pinned, put_pinned);

@@ -30,6 +30,7 @@ struct plan_input
     const struct fitness (*fitness)[NODES_MAX]; /* by VIP slot, as of now_ms; NULL: nothing else has made any of them unfit */
     uint64_t now_ms;
     uint64_t unsteady; /* nodes that are held down for some VIP, or were */
+    const uint64_t *doubts; /* by node: the set of passing checks that have failed there a moment ago; NULL = none */
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */

@@ -76,6 +76,35 @@ bool plan_released(const struct plan *plan, int vip)
     return plan_in(plan->base, at->owner) && plan_check_fails(table, release, at->owner);
 }
 
+void plan_exclude_doubting_nodes(struct plan *plan, int unit)
+{
+    const struct table *table = plan->table;
+    int owner = table->vips[unit].owner;
+    uint64_t failing = 0;
+
+    if (plan->input->doubts == NULL || !plan_in(plan->open, owner)) {
+        return;
+    }
+    FOR_BITS(check, checks_of(plan, unit)) {
+        failing |= (uint64_t)plan_in(table->checks[check].failing, owner) << check;
+    }
+    if (failing == 0) {
+        return;
+    }
+    FOR_UNIT(slot, plan, unit) {
+        const struct vip *vip = &table->vips[slot];
+
+        if (vip->owner != owner || !table_may_own_despite(table, owner, vip, failing) || plan_released(plan, slot)) {
+            return;
+        }
+    }
+    FOR_BITS(node, plan->scratch->able[unit]) {
+        if (node != owner && node != plan_pin(plan, unit) && (plan->input->doubts[node] & failing) != 0) {
+            plan->scratch->able[unit] &= ~(1ull << node);
+        }
+    }
+}
+
 enum condition_kind plan_checked(const struct plan *plan, int vip, int node)
 {
     const struct vip *at = &plan->table->vips[vip];

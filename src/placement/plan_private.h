@@ -99,6 +99,8 @@ int32_t plan_lowered(const struct plan *plan, int unit, int node); /* what faili
 bool plan_check_fails(const struct table *table, uint64_t checks, int node); /* one of them that is required */
 bool plan_fails(const struct plan *plan, int unit, int node); /* a check that some member requires fails there, or its kernel refused one */
 bool plan_released(const struct plan *plan, int vip);        /* its owner's failing check says that it is to be released */
+/* Removes from able[unit] the nodes that doubt a check which fails on its owner, if nothing else drives it away. */
+void plan_exclude_doubting_nodes(struct plan *plan, int unit);
 /* Whether the unit has VIPs that nobody has, and all others of it are well where they are: it takes nothing from anybody to wait. */
 bool plan_can_wait(const struct plan *plan, int unit);
 /* Whether a node would be better than this one (or SLOT_NONE) of which it is only not known yet whether the unit can be there. */

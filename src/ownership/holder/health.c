@@ -66,6 +66,7 @@ void health_table_changed(struct core *core)
         }
         core->health.changed[i] = changed;
         core->health.specs[i] = check->spec;
+        core->doubt.until[i] = 0;
     }
 }
 
@@ -121,7 +122,10 @@ void health_result(struct core *core, const struct event *event, struct actions 
     struct damping *damping = &core->health.checks[i];
     /* A server that denies having the role is believed at once. */
     uint8_t fall = spec->role && event->health.is_denied ? 1 : spec->fall;
-    if (!damping_result(damping, event->health.passed, fall, spec->rise, (int64_t)(event->now / MS))) {
+    const struct damping before = *damping;
+    bool has_changed = damping_result(damping, event->health.passed, fall, spec->rise, (int64_t)(event->now / MS));
+    doubt_record_run(core, (int)i, &before, event->now);
+    if (!has_changed) {
         return;
     }
     bool passes = damping->verdict == DAMPING_PASSES;

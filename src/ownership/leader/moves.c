@@ -34,6 +34,9 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
         core->lead.usable = input->usable;
         core->lead.plan_dirty = true;
     }
+    if (doubt_collect_from_nodes(core, now)) {
+        core->lead.plan_dirty = true;
+    }
     homes_step(core, now);
     time_ns ripe = core->lead.ripe_at ? core->lead.ripe_at : NEVER; /* failback: a preferred node will have been usable for long enough */
     time_ns calm = core->lead.uneven ? core->lead.calm_at : NEVER;
@@ -49,6 +52,7 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
 static void plan(struct core *core, struct plan_input *input, time_ns now, struct actions *actions)
 {
     input->homes = core_homes(core);
+    input->doubts = core->doubt.of_nodes;
     input->patient = !core->lead.awaited_by || now < core->lead.awaited_by;
     core->lead.plan_dirty = core->lead.uneven = false;
     uint32_t n = plan_moves(input, &core->lead.scratch, core->lead.moves, VIPS_MAX);
