@@ -97,6 +97,8 @@ bool plan_link_is_dead(const struct table *table, int node, const struct link *l
 
 /* Of a node that was fenced, or could not hold a VIP: as the cluster's settings say. */
 struct backoff plan_hold_down(const struct table *table);
+/* Returns how long a node that has become unable to hold a VIP `n_falls` times in a row must be able to, before the VIP returns. */
+uint32_t plan_get_return_delay_ms(const struct table *table, uint32_t n_falls);
 
 /* Whether VIPs may be placed on the node at all: CONDITION_NONE, or at which step it is left out for every VIP. */
 enum condition_kind plan_on_node(const struct plan_input *input, int node);

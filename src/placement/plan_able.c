@@ -276,6 +276,17 @@ static bool is_unheard(const struct plan *plan, const struct vip *vip, int node)
     return plan_in(silent(places), node) && (places.answered | places.alone) != 0;
 }
 
+uint32_t plan_get_return_delay_ms(const struct table *table, uint32_t n_falls)
+{
+    static const struct backoff FLAPPING = {.free = 2, .first_ms = 10000, .max_delay_ms = 20000};
+    uint32_t hold_ms = backoff_delay_ms(plan_hold_down(table), n_falls);
+
+    if (table->settings.lacks_flap_damping || table->settings.hold_max_ms == 0) {
+        return hold_ms;
+    }
+    return MAX(backoff_delay_ms(FLAPPING, n_falls), hold_ms);
+}
+
 bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
 {
     const struct plan_input *input = plan->input;
@@ -284,7 +295,7 @@ bool plan_is_ripe(const struct plan *plan, int unit, int node, uint32_t wait_ms)
     FOR_UNIT(vip, plan, unit) {
         struct fitness fitness = input->fitness != NULL ? input->fitness[vip][node] : (struct fitness){0};
         uint64_t own_ms = fitness.since_ms == 0 ? well_ms : input->now_ms - fitness.since_ms;
-        uint32_t hold_ms = backoff_delay_ms(plan_hold_down(plan->table), fitness.falls);
+        uint32_t hold_ms = plan_get_return_delay_ms(plan->table, fitness.falls);
 
         well_ms = MIN(own_ms, well_ms);
         wait_ms = MAX(hold_ms, wait_ms);

@@ -34,6 +34,21 @@ static bool is_pair_without_arbiter(const struct table *table)
     return n_nodes == 2 && table->settings.arbiter[0] == '\0';
 }
 
+static bool draws_vips_back(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip->settings.failback > OWN_FAILBACK_NEVER) {
+            return true;
+        }
+    }
+    FOR_ALL(group, table->groups) {
+        if (group->failback > OWN_FAILBACK_NEVER) {
+            return true;
+        }
+    }
+    return table->settings.failback_ms != 0 || table->settings.rebalance;
+}
+
 const struct changed_default CHANGED_DEFAULTS[] = {
     {"bgp.as-path", 6, true, has_routed_vips,
      "the new owner's route also wins after a second failure, but routers must accept 11 AS numbers"},
@@ -44,6 +59,8 @@ const struct changed_default CHANGED_DEFAULTS[] = {
      "resets the sessions"},
     {"bgp.table", 6, true, runs_bird,
      "vipd's BIRD leaves the routes of another BIRD alone, but the main table has no routes to VIPs"},
+    {"flap-damping", 7, true, draws_vips_back,
+     "a VIP returns only twice to a node whose link or check flaps, and then stays where it works"},
     {"pair-voters", 6, true, is_pair_without_arbiter,
      "either node keeps its VIPs when the other fails, but automatic failover needs an arbiter"},
     {"when-free", 6, true, is_any_cluster,

@@ -176,6 +176,7 @@ struct settings
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
     bool when_free;          /* Every new VIP is treated as if it were added with --when-free. */
+    bool lacks_flap_damping; /* Only the hold-down delays a VIP's return to a node that fails repeatedly. */
 };
 #define FAILBACK_MAX_MS 86400000u
 #define ANNOUNCE_RATE_MAX 10000

@@ -138,6 +138,8 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"bgp.table", 0, &ATTRIBUTE_WORD, MEMBER(settings, bgp_uses_main_table), .since = 7, .words = {"separate", "main"},
      .help = "the kernel's routing table for the routes that vipd's BIRD announces"},
     {"failback", 0, &ATTRIBUTE_CLUSTER_FAILBACK, MEMBER(settings, failback_ms), .help = "whether VIPs return to their preferred nodes"},
+    {"flap-damping", 0, &ATTRIBUTE_WORD, MEMBER(settings, lacks_flap_damping), .since = 7, .words = {"on", "off"},
+     .help = "whether a VIP stays away from a node that has lost it three times in a row"},
     {"hold-down", .type = &ATTRIBUTE_SECTION, .max = 4, .expected = "a map with the keys after, window, first and max",
      .help = "how long a flapping node is kept from holding VIPs"},
     {"hold-down.after", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, hold_after), .max = 1000, .standard = 5,

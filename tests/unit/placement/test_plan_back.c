@@ -412,7 +412,13 @@ static void not_before_its_hold_down(void **state)
     input.fitness = fitness;
     input.now_ms = 100000;
     input.steady_ms[0] = 100000;
-    fitness[0][0] = (struct fitness){.since_ms = 99900, .falls = 5};
+    fitness[0][0] = (struct fitness){.since_ms = 99900, .falls = 2};
+    assert_int_equal(plan(), 1);
+    fitness[0][0].falls = 3;
+    assert_int_equal(plan(), 0);
+    assert_int_equal(scratch.ripe_ms, 9900);
+    table.settings.lacks_flap_damping = true;
+    fitness[0][0].falls = 5;
     assert_int_equal(plan(), 1);
     fitness[0][0].falls = 7;
     assert_int_equal(plan(), 0);
