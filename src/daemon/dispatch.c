@@ -4,6 +4,7 @@
 
 #include "daemon/core_log.h"
 #include "daemon/pair/split_brain.h"
+#include "daemon/services/resting_backends.h"
 #include "daemon/timer.h"
 #include "io/process/host.h"
 #include "io/process/manager.h"
@@ -231,6 +232,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
         own_report_has_unreported_errors(modules->own_report) || vip_routes_are_delayed(modules->routes);
     event->starts_units = units_are_starting(modules->units);
     event->unconnected = members_unconnected_voters(modules->members);
+    event->awaited_service = resting_backends_find_awaited_service(dispatcher->context, modules->backends);
     event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;
     event->wall_ms = daemon_wall_ms();
     event->phase = interval_ms != 0 ? (uint64_t)event->wall_ms % interval_ms * MS : 0;

@@ -281,6 +281,7 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     disk_note(core, event->writing_since, now, actions);
     core->agent.waits = event->waits;
     core->agent.has_unreported_errors = event->has_unreported_errors;
+    core->health.awaited_service = event->awaited_service;
     core->units.are_starting = event->starts_units;
     core->pair.has_two_voters = event->has_two_voters;
     bool changed = core->seen_changed != core->table->changed;

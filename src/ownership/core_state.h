@@ -488,6 +488,7 @@ struct core
         uint64_t passing, failing;
         uint64_t return_index;            /* maintenance_get_return_index() of this node */
         uint8_t fresh_passes[CHECKS_MAX]; /* consecutive successful runs that began under return_index */
+        uint16_t awaited_service; /* as in struct heartbeat */
     } health;
 
     struct /* stages.c */

@@ -100,6 +100,7 @@ struct event
     bool awaits_fence; /* This process has not attached its packet fence yet (N7). Only EV_LINKS ends that wait. */
     bool has_unreported_errors; /* The table does not show the current errors of this node's kernel yet. */
     bool starts_units;          /* A VIP of this node has units that are not active yet. */
+    uint16_t awaited_service;   /* as in struct heartbeat */
     uint64_t unconnected; /* the voters, by slot, with which this node has no TCP connection */
     bool has_two_voters;  /* Raft's newest configuration has this node and exactly one other voter. */
     int64_t wall_ms;  /* Unix; copied into commands, never compared */

@@ -193,10 +193,15 @@ static bool links_have(const struct node *node, const struct addr *addr)
     return false;
 }
 
+bool node_has_address(const struct node *node, const struct addr *addr)
+{
+    return addr_equal(&node->at.addr, addr) || links_have(node, addr);
+}
+
 int table_node_by_addr(const struct table *table, const struct addr *addr)
 {
     FOR_EACH_NODE(slot, node, table) {
-        if (addr_equal(&node->at.addr, addr) || links_have(node, addr)) {
+        if (node_has_address(node, addr)) {
             return slot;
         }
     }

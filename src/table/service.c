@@ -4,6 +4,7 @@
 
 #include "table/service.h"
 
+#include "table/resting.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/table.h"
@@ -204,6 +205,13 @@ static uint32_t select_backends_of_family(const struct service *service, const s
             healthy |= 1u << i;
         }
     }
+    uint32_t resting = service->check.role ? 0 : resting_get_backends(service);
+    if ((healthy & ~resting) != 0) {
+        healthy &= ~resting;
+        ordinary &= ~resting;
+    } else if (healthy == 0 && (ordinary & ~resting) != 0) {
+        ordinary &= ~resting;
+    }
     if ((healthy & ordinary) != 0) {
         return healthy & ordinary;
     }
@@ -247,11 +255,15 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
     if (service->protocol == SERVICE_UDP && !has_bit(undrained, i) && (undrained & same_family) != 0) {
         return false;
     }
+    if (service->protocol == SERVICE_UDP && service->backends[i].is_resting &&
+        !has_bit(service_select_backends_for_new_flows(service, health, NULL), i)) {
+        return false;
+    }
     /* A UDP flow may never expire, so it is moved off a backup backend when a non-backup backend passes its
      * check again. */
     uint32_t ordinary = undrained & same_family & ~service_get_backup_backends(service);
     if (service->protocol == SERVICE_UDP && service->backends[i].backup &&
-        (ordinary & health->passing) != 0) {
+        (ordinary & health->passing & ~resting_get_backends(service)) != 0) {
         return false;
     }
     bool all_are_used = !service->refuse && (same_family & ~health->failing) == 0;

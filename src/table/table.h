@@ -387,6 +387,7 @@ bool node_has_credential(const struct node *node);
 bool node_may_have(const struct node *node, const uint8_t credential[CREDENTIAL_SIZE]);
 /* The node whose own the address is: it listens there, or has it on an interface that it reported. */
 int table_node_by_addr(const struct table *table, const struct addr *addr);
+bool node_has_address(const struct node *node, const struct addr *addr);
 /* The first one that has it as a gateway, by the interface *ret_dev. */
 int table_node_by_hop(const struct table *table, const struct addr *addr, const char **ret_dev);
 /* A node with an interface in whose network the address is no host's, but the network's own or its broadcast address. */

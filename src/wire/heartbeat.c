@@ -96,6 +96,7 @@ static const struct field HEARTBEAT[] = {
     BOOL(heartbeat, starts_units, .since = 6),
     PART(heartbeat, partial, RELEASE_SET, .since = 7),
     UINT(heartbeat, unconfirmed, .since = 7),
+    UINT_UPTO(heartbeat, awaited_service, SERVICES_MAX, .since = 7),
     UINT(heartbeat, doubted, .since = 7),
     UINT(heartbeat, boot_id, .since = 7),
     UINT_UPTO(heartbeat, epoch, EPOCH_MAX, .since = 7),

@@ -84,7 +84,9 @@ static FIELDS(BACKEND_FIELDS,
     UINT_UPTO(backend, place, BACKENDS_MAX - 1),
     UINT(backend, added),
     BOOL(backend, backup, .since = 6),
-    BOOL(backend, has_failed, .since = 6));
+    BOOL(backend, has_failed, .since = 6),
+    BOOL(backend, is_resting, .since = 7),
+    BOOL(backend, is_awaited, .since = 7));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */

@@ -23,7 +23,7 @@
 static enum backend_cause classify_backend_use(const struct service *service,
                                                const struct service_health *health, uint32_t used, int index)
 {
-    if (service->backends[index].draining) {
+    if (service->backends[index].draining || (service->backends[index].is_resting && !has_bit(used, index))) {
         return BACKEND_CAUSE_DRAINED;
     }
     if (has_bit(health->failing, index)) {

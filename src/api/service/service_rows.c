@@ -215,6 +215,10 @@ static const char *explain_backend_state(const struct api_call *call, int slot, 
         return api_format(call, "it is drained; to use it again: vipctl service undrain %s %s", service->name,
                           SERVICE_ENDPOINT_TEXT(&backend->at));
     }
+    if (backend->is_resting && !service->check.role) {
+        *ret_cause = BACKEND_CAUSE_DRAINED;
+        return "its node is under maintenance, so it is used only if no other backend is healthy";
+    }
     if (report == NULL) {
         *ret_cause = BACKEND_CAUSE_NO_REPORT;
         return "the VIP's owner has not reported on it yet";

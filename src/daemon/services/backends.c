@@ -12,6 +12,7 @@
 /* Unanswered connections are reported if they are at least 1/UNANSWERED_SHARE of the recent connections. */
 #define UNANSWERED_SHARE 3
 #define UDP_JITTER_PERCENT 25
+#define RESTING_PAUSE_MS 1000u /* the longest pause between two checks of a resting backend */
 
 struct checked_backend
 {
@@ -19,6 +20,7 @@ struct checked_backend
     int service;
     struct backend_status status;
     struct scheduled_check *schedule;
+    bool is_resting;
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
 
@@ -136,6 +138,7 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
                                     .passes_by_silence = is_udp_port_check(backend)};
     char endpoint[ENDPOINT_TEXT_MAX];
 
+    backend->status.n_fresh_passes = outcome == CHECK_PASSED ? backend->status.n_fresh_passes + 1 : 0;
     if (result.passes_by_silence) {
         result.n_other_refused_ports = count_other_refused_ports(backend);
     }
@@ -282,6 +285,16 @@ static void on_check_result(void *ud, const struct check_result *result)
     }
 }
 
+static uint32_t choose_interval_ms(const struct checked_backend *backend)
+{
+    const struct check_spec *check = &get_service(backend)->check;
+
+    if (!backend->is_resting) {
+        return check->every_ms;
+    }
+    return MIN(check->every_ms, check->timeout_ms + RESTING_PAUSE_MS);
+}
+
 static void prepare_check_job(void *ud, struct check_job *job)
 {
     struct checked_backend *backend = ud;
@@ -307,7 +320,7 @@ static void prepare_check_job(void *ud, struct check_job *job)
          */
         uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
         scheduled_check_set_interval(backend->schedule,
-                                     (uint32_t)(get_service(backend)->check.every_ms * percent / 100));
+                                     (uint32_t)(choose_interval_ms(backend) * percent / 100));
     }
     job->spec = &service->check;
     job->name = service->name;
@@ -328,7 +341,7 @@ static void update_check_timer(struct checked_backend *backend)
         scheduled_check_stop(backend->schedule);
     } else {
         scheduled_check_start(backend->schedule, get_service(backend)->check.kind,
-                              get_service(backend)->check.every_ms);
+                              choose_interval_ms(backend));
     }
 }
 
@@ -353,6 +366,12 @@ static void update_backend(struct checked_backend *backend, const struct service
     }
     backend->takes_no_connections = takes_no_connections;
     backend->is_removed = is_removed;
+    if (backend->is_resting || service->backends[position].is_resting) {
+        /* A maintenance counts only runs that begin after its command, whose end changes the service. */
+        backend->is_resting = service->backends[position].is_resting;
+        backend->status.n_fresh_passes = 0;
+        scheduled_check_stop(backend->schedule);
+    }
     if (!check_spec_equal(&backend->backends->services[backend->service].check, &service->check)) {
         health->has_last_run_failed = false;
         health->why[0] = '\0';

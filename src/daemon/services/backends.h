@@ -17,6 +17,7 @@ struct backend_status
 {
     struct endpoint at;
     struct backend_health health;
+    uint32_t n_fresh_passes; /* of a resting backend: its consecutive passes since the service last changed */
     int64_t verdict_since_ms; /* Unix time at which the backend last went up or down */
     bool is_counted;          /* The following numbers have been read from the flow table. */
     uint32_t n_open;

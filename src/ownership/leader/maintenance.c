@@ -14,11 +14,13 @@
 #include "ownership/leader/departure.h"
 #include "ownership/view/contact.h"
 #include "table/provider.h"
+#include "table/resting.h"
 #include "table/role.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
 #define PLANNED_AT_ONCE 32768 /* VIPs times nodes: the planner takes a few hundred nanoseconds for each, and leases wait */
 #define PLANNED_NODES 4
+#define CONNECTIONS_GRACE_MS 10000u /* A drain waits this long for the connections of the node's backends to end. */
 
 /* ---------------------------------------------------------------- is it safe, is it healthy */
 
@@ -145,6 +147,11 @@ bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, str
         if (is_role_wrong(core->table, &core->table->checks[check], ret_why)) {
             return true;
         }
+    }
+    const struct service *service = resting_find_dependent_service(core->table, node);
+    if (service != NULL) {
+        snprintf(ret_why, 192, "without %.60s service %.60s would have no working backend", core->table->nodes[node].name, service->name);
+        return true;
     }
     int vip = find_stranded_vip(core, node, now, scratch, moves);
     if (vip != SLOT_NONE) {
@@ -300,6 +307,43 @@ static enum condition_kind find_check_wait(const struct core *core, int node, ti
     return CONDITION_NONE;
 }
 
+static const struct service *find_service_with_resting_backend(const struct table *table)
+{
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (resting_get_backends(service) != 0) {
+            return service;
+        }
+    }
+    return NULL;
+}
+
+/* Returns a service whose backend on `node` keeps the current step waiting, or NULL. The nodes that forward decide that. */
+static const struct service *find_awaited_service(const struct core *core, int node, time_ns now)
+{
+    const struct table *table = core->table;
+    const struct service *resting = find_service_with_resting_backend(table);
+
+    if (resting == NULL) {
+        return NULL;
+    }
+    FOR_BITS(forwarder, core_owners(core) | 1ull << node) {
+        const struct heartbeat *beat = &core->hearing[forwarder].last;
+        bool is_self = forwarder == core->slot;
+        uint16_t awaited = is_self ? core->health.awaited_service : beat->awaited_service;
+
+        if (table->nodes[forwarder].status != NODE_ADMITTED) {
+            continue;
+        }
+        if (!is_self && (beat->applied < table->maintenance.changed || core_silent(core, forwarder, now))) {
+            return resting;
+        }
+        if (awaited != 0) {
+            return &table->services[awaited - 1];
+        }
+    }
+    return NULL;
+}
+
 /* What it could carry before, it is to carry again. */
 static enum condition_kind find_link_wait(const struct core *core, int node, char ret_why[192])
 {
@@ -390,6 +434,11 @@ static enum condition_kind find_return_wait(const struct core *core, int node, t
     wait = find_check_wait(core, node, now, ret_why);
     if (wait != CONDITION_NONE) {
         return wait;
+    }
+    const struct service *service = find_awaited_service(core, node, now);
+    if (service != NULL) {
+        snprintf(ret_why, 192, "the node's backend of service %.63s has not passed its check since the command", service->name);
+        return RETURN_WAIT_BACKEND_PENDING;
     }
     return find_link_wait(core, node, ret_why);
 }
@@ -527,6 +576,9 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     char why[192];
 
     if (core_settled(core, SLOT_NONE, node, now) || is_drained_except_for_roles(core, node, now)) {
+        if (find_awaited_service(core, node, now) != NULL && !is_late(core, MIN(CONNECTIONS_GRACE_MS, m->drain_ms), now, actions)) {
+            return false;
+        }
         return enter(core, at, STEP_DRAINED, "", actions);
     }
     if (!is_late(core, m->drain_ms, now, actions)) {

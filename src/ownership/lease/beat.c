@@ -132,6 +132,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .passing = core->health.passing,
         .failing = core->health.failing,
         .unconfirmed = health_get_unconfirmed_checks(core),
+        .awaited_service = core->health.awaited_service,
         .doubted = doubt_get_own_checks(core, now),
         .writing_ms = disk_writing_ms(core, now),
         .slow_ppm = slew_slow_ppm(core),

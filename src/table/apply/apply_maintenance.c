@@ -8,6 +8,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/resting.h"
 
 #define BIT(state) (1u << (state))
 #define SSH_CONNECTION_LOST_STATUS 255
@@ -127,6 +128,7 @@ static void begin_turn(const struct apply *apply, struct maintenance_step *step)
             m->before.had_faults[i] = node_faults_include(&node->faults, &NODE_FAULT_TYPES[i]);
         }
         links_assign(m->before.links, &m->before.n_links, node->links, node->n_links);
+        resting_begin_turn(apply, step->node);
     }
     set_draining(apply, node, true);
 }
@@ -185,6 +187,7 @@ static void enter(const struct apply *apply, int at, enum step_state to)
             record_stage_end(apply, HISTORY_MAINTENANCE_COMMAND, step);
         }
         step->ended = true;
+        resting_discard_evidence(apply);
         break;
     case STEP_DONE:
         set_draining(apply, node, step->was_drained);
@@ -207,6 +210,7 @@ static void enter(const struct apply *apply, int at, enum step_state to)
     if (to != STEP_DONE && to != STEP_SKIPPED) {
         m->at = (int8_t)at;
     } else if (m->at == at) {
+        resting_end_turn(apply);
         m->at = SLOT_NONE;
     }
     changed(apply);

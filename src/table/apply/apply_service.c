@@ -177,11 +177,15 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
     FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->draining = false;
         backend->has_failed = false;
+        backend->is_resting = false;
+        backend->is_awaited = false;
         backend->added = apply->index;
         const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
             backend->draining = before->draining;
             backend->has_failed = before->has_failed;
+            backend->is_resting = before->is_resting;
+            backend->is_awaited = before->is_awaited;
             backend->added = before->added;
         }
     }
@@ -200,6 +204,8 @@ static void append_removed_backends(const struct service *old, struct service *s
             service->backends[n] = old->backends[i];
             service->backends[n].weight = 0;
             service->backends[n].draining = true;
+            service->backends[n].is_resting = false;
+            service->backends[n].is_awaited = false;
             n++;
         }
     }

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from cluster import CALM, DONE, FAILED, PATIENCE_S, USAGE, Cluster, run, wait_until
+from cluster import CALM, DONE, FAILED, PATIENCE_S, UNSAFE, USAGE, Cluster, run, wait_until
 from desk import SETTLE, show, states, status_of, vipctl
 from witness import spawn
 
@@ -98,6 +98,34 @@ def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk
         assert maintenance.code() == FAILED
     assert show(leader)["cause"] == "return-failed"
     assert is_served(site, VIP)
+
+
+def add_service_on_nodes(cluster):
+    cluster.add_vip(f"{VIP}/16", "--name", "web")
+    backends = ",".join(node.ip4 for node in cluster)
+    cluster.any().vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", backends, "--every", "1h", "--wait")
+
+
+def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):
+    add_service_on_nodes(site)
+    leader = site.leader()
+    with vipctl(leader, "maintenance", "run", *SETTLE, "--", desk.command):
+        desk.let_go(desk.asks())
+        name = desk.asks()  # The first node's backend has passed, although the check is hourly.
+        proxies[name].kill()
+        proxies[name].wait()
+        assert all(is_served(site, VIP) for _ in range(20))
+        desk.let_go(name)
+
+        def is_backend_down():
+            return "down" in [row["state"] for row in leader.vipctl("service", "show", "site")["backends"]]
+
+        wait_until(is_backend_down, PATIENCE_S, "the backend has failed its check")
+        wait_for_cause(leader, name, "backend-pending")
+        leader.vipctl("maintenance", "abort")
+
+    leader.vipctl("service", "set", "site", "--to", leader.ip4)
+    leader.vipctl("maintenance", "run", "--nodes", leader.name, "--", "true", code=UNSAFE)
 
 
 def test_hourly_check_does_not_delay_a_successful_maintenance(site, proxies):

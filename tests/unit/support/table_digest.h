@@ -267,7 +267,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
     FOR_FIRST(backend, service->backends, service_count_backends_including_removed(service)) {
         hash = digest_number(digest_addr(hash, &backend->at.addr), backend->at.port);
         hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24 |
-                                       (uint64_t)backend->backup << 32 | (uint64_t)backend->has_failed << 33);
+                                       (uint64_t)backend->backup << 32 | (uint64_t)backend->has_failed << 33 |
+                                       (uint64_t)backend->is_resting << 34 | (uint64_t)backend->is_awaited << 35);
         hash = digest_number(hash, backend->added);
     }
     hash = service->alarm != ALARM_OFF ? digest_number(hash, service->alarm) : hash;
