@@ -4,6 +4,7 @@
 
 #include "daemon/core_log.h"
 #include "daemon/pair/split_brain.h"
+#include "daemon/programs/blocked_units.h"
 #include "daemon/services/resting_backends.h"
 #include "daemon/timer.h"
 #include "io/process/host.h"
@@ -472,6 +473,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         gateway_group_poll(modules->gateway_group);
         move_cleanup_poll(modules->move_cleanup);
         health_poll(modules->health);
+        blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);
     }

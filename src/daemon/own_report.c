@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
+#include "table/blocked.h"
 
 struct own_report
 {
@@ -112,6 +113,14 @@ void own_report_set_fence_fault(struct own_report *own, const char *reason)
 void own_report_set_services_fault(struct own_report *own, const char *reason)
 {
     if (node_fault_set(own->report.faults.services, reason)) {
+        schedule_report_post(own);
+    }
+}
+
+void own_report_set_blocked_vips(struct own_report *own, const struct blocked_vips *blocked)
+{
+    if (!blocked_vips_equal(&own->report.faults.blocked, blocked)) {
+        own->report.faults.blocked = *blocked;
         schedule_report_post(own);
     }
 }

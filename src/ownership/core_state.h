@@ -523,6 +523,11 @@ struct core
         uint64_t term;                  /* the leader's term in which the rest was observed */
         uint64_t faulty[BIT_WORDS];     /* the VIPs that had a fault at the last scan (table/serving.h) */
         time_ns faulty_since[VIPS_MAX]; /* 0 if the VIP has had no fault since it last served */
+        struct trial
+        {
+            uint64_t moved;        /* the move that is on trial (table/fallback.h) */
+            time_ns running_since; /* 0 while the VIP's units do not run */
+        } trials[VIPS_MAX];
     } serving;
 
     struct /* doubt.c */

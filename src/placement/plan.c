@@ -2,7 +2,7 @@
  * that decides is the last:
  *
  *      1. A disabled VIP goes to nobody. A VIP whose last move is not settled stays (L3), whatever else is wished.
- *         A VIP whose move has failed at its provider belongs where the provider still sends it (plan_provider.c).
+ *         A VIP whose move has failed at its provider or in its units belongs where it worked (plan_provider.c).
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has

@@ -118,7 +118,7 @@ int plan_best(const struct plan *plan, int unit, uint64_t nodes); /* steps 5 to 
 /* plan_provider.c */
 /* Returns whether the program of `attach` has failed on the VIP's owner for good. */
 bool plan_has_attach_failed(const struct vip *vip);
-/* Returns the node to which the unit must return, or on which it must stay, after a move has failed at the provider; or SLOT_NONE. */
+/* Returns the node to which the unit must return, or on which it must stay, after a move has failed; or SLOT_NONE. */
 int plan_find_fallback_node(const struct plan *plan, int unit);
 
 /* plan_room.c: puts a unit that finds no place where those that are in the way can make room for it; false: nowhere. */

@@ -1,10 +1,11 @@
-/* Places VIPs whose move has failed at their provider. Such a VIP belongs on the node to which the provider
- * still sends it, even if that node is drained. This file also defers planned moves until a dry run of the
- * attach program has passed on their target. See docs/design/provider-addresses.md. */
+/* Places VIPs whose move has failed at their provider or in their units. Such a VIP belongs on the node where
+ * it worked, even if that node is drained (table/fallback.h). This file also defers planned moves until a dry
+ * run of the attach program has passed on their target. See docs/design/provider-addresses.md. */
 
 #include <string.h>
 
 #include "placement/plan_private.h"
+#include "table/fallback.h"
 #include "table/provider.h"
 
 bool plan_has_attach_failed(const struct vip *vip)
@@ -12,7 +13,7 @@ bool plan_has_attach_failed(const struct vip *vip)
     return vip->obstacles.refusal.kind == REFUSAL_ATTACH;
 }
 
-/* Returns whether a VIP that has returned to its previous node, because the cloud provider failed to move it,
+/* Returns whether a VIP that has returned to its previous node, because its move failed,
  * may try another node. */
 static bool may_try_another_node(const struct plan *plan, int unit, const struct vip *vip)
 {
@@ -44,15 +45,28 @@ static bool can_vips_fall_back_to_node(const struct plan *plan, int unit, int no
     return true;
 }
 
+static int choose_fallback_node(const struct plan *plan, int unit, const struct vip *vip)
+{
+    if (fallback_has_failed_elsewhere(vip)) {
+        return may_try_another_node(plan, unit, vip) ? SLOT_NONE : vip->owner;
+    }
+    int node = fallback_find_node_to_return_to(vip);
+
+    /* Starting the units on a drained node is wasted time as long as another node is yet to be tried. */
+    if (!plan_has_attach_failed(vip) && !plan_in(plan->base, node) &&
+        (plan->scratch->able[unit] & plan->open & ~vip->refused) != 0) {
+        return SLOT_NONE;
+    }
+    return node;
+}
+
 int plan_find_fallback_node(const struct plan *plan, int unit)
 {
     FOR_UNIT(slot, plan, unit) {
         const struct vip *vip = &plan->table->vips[slot];
-        int node = provider_get_node(vip);
-        bool must_return = plan_has_attach_failed(vip);
-        bool must_stay = provider_has_move_failed(vip) && !may_try_another_node(plan, unit, vip);
+        int node = choose_fallback_node(plan, unit, vip);
 
-        if ((must_return || must_stay) && can_vips_fall_back_to_node(plan, unit, node)) {
+        if (can_vips_fall_back_to_node(plan, unit, node)) {
             return node;
         }
     }

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "table/blocked.h"
 #include "table/condition.h"
 #include "table/kernel_error.h"
 
@@ -45,5 +46,5 @@ bool node_faults_equal(const struct node_faults *a, const struct node_faults *b)
             return false;
         }
     }
-    return true;
+    return blocked_vips_equal(&a->blocked, &b->blocked);
 }

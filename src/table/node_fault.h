@@ -6,13 +6,24 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "table/history_entry.h"
 
 #define NODE_FAULTS_FORMAT 6 /* the first format version (table/format.h) that stores node faults */
 #define NODE_FAULT_TEXT_SIZE 256
 
-/* Each member is the reason why an eBPF program could not be loaded, or an empty string if there is no
+#define BLOCKED_VIPS_FORMAT 7
+#define BLOCKED_VIPS_MAX 128 /* Each of them has a unit, so there are at most UNITS_MAX. */
+
+/* The VIPs with a unit that a node could not start, for example because it is missing (table/blocked.h). */
+struct blocked_vips
+{
+    uint16_t n;
+    uint16_t slots[BLOCKED_VIPS_MAX];
+};
+
+/* Each string is the reason why an eBPF program could not be loaded, or an empty string if there is no
  * fault. */
 struct node_faults
 {
@@ -23,6 +34,7 @@ struct node_faults
      * a service.
      */
     char services[NODE_FAULT_TEXT_SIZE];
+    struct blocked_vips blocked;
 };
 
 /* The meaning of one member of struct node_faults. */

@@ -203,6 +203,7 @@ struct vip
     uint8_t silence; /* why it is not reached where it is, as history was told (enum reach in ownership/message.h); 0 = it is, or nobody knows */
     uint8_t home; /* one more than the slot of the node that a maintenance took it from, as long as it is to go back there; 0 = none */
     uint8_t provider_node; /* one more than the slot of the node on which the program of `attach` succeeded last; 0 = none */
+    uint8_t fallback_node; /* one more than the slot of the node that it returns to if its units fail after a planned move; 0 = none */
     uint8_t dry_run_node;  /* one more than the slot of the node that was asked for a dry run of that program; 0 = none */
     bool has_dry_run_passed;
 };

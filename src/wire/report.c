@@ -89,7 +89,8 @@ static FIELDS(REPORT,
     BOOL(report, links_full, .since = 6),
     LIST(report, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
     TEXT(report, faults.fence, .since = 6),
-    TEXT(report, faults.services, .since = 6));
+    TEXT(report, faults.services, .since = 6),
+    LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

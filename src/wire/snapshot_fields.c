@@ -91,7 +91,8 @@ FIELDS(SNAPSHOT_NODE,
     BOOL(node, links_full, .since = 6),
     LIST(node, kernel_errors.items, kernel_errors.n, KERNEL_ERRORS_MAX, KERNEL_ERROR_FIELDS, .since = 6),
     TEXT(node, faults.fence, .since = 6),
-    TEXT(node, faults.services, .since = 6));
+    TEXT(node, faults.services, .since = 6),
+    LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),
@@ -141,7 +142,8 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, dry_run_node, NODES_MAX, .since = 6),
     BOOL(vip, has_dry_run_passed, .since = 6),
     UINT_UPTO(vip, first_probe, FIRST_PROBE_MET_HOST, .since = 6),
-    INT64(vip, unserved_since_ms, .since = 7));
+    INT64(vip, unserved_since_ms, .since = 7),
+    UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

@@ -100,6 +100,8 @@ const char *api_wait_cause_to_string(enum wait_cause cause)
         return "rebalancing";
     case WAIT_CAUSE_PROVIDER_MOVE_FAILED:
         return "provider-move-failed";
+    case WAIT_CAUSE_UNIT_MOVE_FAILED:
+        return "unit-move-failed";
     }
     return NULL;
 }

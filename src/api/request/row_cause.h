@@ -59,6 +59,7 @@ enum wait_cause
     WAIT_CAUSE_MAINTENANCE_PENDING,
     WAIT_CAUSE_REBALANCING,
     WAIT_CAUSE_PROVIDER_MOVE_FAILED,
+    WAIT_CAUSE_UNIT_MOVE_FAILED,
 };
 
 /* Each of these functions returns the static code for `cause`, or NULL if there is no cause. */

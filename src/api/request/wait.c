@@ -21,6 +21,7 @@
 #include "base/buffer.h"
 #include "ownership/core.h"
 #include "ownership/view/conditions.h"
+#include "table/fallback.h"
 #include "table/provider.h"
 #include "table/units.h"
 #include "table/zone.h"
@@ -145,6 +146,10 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
         condition_describe(view->table, pending, VIEW_WAIT, why, WHY_SIZE);
         return false;
     }
+    if (fallback_get_trial_origin(vip) != SLOT_NONE) {
+        snprintf(why, WHY_SIZE, "%.63s is held, but %.120s has only just started", vip->name, units_get_list(view->table, vip));
+        return false;
+    }
     if (to != SLOT_NONE && vip->owner != to) {
         snprintf(why, WHY_SIZE, "%.63s is still on %.63s", vip->name, api_get_node_name(view->table, vip->owner));
         return false;
@@ -259,6 +264,11 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
         snprintf(why, WHY_SIZE, "%.63s still owns %u VIP%s", name, loads[node], plural(loads[node]));
         return false;
     }
+    FOR_VIPS(slot, vip, view->table) {
+        if ((vip->prev == node || fallback_get_trial_origin(vip) == node) && !vip_settled(view, slot, SLOT_NONE, why)) {
+            return false;
+        }
+    }
     snprintf(why, WHY_SIZE, "%.63s is still releasing its VIPs, or is still the leader", name);
     return false;
 }
@@ -345,6 +355,36 @@ static const struct vip *find_failed_provider_move(const struct api_view *view, 
     return NULL;
 }
 
+/* Returns a VIP that the awaited change should move, and that stays because its units fail at the target; or NULL. */
+static const struct vip *find_failed_unit_move(const struct api_view *view, const struct value *args)
+{
+    const struct table *table = view->table;
+    const char *until = value_get_string(args, "until", "");
+    uint64_t index = value_get_uint(args, "index", 0);
+
+    if (view->local || table->applied < index) {
+        return NULL;
+    }
+    if (streq(until, "drain") || streq(until, "node.remove")) {
+        int node = table_node_find(table, value_get_string(args, "node", ""));
+        return node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED ? fallback_find_stuck_vip(table, node) : NULL;
+    }
+    int to = table_node_find(table, value_get_string(args, "to", ""));
+    FOR_ITEMS(item, streq(until, "vip.move") ? value_get(args, "vips") : NULL) {
+        int slot = api_find_vip_slot(table, value_as_string(item, ""));
+        if (slot == SLOT_NONE) {
+            continue;
+        }
+        const struct vip *vip = &table->vips[slot];
+        bool has_moved_on = vip->moved > index && vip->reason == REASON_HEALTH;
+        int target = to == SLOT_NONE && has_moved_on ? vip->prev : to;
+        if (target != SLOT_NONE && has_bit(fallback_get_unit_failures(vip), target)) {
+            return vip;
+        }
+    }
+    return NULL;
+}
+
 bool api_awaits_removal(const struct table *table, const struct control_request *request, uint64_t id)
 {
     int slot = table_node_find(table, value_get_string(request->args, "node", ""));
@@ -386,6 +426,11 @@ struct value *api_show_wait_state(const struct api_call *call)
         return NULL;
     }
     struct value *result = value_map(call->arena);
+    const struct vip *undone = find_failed_unit_move(call->view, call->request->args);
+    if (undone != NULL) {
+        return value_fill(call->arena, result, "settled %d, why %s, cause %s, given_up %d", false,
+                          fallback_describe_unit_failures(call->table, undone, why, sizeof why), api_wait_cause_to_string(WAIT_CAUSE_UNIT_MOVE_FAILED), true);
+    }
     enum wait_cause cause;
     bool done = settled(call->view, call->request, why, &cause);
     value_fill(call->arena, result, "settled %d", done);

@@ -7,6 +7,7 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/request/call.h"
+#include "table/blocked.h"
 #include "table/refusal.h"
 #include "table/units.h"
 
@@ -131,7 +132,8 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
 {
     const char *list = units_get_list(call->table, vip);
     const char *owner = call->table->nodes[vip->owner].name;
-    uint64_t failed_elsewhere = vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~(UINT64_C(1) << vip->owner);
+    uint64_t failed_elsewhere = vip_get_refusing_nodes(vip, REFUSAL_UNIT) & ~(UINT64_C(1) << vip->owner) &
+                                ~blocked_find_nodes(call->table, slot);
 
     if (core_units_fail(call->core, slot)) {
         api_add_finding(

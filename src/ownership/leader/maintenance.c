@@ -13,6 +13,7 @@
 #include "ownership/core_private.h"
 #include "ownership/leader/departure.h"
 #include "ownership/view/contact.h"
+#include "table/fallback.h"
 #include "table/provider.h"
 #include "table/resting.h"
 #include "table/role.h"
@@ -509,6 +510,43 @@ static int next_step(const struct core *core)
     return SLOT_NONE;
 }
 
+static bool is_any_move_on_trial(const struct table *table)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (fallback_get_trial_origin(vip) != SLOT_NONE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns whether a VIP's units fail on a node whose turn is over. The same command would break the next node too. */
+static bool has_command_broken_units(const struct table *table, char ret_why[192])
+{
+    uint64_t maintained = 0;
+
+    FOR_FIRST(step, table->maintenance.steps, table->maintenance.n_steps) {
+        maintained |= (uint64_t)(step->state == STEP_DONE) << step->node;
+    }
+    FOR_VIPS(slot, vip, table) {
+        uint64_t failed = fallback_get_unit_failures(vip) & maintained;
+
+        if (vip->moved > table->maintenance.changed && vip->prev != SLOT_NONE && has_bit(failed, vip->prev)) {
+            fallback_describe_unit_failures(table, vip, ret_why, 192);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool stop_before_step(struct core *core, int at, const char *why, struct actions *actions)
+{
+    snprintf(command(core, MAINTENANCE_STOP)->why, MAINTENANCE_WHY_SIZE, "%s", why);
+    core_log(actions, LOG_MAINTENANCE, core->table->maintenance.steps[at].node, SLOT_NONE, STEP_FAILED);
+    leader_propose(core, actions);
+    return true;
+}
+
 static bool begin_next(struct core *core, time_ns now, struct actions *actions)
 {
     const struct maintenance *m = &core->table->maintenance;
@@ -517,6 +555,13 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
 
     if (m->state != MAINTENANCE_RUNNING || at == SLOT_NONE) {
         return false;
+    }
+    /* Only the VIPs that return to the previous node show whether their units still run there. */
+    if (is_any_move_on_trial(core->table) && now < core->lead.maintenance.since + m->return_ms * MS) {
+        return false;
+    }
+    if (!m->force && has_command_broken_units(core->table, why)) {
+        return stop_before_step(core, at, why, actions);
     }
     if (m->force || !core_maintenance_unsafe(core, m->steps[at].node, now, &core->lead.scratch, core->lead.moves, why)) {
         return enter(core, at, STEP_DRAINING, "", actions);
@@ -527,10 +572,7 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
     if (now < core->lead.maintenance.refused + PATIENCE) {
         return false;
     }
-    snprintf(command(core, MAINTENANCE_STOP)->why, MAINTENANCE_WHY_SIZE, "%s", why);
-    core_log(actions, LOG_MAINTENANCE, m->steps[at].node, SLOT_NONE, STEP_FAILED);
-    leader_propose(core, actions);
-    return true;
+    return stop_before_step(core, at, why, actions);
 }
 
 static bool is_late(const struct core *core, uint32_t ms, time_ns now, struct actions *actions)
@@ -558,6 +600,9 @@ static bool is_drained_except_for_roles(const struct core *core, int node, time_
         if (vip->owner == node && (table_checks_of(table, vip) & roles) == 0) {
             return false;
         }
+        if (fallback_get_trial_origin(vip) == node) {
+            return false;
+        }
         if (vip->owner != node && provider_get_node(vip) == node && obstacles_exist(&vip->obstacles)) {
             return false; /* The VIP returns if its move fails at the provider. */
         }
@@ -581,6 +626,10 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
         }
         return enter(core, at, STEP_DRAINED, "", actions);
     }
+    const struct vip *stuck = fallback_find_stuck_vip(core->table, node);
+    if (stuck != NULL && !m->force) {
+        return enter(core, at, STEP_FAILED, fallback_describe_unit_failures(core->table, stuck, why, sizeof why), actions);
+    }
     if (!is_late(core, m->drain_ms, now, actions)) {
         return false;
     }
@@ -592,6 +641,8 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     }
     if (owns > 0) {
         TEXT_PRINT(why, "the node was not drained in time: it still owns %u %s", owns, owns == 1 ? "VIP" : "VIPs");
+    } else if (is_any_move_on_trial(core->table)) {
+        TEXT_COPY(why, "the node was not drained in time: the units of a VIP do not run on its new owner yet");
     } else {
         TEXT_COPY(why, "the node was not drained in time: it is still releasing its VIPs, or is still the leader");
     }

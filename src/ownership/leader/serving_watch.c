@@ -2,12 +2,17 @@
  * history and the notifications follow from these records. See docs/design/serving.md. */
 
 #include "ownership/core_private.h"
+#include "table/fallback.h"
+#include "table/refusal.h"
 #include "table/serving.h"
 
 /* A fault that a move mends within this time is no outage. */
 #define FAULT_GRACE_NS (2000 * MS)
 /* While a role moves, no server passes its check for a few intervals. */
 #define ROLE_GRACE_NS (10000 * MS)
+/* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
+ */
+#define TRIAL_NS (2000 * MS)
 
 /* Returns whether the VIP is held, and its owner has started its units. */
 static bool is_started(const struct core *core, int slot, time_ns now)
@@ -75,6 +80,43 @@ static bool has_outage_ended(const struct core *core, int slot, time_ns now)
            do_checks_pass(core->table, vip);
 }
 
+/* A VIP is also on trial on a node where its units have failed before, so that this failure can be forgotten.
+ */
+static bool is_on_trial(const struct vip *vip)
+{
+    if (vip->owner == SLOT_NONE) {
+        return false;
+    }
+    return fallback_get_trial_origin(vip) != SLOT_NONE ||
+           has_bit(vip_get_refusing_nodes(vip, REFUSAL_UNIT), vip->owner);
+}
+
+/* Notes since when the units of each VIP on trial have been running. */
+static void update_trials(struct core *core, time_ns now)
+{
+    FOR_VIPS(slot, vip, core->table) {
+        struct trial *trial = &core->serving.trials[slot];
+
+        if (!is_on_trial(vip)) {
+            continue;
+        }
+        if (!is_started(core, slot, now) || core_units_fail(core, slot)) {
+            trial->running_since = 0;
+        } else if (trial->running_since == 0 || trial->moved != vip->moved) {
+            *trial = (struct trial){.moved = vip->moved, .running_since = now};
+        }
+    }
+}
+
+static bool has_trial_passed(const struct core *core, int slot, time_ns now)
+{
+    if (!is_on_trial(&core->table->vips[slot])) {
+        return false;
+    }
+    time_ns since = core->serving.trials[slot].running_since;
+    return since != 0 && now >= since + TRIAL_NS;
+}
+
 static bool is_change_due(const struct core *core, enum serving_change change, int slot, time_ns now)
 {
     switch (change) {
@@ -82,6 +124,8 @@ static bool is_change_due(const struct core *core, enum serving_change change, i
         return has_outage_begun(core, slot, now);
     case SERVING_OUTAGE_ENDS:
         return has_outage_ended(core, slot, now);
+    case SERVING_TRIAL_PASSED:
+        return has_trial_passed(core, slot, now);
     }
     return false;
 }
@@ -118,6 +162,7 @@ bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *act
         return false;
     }
     update_fault_times(core, now);
+    update_trials(core, now);
     for (int change = 0; change < SERVING_CHANGES_N; change++) {
         if (propose_change(core, (enum serving_change)change, now, actions)) {
             return true;

@@ -5,6 +5,7 @@
 
 #include "ownership/lease/epoch.h"
 #include "ownership/view/standing.h"
+#include "table/fallback.h"
 #include "table/provider.h"
 
 uint64_t core_leader(const struct core *core)
@@ -158,6 +159,9 @@ static bool coming_from(const struct core *core, int node, time_ns now)
     char why[192];
     FOR_USED_VIPS(i, v, core->table) {
         if (v->prev == node && v->owner != SLOT_NONE && (vip_state_moves(core_vip_state(core, i, now, why)) || units_are_pending(core, i))) {
+            return true;
+        }
+        if (fallback_get_trial_origin(v) == node && provider_can_fall_back_to(core->table, node, v)) {
             return true;
         }
         if (provider_get_node(v) == node && obstacles_exist(&v->obstacles) && core->table->nodes[node].status == NODE_ADMITTED) {

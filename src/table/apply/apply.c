@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "table/blocked.h"
 #include "table/detail.h"
 #include "table/upgrade.h"
 
@@ -130,6 +131,9 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
     table_skip(table, index);
     if (!table_find_request_result(table, command->request, &outcome)) {
         apply_body(&apply);
+        if (table->changed == index) {
+            blocked_add_refusals(table);
+        }
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;
         }

@@ -8,6 +8,7 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
+#include "table/refusal.h"
 #include "table/resting.h"
 
 #define BIT(state) (1u << (state))
@@ -470,6 +471,19 @@ static enum step_state again(const struct maintenance *m, enum maintenance_again
     return STEP_DRAINED;
 }
 
+/* Lets VIPs try all nodes again. Whoever resumes a stopped maintenance has presumably repaired their units. */
+static void forget_unit_failures(const struct apply *apply)
+{
+    FOR_FIRST(vip, apply->table->vips, apply->table->vips_end) {
+        uint64_t failed = vip_get_refusing_nodes(vip, REFUSAL_UNIT);
+
+        if (failed != 0) {
+            apply_forget_refusal(vip, failed);
+            apply_mark_table_changed(apply);
+        }
+    }
+}
+
 static void resume(const struct apply *apply, const struct maintenance_command *c)
 {
     struct maintenance *m = of(apply);
@@ -485,6 +499,9 @@ static void resume(const struct apply *apply, const struct maintenance_command *
     if (running && m->lost && c->again == AGAIN_PLAIN) {
         detail_set_error(apply->outcome, OUTCOME_UNSAFE, ERROR_COMMAND_RESULT_UNKNOWN, "it is not known whether the command for %s has finished", m->steps[m->at].name);
         return;
+    }
+    if (m->state == MAINTENANCE_STOPPED && apply->table->format >= 7) {
+        forget_unit_failures(apply);
     }
     enum step_state to = m->at == SLOT_NONE ? (enum step_state)STEP_STATES_N : again(m, c->again);
     m->runner = running && !m->lost ? m->runner : c->runner; /* a command that runs has its runner */

@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "table/apply/apply.h"
+#include "table/blocked.h"
 #include "table/condition.h"
 #include "table/detail.h"
 #include "table/lookup.h"
@@ -298,6 +299,7 @@ static void report_faults(const struct apply *apply, int slot)
             apply_add_history_event(apply, has_fault ? type->begin_event : type->end_event, REASON_NEW, SLOT_NONE, slot, node->name);
         }
     }
+    blocked_clear_refusals(apply->table, slot);
     node->faults = *reported;
     apply_mark_table_changed(apply);
 }

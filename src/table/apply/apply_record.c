@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/fallback.h"
 #include "table/first_probe.h"
 #include "table/provider.h"
 
@@ -202,6 +203,7 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
         vip_clear_obstacles(vip);
     }
     provider_apply_move(apply->table, vip, from, had_obstacle);
+    fallback_apply_move(apply->table, vip, from);
     vip->silence = 0;
     apply_mark_table_changed(apply);
 }

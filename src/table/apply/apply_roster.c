@@ -326,6 +326,9 @@ void apply_forget_node(const struct apply *apply, int node)
         if (vip->home == node + 1) {
             vip->home = 0;
         }
+        if (vip->fallback_node == node + 1) {
+            vip->fallback_node = 0;
+        }
         if (vip->provider_node == node + 1) {
             vip->provider_node = 0;
         }

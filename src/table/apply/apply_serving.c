@@ -1,6 +1,7 @@
 /* Applies COMMAND_SERVING, by which the leader records whether held VIPs serve their clients. */
 
 #include "table/apply/apply.h"
+#include "table/refusal.h"
 
 /* Returns the VIP that `item` names, or NULL if it has been moved or deleted since (rule L0). */
 static struct vip *find_unmoved_vip(struct table *table, const struct move *item)
@@ -58,6 +59,18 @@ static void end_outage(const struct apply *apply, const struct serving_command *
     entry->missed = n_vips;
 }
 
+static void end_trials(const struct apply *apply, const struct serving_command *command)
+{
+    FOR_FIRST(item, command->vips, command->n_vips) {
+        struct vip *vip = find_unmoved_vip(apply->table, item);
+
+        if (vip != NULL && vip->owner != SLOT_NONE && vip->obstacles.refusal.kind == REFUSAL_NONE) {
+            vip->fallback_node = 0;
+            vip_set_refusal_of_node(vip, vip->owner, REFUSAL_NONE, apply->table->format);
+        }
+    }
+}
+
 void apply_serving(const struct apply *apply)
 {
     const struct serving_command *command = &apply->command->serving;
@@ -65,6 +78,9 @@ void apply_serving(const struct apply *apply)
     switch (command->change) {
     case SERVING_OUTAGE_BEGINS:
         begin_outage(apply, command);
+        break;
+    case SERVING_TRIAL_PASSED:
+        end_trials(apply, command);
         break;
     case SERVING_OUTAGE_ENDS:
         end_outage(apply, command);

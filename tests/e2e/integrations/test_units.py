@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster import CALM, FAILED, PATIENCE_S, Cluster, wait_until
+from cluster import CALM, FAILED, PATIENCE_S, TIMED_OUT, UNSAFE, Cluster, wait_until
 from systemd_hosts import systemd_hosts
 
 pytestmark = [pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
@@ -298,6 +298,43 @@ def test_a_move_waits_for_the_server_of_an_umbrella(scene):
     scene.a.path("/root/part.slow-stop").unlink()
     scene.wait_runs_only_on("b", unit="part")
     assert scene.read_events()[-2:] == [("a", "part", "stopped", True), ("b", "part", "start", True)]
+
+
+def test_a_planned_move_whose_unit_fails_is_undone(scene):
+    scene.add_vip_on_a()
+    scene.b.write("/root/app.broken", "")
+    scene.c.write("/root/app.broken", "")
+    try:
+        for command in ("vip move web --to b", "drain a"):
+            done = scene.c.run("vipctl", *command.split(), "--wait", "--timeout", f"{PATIENCE_S}s", "-o", "json", check=False)
+            assert done.returncode == TIMED_OUT, done.stderr
+            assert "app.service" in done.stdout + done.stderr
+            assert scene.find_hosts_running() == ["a"]
+            assert scene.cluster["a"].has(VIP)
+    finally:
+        scene.c.vipctl("undrain", "a", "--wait")
+
+
+def test_a_maintenance_stops_after_the_node_whose_unit_it_broke(scene):
+    scene.add_vip_on_a()
+    scene.c.vipctl("leader", "transfer", "c", "--wait")
+    done = scene.a.run("vipctl", "maintenance", "run", "--yes", "--settle", "0s", "--", "touch", "/root/app.broken", check=False)
+    status = json.loads(scene.c.run("vipctl", "maintenance", "status", "-o", "json", check=False).stdout)
+    scene.c.run("vipctl", "maintenance", "abort", check=False)
+    assert done.returncode != 0
+    assert [row["state"] for row in status["nodes"]] == ["done", "waiting", "waiting"]
+    assert scene.find_hosts_running() == ["b"]
+
+
+def test_a_node_that_may_not_run_the_unit_is_no_redundancy(scene):
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--prefer", "a=100", "--unit", "app", "--wait")
+    scene.b.path("/etc/vipd/units.d/app.service").unlink()
+    try:
+        wait_until(lambda: scene.c.vipctl("status")["survives"] is False, PATIENCE_S, "the VIP is at risk")
+        assert scene.c.run("vipctl", "drain", "a", "--dry-run", check=False).returncode == UNSAFE
+    finally:
+        scene.b.write("/etc/vipd/units.d/app.service", "")
+    wait_until(lambda: scene.c.vipctl("status")["survives"], PATIENCE_S, "b counts again")
 
 
 def test_a_node_where_the_unit_has_failed_is_better_than_none(scene):

@@ -158,6 +158,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
         hash = digest_number(digest_number(hash, vip->stale_long_paths), vip->stale_shorter_paths);
     }
     hash = vip->held_ms != 0 ? digest_number(hash, (uint64_t)vip->held_ms) : hash; /* of the third format */
+    hash = vip->fallback_node != 0 ? digest_number(hash, vip->fallback_node) : hash;
     hash = vip->unserved_since_ms != 0 ? digest_number(hash, (uint64_t)vip->unserved_since_ms) : hash;
     hash = vip->provider_node != 0 ? digest_number(hash, vip->provider_node) : hash;
     if (vip->dry_run_node != 0) {

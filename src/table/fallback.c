@@ -1,0 +1,96 @@
+/* Decides whether a move has failed, and to which node the VIP then returns. See fallback.h. */
+
+#include "table/fallback.h"
+
+#include "base/buffer.h"
+#include "table/provider.h"
+#include "table/refusal.h"
+#include "table/serving.h"
+#include "table/units.h"
+
+int fallback_get_trial_origin(const struct vip *vip)
+{
+    return vip->fallback_node - 1;
+}
+
+int fallback_find_node_to_return_to(const struct vip *vip)
+{
+    enum refusal_kind refusal = vip->obstacles.refusal.kind;
+
+    if (refusal == REFUSAL_ATTACH && vip->fallback_node == 0) {
+        return provider_get_node(vip);
+    }
+    if (refusal == REFUSAL_ATTACH || refusal == REFUSAL_UNIT) {
+        return fallback_get_trial_origin(vip);
+    }
+    return SLOT_NONE;
+}
+
+static uint64_t get_unit_failures_unless_owner_fails(const struct vip *vip)
+{
+    if (vip->owner == SLOT_NONE || has_bit(vip->refused, vip->owner)) {
+        return 0;
+    }
+    return vip_get_refusing_nodes(vip, REFUSAL_UNIT);
+}
+
+bool fallback_has_failed_elsewhere(const struct vip *vip)
+{
+    return provider_has_move_failed(vip) || get_unit_failures_unless_owner_fails(vip) != 0;
+}
+
+uint64_t fallback_get_unit_failures(const struct vip *vip)
+{
+    if (vip->fallback_node != 0) {
+        return 0;
+    }
+    return get_unit_failures_unless_owner_fails(vip);
+}
+
+static bool has_untried_node(const struct table *table, const struct vip *vip)
+{
+    FOR_NODES(node, table) {
+        if (node != vip->owner && !has_bit(vip->refused, node) && table_may_own(table, node, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct vip *fallback_find_stuck_vip(const struct table *table, int node)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip->owner == node && fallback_get_unit_failures(vip) != 0 && !has_untried_node(table, vip)) {
+            return vip;
+        }
+    }
+    return NULL;
+}
+
+const char *fallback_describe_unit_failures(const struct table *table, const struct vip *vip, char *ret,
+                                            size_t size)
+{
+    struct buffer out = buffer_from_array(ret, size);
+    const char *separator = "";
+
+    buffer_print(&out, "VIP %s stays on %s, because %s fails on ", vip->name, table->nodes[vip->owner].name,
+                 units_get_list(table, vip));
+    FOR_BITS(node, fallback_get_unit_failures(vip)) {
+        buffer_print(&out, "%s%s", separator, table->nodes[node].name);
+        separator = ", ";
+    }
+    return ret;
+}
+
+void fallback_apply_move(const struct table *table, struct vip *vip, int from)
+{
+    if (table->format < SERVING_FORMAT || from == SLOT_NONE || vip->owner == SLOT_NONE) {
+        vip->fallback_node = 0;
+        return;
+    }
+    /* After any other move, an earlier trial goes on at the new owner. */
+    if (reason_is_planned(vip->reason) && units_follow_vip(table, vip) &&
+        provider_can_fall_back_to(table, from, vip)) {
+        vip->fallback_node = (uint8_t)(from + 1);
+    }
+}
