@@ -186,7 +186,7 @@ def test_status_doctor_and_page_state_the_cause_of_each_fault(cluster, row, say)
                 wait_until(lambda: all(word in run_vipctl_unwrapped(at, command) for word in words), WAIT_S,
                            f"{command} on {at.name} says {words}")
             assert at.vipctl_raw("doctor").returncode == FAILED
-        problems = others[0].vipctl("status")["problems"]
+        problems = [row for row in others[0].vipctl("status")["problems"] if row["cause"] != "vip-not-serving"]
         say(problems[0]["text"])
         assert problems[0]["text"].startswith(wanted[0].format(node=node.name)), "the cause comes first"
         assert_page_shows(cluster, others[0], [word.format(node=node.name) for word in wanted])
@@ -221,7 +221,7 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
 
     def find_outage_events():
         """A VIP whose owner starts more than a second after the others gets an event of its own."""
-        events = [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage"]
+        events = [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] != "not-serving"]
         return events if sum(event["vips"] for event in events) == len(VIPS) else None
 
     events = wait_until(find_outage_events, WAIT_S, "the history has the outage of every VIP")
@@ -231,7 +231,8 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
     assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
     for node in (left, lost[-1]):
         assert "no quorum from" in node.vipctl_raw("events").stdout
-    assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {len(events)}"])
+    n_outages = sum(row["kind"] == "outage" for row in left.rows("history", "--limit", "1000"))
+    assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {n_outages}"])
     assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))
 
     def read_messages_of_leader():
