@@ -56,6 +56,7 @@ enum __attribute__((packed)) condition_kind
     CONDITION_CATCHING_UP,
     CONDITION_REPORT_PENDING,
     CONDITION_ROLE_NOT_UNIQUE,
+    CONDITION_BACKEND_PENDING,
 
     /* A VIP would not work on a node. */
     CONDITION_NO_INTERFACE,
@@ -119,7 +120,7 @@ enum __attribute__((packed)) condition_kind
     CONDITION_TIE,
     CONDITION_LAST_RESORT, /* The node is chosen although a required check fails. */
 };
-#define CONDITION_KINDS_N 85
+#define CONDITION_KINDS_N 86
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 #define STORED_CAUSE_FORMAT 7 /* the first data format with struct stored_cause */

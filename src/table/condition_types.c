@@ -224,6 +224,10 @@ const struct condition_type CONDITION_TYPES[] = {
         .code = "not-rebooted",
         .in[VIEW_MAINTENANCE] = {"the node's host has not been rebooted yet"},
     },
+    [CONDITION_BACKEND_PENDING] = {
+        .code = "backend-pending",
+        .in[VIEW_MAINTENANCE] = {"the node's backend of service {detail} has not passed its check since the command"},
+    },
     [CONDITION_CATCHING_UP] = {
         .code = "catching-up",
         .in[VIEW_MAINTENANCE] = {"the node has not caught up with the leader yet"},

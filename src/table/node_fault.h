@@ -34,7 +34,7 @@ struct node_faults
      * a service.
      */
     char services[NODE_FAULT_TEXT_SIZE];
-    struct blocked_vips blocked;
+    struct blocked_vips blocked; /* This must come after the strings. */
 };
 
 /* The meaning of one member of struct node_faults. */
@@ -46,8 +46,8 @@ struct node_fault_type
     enum history_kind end_event;
 };
 
-/* This table has a row for each member of struct node_faults. A maintenance stores flags in its order. */
-#define NODE_FAULTS_N (sizeof(struct node_faults) / NODE_FAULT_TEXT_SIZE)
+/* This table has a row for each string of struct node_faults. A maintenance stores flags in its order. */
+#define NODE_FAULTS_N (offsetof(struct node_faults, blocked) / NODE_FAULT_TEXT_SIZE)
 extern const struct node_fault_type NODE_FAULT_TYPES[];
 
 static inline const char *node_faults_get_text(const struct node_faults *faults,

@@ -438,8 +438,7 @@ static enum condition_kind find_return_wait(const struct core *core, int node, t
     }
     const struct service *service = find_awaited_service(core, node, now);
     if (service != NULL) {
-        snprintf(ret_why, 192, "the node's backend of service %.63s has not passed its check since the command", service->name);
-        return RETURN_WAIT_BACKEND_PENDING;
+        return describe_wait(CONDITION_BACKEND_PENDING, service->name, ret_why);
     }
     return find_link_wait(core, node, ret_why);
 }
