@@ -51,7 +51,8 @@ static void count_node_failure_for_vip(struct core *core, int vip, int node, tim
         return;
     }
     fit->falls = backoff_count_failure(plan_hold_down(core->table), fit->falls, now / MS - fit->since_ms);
-    if (plan_get_return_delay_ms(core->table, fit->falls) > 0) {
+    if (fit->falls > core->table->settings.hold_after ||
+        plan_get_return_delay_ms(core->table, fit->falls) > 0) {
         core->lead.fit.unsteady |= 1ull << node;
     }
 }
