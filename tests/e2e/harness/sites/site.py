@@ -111,7 +111,7 @@ class Site:
             self._add_dnat_service(host, vip)
 
     def _add_dnat_service(self, host, vip):
-        address = f"10.77.2.{vip.number + 1}"
+        address = f"10.77.0.{101 + vip.number}"
         backend = BackendHost(self.network, self.stack, f"behind-{vip}", [f"{address}/16"])
         backend.ip(f"route add default via {vip.address}")
         backend.start_nginx(GATEWAY_PORT)
