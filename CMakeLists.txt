@@ -107,7 +107,7 @@ if(CMAKE_SIZEOF_VOID_P EQUAL 4) # Without this, stat() and readdir() fail on fil
 endif()
 include(src/packages/portable.cmake)
 
-# One static library a folder; a folder links only what it may use (docs/architecture.md). io/net becomes io_net.
+# One static library a folder; a folder links only what it may use (docs/dev/architecture.md). io/net becomes io_net.
 function(layer folder)
   cmake_parse_arguments(L "" "" "USES" ${ARGN})
   string(REPLACE / _ name ${folder})

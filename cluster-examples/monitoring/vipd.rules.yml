@@ -1,4 +1,4 @@
-# Prometheus alerts for vipd. docs/alerts.md explains what each one means, and what to do about it.
+# Prometheus alerts for vipd. docs/repair/alerts.md explains what each one means, and what to do about it.
 #
 # The severity "page" wakes the person on call, "ticket" can wait until the next working day, and "info" needs no action.
 # The rules take the cluster's state only from nodes that have a quorum, because a node that is cut off has an outdated view.
@@ -112,7 +112,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Cluster {{ $labels.cluster }} changes its leader repeatedly"
-          action: "vipctl doctor on each voter; look for a slow disk or packet loss; see docs/timing.md"
+          action: "vipctl doctor on each voter; look for a slow disk or packet loss; see docs/reference/timing.md"
 
       - alert: VipdLoopLate
         expr: histogram_quantile(0.99, sum by (cluster, instance, le) (rate(vipd_loop_delay_seconds_bucket[10m]))) > 0.05
@@ -120,7 +120,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "vipd on {{ $labels.instance }} is waiting too long for a CPU: {{ $value }} s"
-          action: "check that host for other real-time processes and for overcommitted CPUs; see docs/timing.md"
+          action: "check that host for other real-time processes and for overcommitted CPUs; see docs/reference/timing.md"
 
       - alert: VipdCheckFails
         expr: vipd_check_up == 0

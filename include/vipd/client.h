@@ -213,7 +213,7 @@ const char *vipd_version(void);
 
 /* ------------------------------------------------------------------------------------------------------ operations
  *
- * An operation, its arguments and its result. `?` stands behind what may be missing; docs/json.md has the keys of rows. VIPs are given by
+ * An operation, its arguments and its result. `?` stands behind what may be missing; docs/reference/json.md has the keys of rows. VIPs are given by
  * name or address. (own): answered by the daemon of this host. All others are passed on to the leader, or answered by this host while there
  * is none and they only read; key.* and vip.announce are passed on to the node that they concern.
  *
@@ -250,7 +250,7 @@ const char *vipd_version(void);
  *   export: secrets?: URLs of webhooks in full, for administrators -> {cluster, revision, text: [pieces],
  *     secrets?: it has such URLs}
  *   revisions -> {rows}
- *   maintenance.plan: nodes?: [..] -> as in docs/maintenance.md
+ *   maintenance.plan: nodes?: [..] -> as in docs/operate/maintenance.md
  *   maintenance.show -> the same
  *   maintenance.begin: command: [words], runner (random), settle_ms, drain_ms, return_ms, restart?, nodes?: [..] -> {changed,
  *       maintenance}
@@ -280,9 +280,9 @@ const char *vipd_version(void);
  *   key.use: node?, key -> the same
  *   group.list, group.show: name -> {rows}; a row
  *   hook.own (own) -> the programs in this node's hooks-dir
- *   service.list, service.show: name -> {rows}; a row, as in docs/json.md
+ *   service.list, service.show: name -> {rows}; a row, as in docs/reference/json.md
  *   service.add, service.set, service.del, service.drain, service.undrain: name, and what vipctl service takes -> {changed}
- *   notify.list, notify.show: name -> {rows}; a row, as in docs/json.md
+ *   notify.list, notify.show: name -> {rows}; a row, as in docs/reference/json.md
  *   notify.add, notify.set, notify.del, notify.test: name, rename?, set: {mail | webhook | exec, severity?, vips?, groups?, nodes?}
  *       -> {changed, notification}; of a test event, too
  *   rebalance -> as vip.move

@@ -2,7 +2,7 @@
 #define VIPD_BASE_BASE_H
 
 /* Definitions that every source file may use: the basic headers of libc, compiler attributes, and helpers for
- * strings, arrays and bit sets. See "Idioms" in docs/architecture.md. */
+ * strings, arrays and bit sets. See "Idioms" in docs/dev/architecture.md. */
 
 #include <errno.h>
 #include <inttypes.h>

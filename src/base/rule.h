@@ -1,7 +1,7 @@
 #ifndef VIPD_BASE_RULE_H
 #define VIPD_BASE_RULE_H
 
-/* Where a rule of the ownership protocol (docs/safety.md) stands in the code, it is marked with the rule's label:
+/* Where a rule of the ownership protocol (docs/reference/safety.md) stands in the code, it is marked with the rule's label:
  *
  *     if (RULE(V1_ADMIT) && status != NODE_ADMITTED) { ...
  *

@@ -7,8 +7,8 @@
  *
  * daemon.c owns the context and writes its fields. A module gets a const pointer to the context, and
  * pointers to the lower-level modules that it uses. It reaches a higher-level module only by an event or a
- * callback (docs/architecture.md). Unless a comment says otherwise, the functions of all modules run on the
- * event loop.
+ * callback (docs/dev/architecture.md). Unless a comment says otherwise, the functions of all modules run on
+ * the event loop.
  */
 
 #include <stdbool.h>

@@ -273,9 +273,9 @@ static void run_state_machine_step(struct dispatcher *dispatcher, struct event *
         dispatcher->has_queued_applied = false;
     }
     if (event->type == EV_FOREIGN) {
-        /* Another host claims a VIP, so the packet fence may have to close (docs/safety.md, rule N6). This
-         * process cannot close the fence that the previous vipd process left, so it starts to replace that
-         * fence. */
+        /* Another host claims a VIP, so the packet fence may have to close (docs/reference/safety.md, rule
+         * N6). This process cannot close the fence that the previous vipd process left, so it starts to
+         * replace that fence. */
         kernel_replace_earlier_fence(dispatcher->modules->kernel);
     }
     if (catches_up) {

@@ -40,7 +40,7 @@ static int help(void)
            "      --check        validate the file and exit with 0 (valid) or 2 (invalid)\n"
            "      --credential   print this node's public key, for vipctl node add\n"
            "      --recover      after the permanent loss of a quorum, show how to continue\n"
-           "                     with this node alone (docs/recovery.md)\n"
+           "                     with this node alone (docs/repair/recovery.md)\n"
            "      --yes NODES    with --recover: recover now; NODES lists all other members\n"
            "      --join NAME[=ADDRESS[:PORT]]\n"
            "                     request the cluster key with the join token on standard\n"
@@ -116,7 +116,7 @@ static int show_check(const char *path, const struct config *config)
     if (config->n_peers == 2) {
         printf("  Warning: if one of two nodes fails, its VIPs are down until you run vipctl takeover.\n"
                "  For automatic failover, set an arbiter or add a third node, which can be a witness\n"
-               "  (witness: true). See docs/two-machines.md.\n");
+               "  (witness: true). See docs/start/two-machines.md.\n");
     }
     if (others_can_write(path)) {
         printf("  Warning: other users can write this file, and could make themselves cluster administrators.\n"

@@ -26,7 +26,7 @@ const struct link *own_report_find_link(const struct own_report *own, const char
 void own_report_replace(struct own_report *own, const struct report *report, bool is_fence_attached);
 
 /* Returns true until the report shows on which interfaces this process's packet fence is in force. In that
- * time the node must not add or renew an address (docs/safety.md, rule N7). */
+ * time the node must not add or renew an address (docs/reference/safety.md, rule N7). */
 bool own_report_awaits_fence(const struct own_report *own);
 
 /* Passes this node's health report to the ownership state machine, which sends it to the leader. */

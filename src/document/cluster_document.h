@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_CLUSTER_DOCUMENT_H
 #define VIPD_DAEMON_CLUSTER_DOCUMENT_H
 
-/* The cluster's document (docs/cluster-document.md): read from YAML into what the table shall say, compared with what it
+/* The cluster's document (docs/reference/cluster-document.md): read from YAML into what the table shall say, compared with what it
  * says, written from it. The keys are the rows of table/attribute/attribute.c. What a request gives is read by the same functions.
  *
  * Files: cluster_name.c names; cluster_read.c the sections; cluster_judge.c slots and changes; cluster_place.c what the nodes can

@@ -99,7 +99,7 @@ static int settle_slots(struct cluster_reader *reader)
             if (next == VIPS_MAX) {
                 return cluster_hint(reader, ERROR_LIMIT_REACHED,
                     config_refuse(&reader->config, vip->at->key, "a cluster can have at most %d VIPs, including deleted VIPs that are still being released", VIPS_MAX),
-                    "docs/limits.md states the limits");
+                    "docs/reference/limits.md states the limits");
             }
             slot = next;
             next++;

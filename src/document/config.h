@@ -1,7 +1,7 @@
 #ifndef VIPD_DAEMON_CONFIG_H
 #define VIPD_DAEMON_CONFIG_H
 
-/* The node's file, /etc/vipd/vipd.yaml: docs/configuration.md describes it for users. */
+/* The node's file, /etc/vipd/vipd.yaml: docs/reference/configuration.md describes it for users. */
 
 #include "base/log.h"
 #include "table/table.h"

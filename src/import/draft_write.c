@@ -1,4 +1,4 @@
-/* Writes the result of an import (the draft) as a cluster document; see docs/cluster-document.md.
+/* Writes the result of an import (the draft) as a cluster document; see docs/reference/cluster-document.md.
  *
  * Each object becomes one line, with a comment that names its origin in the imported configuration:
  *

@@ -1,5 +1,5 @@
-/* Generates the configuration file of each node (docs/configuration.md). An address that the input does not
- * contain is written as the placeholder ADDRESS, which vipd rejects until the user replaces it. */
+/* Generates the configuration file of each node (docs/reference/configuration.md). An address that the input
+ * does not contain is written as the placeholder ADDRESS, which vipd rejects until the user replaces it. */
 
 #include "import/import_private.h"
 

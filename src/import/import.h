@@ -2,7 +2,7 @@
 #define VIPD_IMPORT_IMPORT_H
 
 /* The importer converts the configuration of another program to a cluster document
- * (docs/cluster-document.md). It needs no running cluster, and all its I/O goes through the caller.
+ * (docs/reference/cluster-document.md). It needs no running cluster, and all its I/O goes through the caller.
  *
  * Call import_new(), then import_add_file() for each file, then import_convert_sources(). Fetch the results
  * with import_get_document(), import_get_notes() and import_get_output_files(), and end with import_free().

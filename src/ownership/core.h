@@ -117,7 +117,7 @@ struct reach_words
     uint64_t compared; /* of those that failed: whom the owner answers by its own address */
     enum reach own;
 };
-/* Whether the VIP is to leave its owner (rule R1 in docs/safety.md): no client of its subnet can reach it there, by the word of several nodes,
+/* Whether the VIP is to leave its owner (rule R1 in docs/reference/safety.md): no client of its subnet can reach it there, by the word of several nodes,
  * or of all that can ask, and by the owner's own, or its answers by its own address. `able`: nodes that might have it. */
 bool reach_vip_must_move(const struct reach_words *words, uint64_t able);
 /* By which of its interfaces, as the table has them, the node asks for the address; SLOT_NONE: it is in none of their subnets. */

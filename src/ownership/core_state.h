@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_CORE_STATE_H
 #define VIPD_OWNERSHIP_CORE_STATE_H
 
-/* The state of a node's deciding part. Volatile: all of it is forgotten by a restart, and docs/safety.md's rules say why that is
+/* The state of a node's deciding part. Volatile: all of it is forgotten by a restart, and docs/reference/safety.md's rules say why that is
  * safe. */
 
 #include "ownership/core.h"

@@ -8,7 +8,7 @@ check_format() {
     format=$("$1/bin/vipctl" --timeout 5s version -o json 2>/dev/null | sed -n 's/.*"format": *\([0-9][0-9]*\).*/\1/p' | head -n 1) || true
     if [ "${format:-0}" -ne 0 ] && { [ "$format" -lt "$first" ] || [ "$format" -gt "$last" ]; }; then
         echo "vipd: this node's cluster uses data format $format, and the new version reads only $first to $last." >&2
-        echo "Nothing was changed, and vipd keeps running. Upgrade through each minor version: $1/share/doc/vipd/docs/upgrading.md" >&2
+        echo "Nothing was changed, and vipd keeps running. Upgrade through each minor version: $1/share/doc/vipd/docs/operate/upgrading.md" >&2
         exit 1
     fi
 }

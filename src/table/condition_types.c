@@ -1,6 +1,7 @@
 /*
  * This is the table of the kinds of condition: their effects, codes, messages and advice. condition.h
- * explains the columns. Scripts rely on the codes, so a released code never changes (docs/causes.md).
+ * explains the columns. Scripts rely on the codes, so a released code never changes
+ * (docs/reference/causes.md).
  */
 
 #include "table/condition.h"

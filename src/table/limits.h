@@ -1,7 +1,7 @@
 #ifndef VIPD_CORE_LIMITS_H
 #define VIPD_CORE_LIMITS_H
 
-/* Everything that a peer or a user can grow has a limit; docs/limits.md states them for users. The
+/* Everything that a peer or a user can grow has a limit; docs/reference/limits.md states them for users. The
  * simulator (tests/sim) builds with smaller ones, so that a cluster is cheap to restart. */
 
 #define NAME_MAX_LEN 63         /* bytes of a node's, VIP's, group's or cluster's name, without the NUL */

@@ -5,7 +5,7 @@
  *
  * The struct is large (a few MiB): the caller allocates it once. Everything in it is a deterministic function of the
  * log; nothing of it depends on clocks, on this node, or on order in memory. Words are those of the ownership
- * protocol (docs/safety.md): owner, prev, moved, gen, fence, clear, admit. */
+ * protocol (docs/reference/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
 #include "base/error_cause.h"
 #include "table/epoch.h"

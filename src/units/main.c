@@ -453,7 +453,8 @@ int main(void)
     static struct server server = {.client = -1};
 
     if (sd_listen_fds(0) != 1 || fcntl(SD_LISTEN_FDS_START, F_SETFL, O_NONBLOCK) < 0) {
-        fprintf(stderr, "vipd-units: only vipd-units.socket starts this program; see docs/units.md\n");
+        fprintf(stderr,
+                "vipd-units: only vipd-units.socket starts this program; see docs/configure/units.md\n");
         return 2;
     }
     for (;;) {

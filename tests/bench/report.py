@@ -1,4 +1,4 @@
-"""Turns the results of tests/bench/run into tables and plots, for the terminal, docs/performance.md and the README."""
+"""Turns the results of tests/bench/run into tables and plots, for the terminal, docs/reference/performance.md and the README."""
 
 import textwrap
 

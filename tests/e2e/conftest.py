@@ -1,5 +1,5 @@
 """Fixtures of the end-to-end tests, what is printed of a cluster when a test fails, and how tests run beside each other:
-`pytest -n 4 --dist loadgroup` has four processes for them (pytest-xdist; docs/testing.md)."""
+`pytest -n 4 --dist loadgroup` has four processes for them (pytest-xdist; docs/dev/testing.md)."""
 
 import atexit
 import collections

@@ -1,4 +1,4 @@
-"""Tests that docs/causes.md lists exactly the cause codes that the source defines."""
+"""Tests that docs/reference/causes.md lists exactly the cause codes that the source defines."""
 
 import pathlib
 import re
@@ -28,7 +28,7 @@ def list_defined_causes():
 
 
 def list_documented_causes():
-    return set(re.findall(r"^\| `([a-z-]+)` \|", (TOP / "docs/causes.md").read_text(), re.MULTILINE))
+    return set(re.findall(r"^\| `([a-z-]+)` \|", (TOP / "docs/reference/causes.md").read_text(), re.MULTILINE))
 
 
 def test_every_cause_is_documented():

@@ -1,5 +1,5 @@
 """Tests the documentation: every link has a target, source files refer only to pages that exist, and each
-limit in docs/limits.md has the same value as in the source code."""
+limit in docs/reference/limits.md has the same value as in the source code."""
 
 import ast
 import operator
@@ -72,9 +72,9 @@ def test_documented_limits_match_the_source():
     for name in list_tracked_files("src/*.[ch]", "include/*.h"):
         for key, text in DEFINITION.findall((TOP / name).read_text()):
             found.setdefault(key, {})[name] = evaluate_c_constant(text)
-    rows = LIMIT.findall((TOP / "docs/limits.md").read_text())
+    rows = LIMIT.findall((TOP / "docs/reference/limits.md").read_text())
     assert len(rows) > 25
     for numbers, names, file in rows:
         for stated, name in zip(numbers.split("; "), re.findall(r"\w+", names), strict=True):
             values = {value for path, value in found.get(name, {}).items() if path.endswith(file)}
-            assert int(stated) in values, f"docs/limits.md has {name} as {stated}, the source {values or 'does not have it'}"
+            assert int(stated) in values, f"docs/reference/limits.md has {name} as {stated}, the source {values or 'does not have it'}"

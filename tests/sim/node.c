@@ -614,7 +614,7 @@ static bool moment_has_come(const struct sim_node *node)
 }
 
 /* A slew begins once the node has seen it and done what follows. What the product sees a moment late is a part of its margin
- * as long as it runs; that it may be stopped in this very moment is among what docs/safety.md leaves. */
+ * as long as it runs; that it may be stopped in this very moment is among what docs/reference/safety.md leaves. */
 static void slew_begins(struct sim_node *node)
 {
     if (node->slew != node->slew_told && node->slew_seen == node->slew_told && !has_work(node)) {

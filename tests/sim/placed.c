@@ -118,7 +118,7 @@ static bool is_preferred(const struct table *table, const int *unit, int n, int 
     return false;
 }
 
-/* It is offered what its kernel refused, or was not reached there, only when its interfaces have changed or it was fenced (docs/vips.md). */
+/* It is offered what its kernel refused, or was not reached there, only when its interfaces have changed or it was fenced (docs/configure/vips.md). */
 static bool has_refused(const struct table *table, const int *unit, int n, int node)
 {
     for (int i = 0; i < n; i++) {

@@ -1,11 +1,11 @@
 /*
  * The mode --reach: simulates the clients' subnet, in which the nodes probe each other's VIPs
- * (ownership/leader/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report false
- * results. The mode has its own random generator, so that it does not change the random sequence of other
- * modes.
+ * (ownership/leader/reach.c). The subnet has partitions, isolated hosts, firewalls, and probers that report
+ * false results. The mode has its own random generator, so that it does not change the random sequence of
+ * other modes.
  *
  * The mode checks that a VIP is never moved off a node as unreachable while clients can reach it there (rule
- * R1 in docs/safety.md).
+ * R1 in docs/reference/safety.md).
  */
 
 #include <string.h>

@@ -2,7 +2,7 @@
 #define VIPD_SIM_RULES_H
 
 /* Included before everything else in the simulator's build of the product (CMakeLists.txt): here RULE() asks whether the
- * rule is in force in this run. The labels are those of docs/safety.md. X(label, what it means to break it). */
+ * rule is in force in this run. The labels are those of docs/reference/safety.md. X(label, what it means to break it). */
 
 #include <stdbool.h>
 

@@ -88,7 +88,7 @@ check "exposure $(exposure) of 10 at most 3" awk -v e="$(exposure)" 'BEGIN {exit
 if grep -q memory /sys/fs/cgroup/cgroup.controllers; then check 'none of it is ever swapped' never_swapped; fi
 check 'doctor has nothing to say' not grep -v '^ok' <(vipctl doctor)
 
-# docs/web.md
+# docs/operate/web.md
 answer_of() { exec 3<>/dev/tcp/127.0.0.1/7480 && printf 'GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n' "$1" >&3 && cat <&3; }
 web_says() { grep -q "$2" <(answer_of "$1" 2>/dev/null); }
 check 'the web page is off by default' not systemctl -q is-enabled vipd-web
@@ -97,7 +97,7 @@ soon 'it says that the node is well' web_says /healthz '^ok'
 check 'has a user of its own' test "$(ps -o uid= -p "$(systemctl show -P MainPID vipd-web)")" -ge 61184 # systemd's dynamic ones
 check 'and the figures' web_says /metrics '^vipd_up 1'
 
-# docs/notifications.md: the program that sends them has the limits of the daemon's unit
+# docs/operate/notifications.md: the program that sends them has the limits of the daemon's unit
 # shellcheck disable=SC2016 # perl's
 systemd-run -q --unit receiver perl -MIO::Socket::INET -e '
     my $socket = IO::Socket::INET->new(LocalAddr => "10.99.0.1:8099", Listen => 5, ReuseAddr => 1) or die;
@@ -182,7 +182,7 @@ soon 'which the cluster admits' all_up
 check 'and moves no VIP' test "$(moves)" = "$before"
 check 'systemctl reload' systemctl reload vipd
 
-# docs/upgrading.md: a version that would not read this cluster's data
+# docs/operate/upgrading.md: a version that would not read this cluster's data
 dpkg-deb -R /packages/vipd_*.deb /run/next
 sed -i 's/^first=.*/first=98 last=99/' /run/next/DEBIAN/preinst
 dpkg-deb -b /run/next /run/next.deb >/dev/null
@@ -193,7 +193,7 @@ soon 'its daemon runs' all_up
 check 'and no VIP has moved' test "$(moves)" = "$before"
 rm -r /run/next /run/next.deb
 
-# docs/monitoring.md: node_exporter's folder may be any user's, who may put a link there
+# docs/operate/monitoring.md: node_exporter's folder may be any user's, who may put a link there
 figures=/var/lib/prometheus/node-exporter
 mkdir -p "$figures"
 ln -s /etc/hostname "$figures/vipd.prom.new"
@@ -228,7 +228,7 @@ sed -i 's/^lisen:/listen:/' /etc/vipd/vipd.yaml
 check 'the slip is mended' systemctl start vipd
 soon 'and the node is up' all_up
 
-# docs/hooks.md: a service that asks for the release before it stops
+# docs/configure/hooks.md: a service that asks for the release before it stops
 cat >/etc/systemd/system/svc.service.d/drain.conf <<'EOF'
 [Service]
 ExecStop=
@@ -251,7 +251,7 @@ usermod -aG vipd eva
 check 'a member of the group may look' runuser -u eva -- vipctl status
 check 'and not change' not runuser -u eva -- vipctl vip disable web
 
-# docs/from-keepalived.md: a script that runs as a user of its own
+# docs/recipes/from-keepalived.md: a script that runs as a user of its own
 cat >/run/keepalived.conf <<EOF
 global_defs {
     script_user eva
@@ -298,7 +298,7 @@ soon 'and the VIP with another node' there
 check 'it starts again' systemctl start vipd
 soon 'and holds the VIP' vipctl vip move web --to a --wait
 
-# docs/operations.md: a node is taken out, and its packages
+# docs/operate/operations.md: a node is taken out, and its packages
 ended_with() { failed && [ "$(systemctl show -P ExecMainStatus vipd)" = "$1" ]; }
 left_behind() { # what has the name of vipd, but for what this test has made, and apt's and dpkg's own notes
     find / -xdev \( -path /proc -o -path /sys -o -path /packages -o -path /released -o -path /var/lib/apt -o -path /var/log -o -path '*/vipd-[bc]' \
@@ -323,7 +323,7 @@ check 'leaves nothing else' test -z "$left"
 check 'but the user, for files that it may have elsewhere' getent passwd vipd
 rm -rf /etc/vipd-? /var/lib/vipd-? /run/vipd-?
 
-# docs/backup.md
+# docs/operate/backup.md
 check 'the package again' apt-get -q -y install --no-install-recommends vipd
 check 'vipctl init, of a new cluster' vipctl init --cluster vm --address 10.99.0.1
 others_join

@@ -4,8 +4,8 @@
 /*
  * The counters that the "metrics" operation reports. They start at 0 whenever the daemon starts.
  *
- * Exactly one node counts each event, so a sum over all nodes counts the event once. docs/monitoring.md says
- * which node that is.
+ * Exactly one node counts each event, so a sum over all nodes counts the event once.
+ * docs/operate/monitoring.md says which node that is.
  */
 
 #include "base/histogram.h"

@@ -484,7 +484,7 @@ static void find_others(const struct api_call *call)
                         });
     }
     if (mixed != NULL) {
-        api_add_problem(call, "versions", PROBLEM_MIXED_VERSIONS, "finish the upgrade (docs/upgrading.md); until then, features of the newer version are not available",
+        api_add_problem(call, "versions", PROBLEM_MIXED_VERSIONS, "finish the upgrade (docs/operate/upgrading.md); until then, features of the newer version are not available",
                         "the nodes run different versions: %s", mixed);
     }
     FOR_ITEMS(split, api_warn_of_split_groups(call->table, call->arena, NULL)) {

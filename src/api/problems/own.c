@@ -161,7 +161,7 @@ static void add_no_quorum_problem(const struct api_call *call, uint64_t others, 
     if (!has_wrong_address && !is_quorum_blocked_by_udp(call, silent, n_needed)) {
         finding.advice = "Start the voters that are down, or repair the network: firewalls must allow TCP "
                          "and UDP to vipd's port (7400 by default). If the voters are lost for good, create "
-                         "a cluster of one node with vipd --recover (see docs/recovery.md).";
+                         "a cluster of one node with vipd --recover (see docs/repair/recovery.md).";
         advise_takeover(call, silent | daemon->unconnected, &finding);
     }
     api_add_finding(call,
@@ -234,7 +234,7 @@ static void diagnose_host_network(const struct api_call *call)
     if (daemon->off_address != NULL) {
         api_add_problem(
             call, "address", PROBLEM_LISTEN_ADDRESS,
-            "add the address again, or change the node's address (see docs/operations.md)",
+            "add the address again, or change the node's address (see docs/operate/operations.md)",
             "this node's listen address %s is not on any interface, so other nodes cannot reach it",
             daemon->off_address);
     } else if (daemon->taken_address != NULL) {

@@ -212,7 +212,7 @@ void api_add_arbiter_finding(const struct api_call *call)
             add_arbiter_problem(
                 call, "the arbiter is the gateway, but the two nodes have no gateway in common",
                 "give both nodes a route through one gateway in their common subnet, or choose "
-                "another arbiter: docs/two-machines.md");
+                "another arbiter: docs/start/two-machines.md");
         }
         break;
     case ARBITER_GATEWAY:
@@ -257,7 +257,7 @@ void api_add_two_voters_finding(const struct api_call *call)
                 .cause = PROBLEM_NO_ARBITER,
                 .ok = true,
                 .advice = "for automatic failover, set an arbiter or add a witness: "
-                          "docs/two-machines.md",
+                          "docs/start/two-machines.md",
             });
     }
 }

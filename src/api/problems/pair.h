@@ -2,7 +2,7 @@
 #define VIPD_API_PROBLEMS_PAIR_H
 
 /* Reports the state of a pair (a cluster of two nodes) for `vipctl status` and `vipctl doctor`. That includes
- * the pair's arbiter, which decides which node takes over (docs/two-machines.md). */
+ * the pair's arbiter, which decides which node takes over (docs/start/two-machines.md). */
 
 #include <stddef.h>
 #include <stdint.h>

@@ -186,7 +186,7 @@ static void diagnose_interfaces_without_replies(const struct api_call *call)
                                     .since_ms = link->alone_ms,
                                     .command = api_format(call, "vipctl explain node %s", node->name),
                                     .advice = "check the cable and the switch port; see "
-                                              "docs/vips.md#a-vip-is-held-but-unreachable",
+                                              "docs/configure/vips.md#a-vip-is-held-but-unreachable",
                                 });
             }
         }
@@ -224,7 +224,7 @@ static void add_unreachable_vips_problem(const struct api_call *call, int node, 
                         .node = node_name,
                         .vip = vip,
                         .command = api_format(call, "vipctl explain vip %s", vip),
-                        .advice = "docs/vips.md#a-vip-is-held-but-unreachable",
+                        .advice = "docs/configure/vips.md#a-vip-is-held-but-unreachable",
                     });
 }
 

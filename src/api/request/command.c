@@ -53,7 +53,7 @@ bool api_add_vips(const struct api_call *call, struct command *command)
         n++;
     }
     if ((uint32_t)call->table->n_vips + n > VIPS_MAX) {
-        api_reject(call, ERROR_LIMIT_REACHED, "see docs/limits.md for the limits", "a cluster can have at most %d VIPs", VIPS_MAX);
+        api_reject(call, ERROR_LIMIT_REACHED, "see docs/reference/limits.md for the limits", "a cluster can have at most %d VIPs", VIPS_MAX);
         return false;
     }
     command->type = COMMAND_VIP_ADD;

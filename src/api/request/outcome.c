@@ -28,7 +28,7 @@ static const struct
     [OUTCOME_CONFLICT] = { ERROR_CONFLICT, NULL },
     [OUTCOME_NOT_FOUND] = { ERROR_NOT_FOUND, NULL },
     [OUTCOME_INVALID] = { ERROR_INVALID_ARGUMENT, NULL },
-    [OUTCOME_LIMIT] = { ERROR_LIMIT_REACHED, "see docs/limits.md for the limits" },
+    [OUTCOME_LIMIT] = { ERROR_LIMIT_REACHED, "see docs/reference/limits.md for the limits" },
     [OUTCOME_FAILED] = { ERROR_FAILED, NULL },
     [OUTCOME_UNSAFE] = { ERROR_UNSAFE, "use --force to do it anyway" },
     [OUTCOME_NO_QUORUM] = { ERROR_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing" },

@@ -2,8 +2,8 @@
 #define VIPD_API_REQUEST_ROW_CAUSE_H
 
 /* Defines the stable codes that rows carry in the key `cause`, next to a message for people. Scripts rely on
- * the codes, so they must never be renamed. docs/causes.md describes each of them. The codes of nodes and
- * VIPs are in table/condition_types.c. */
+ * the codes, so they must never be renamed. docs/reference/causes.md describes each of them. The codes of
+ * nodes and VIPs are in table/condition_types.c. */
 
 /* Identifies the state of a service's backend. */
 enum backend_cause

@@ -1,4 +1,4 @@
-/* A VIP, a node: as rows of lists. Scripts rely on their keys (docs/json.md). */
+/* A VIP, a node: as rows of lists. Scripts rely on their keys (docs/reference/json.md). */
 
 #include "api/request/rows.h"
 

@@ -1,7 +1,8 @@
 #ifndef VIPD_API_REQUEST_ROWS_H
 #define VIPD_API_REQUEST_ROWS_H
 
-/* Describes VIPs and nodes as rows of a reply. Scripts rely on the keys of these rows (docs/json.md). */
+/* Describes VIPs and nodes as rows of a reply. Scripts rely on the keys of these rows
+ * (docs/reference/json.md). */
 
 #include "api/request/call.h"
 #include "api/request/row_cause.h"

@@ -1,7 +1,7 @@
 #ifndef VIPD_API_HOOK_EVENT_H
 #define VIPD_API_HOOK_EVENT_H
 
-/* The event of a hook, as its program gets it (docs/hooks.md). */
+/* The event of a hook, as its program gets it (docs/configure/hooks.md). */
 
 #include "ownership/core.h"
 

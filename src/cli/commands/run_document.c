@@ -203,7 +203,7 @@ static int read_file(struct cli *cli, const char *path, char **ret)
         code = complain(cli, error == ENOENT ? ERROR_NOT_FOUND : ERROR_FILE_ERROR, "-f names the document; -f - reads standard input", "cannot read %s: %s", path, file_error(error));
     } else {
         bool large = n > DOCUMENT_MAX;
-        code = complain(cli, ERROR_INVALID_DOCUMENT, large ? "docs/limits.md states the limits" : "save it as text",
+        code = complain(cli, ERROR_INVALID_DOCUMENT, large ? "docs/reference/limits.md states the limits" : "save it as text",
                         large ? "%s is larger than %u bytes" : "%s is not text: it has NUL bytes", path, DOCUMENT_MAX);
     }
     free(text);

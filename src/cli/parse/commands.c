@@ -320,7 +320,7 @@ static const struct command table[] = {
     {
         "vip set", "VIP", VIPS, "Change the attributes of a VIP",
         "Attributes that you do not give keep their values. The address cannot be changed. --hook replaces\n"
-        "all hooks of the VIP (see docs/hooks.md). The command is refused (exit code 3) if no node could hold\n"
+        "all hooks of the VIP (see docs/configure/hooks.md). The command is refused (exit code 3) if no node could hold\n"
         "the VIP after the change, unless you give --force.",
         "  vipctl vip set web --nodes a,b\n  vipctl vip set web --prefer none --group front\n"
         "  vipctl vip set web --hook after-take=notify,timeout=5s,after-release=notify\n", set_options, 1, 1, true,
@@ -411,7 +411,7 @@ static const struct command table[] = {
         "3) while one still answers in any way, even to ARP. On a terminal, it asks for confirmation. Later,\n"
         "start the nodes one at a time, where they reach the others; they rejoin automatically.\n"
         "With a quorum, the command stops the wait for the long lease of NODE to expire (see\n"
-        "docs/two-machines.md).",
+        "docs/start/two-machines.md).",
         "  vipctl takeover b --dry-run\n  vipctl takeover b\n  vipctl takeover b c\n", takeover_options, 1, CLI_WORDS_MAX, true, run_takeover,
     },
     {
@@ -427,7 +427,7 @@ static const struct command table[] = {
         "service add", "NAME", SERVICES, "Load-balance a port of a VIP over backends",
         "--vip, --port and --to are required. The node that holds the VIP forwards connections to the\n"
         "backends that pass their health check. Connections survive when the VIP moves. The command is\n"
-        "refused (exit code 7) if another service already uses that port of the VIP. See docs/services.md.",
+        "refused (exit code 7) if another service already uses that port of the VIP. See docs/configure/services.md.",
         "  vipctl service add web --vip web --port 80 --to 10.0.0.11,10.0.0.12 --http /ok\n"
         "  vipctl service add dns --vip web --port 53/udp --to 10.0.0.21,10.0.0.22\n",
         service_options, 1, 1, true, run_service_add,
@@ -469,7 +469,7 @@ static const struct command table[] = {
         "check add", "NAME", CHECKS, "Add a health check",
         "To make a VIP depend on the check, use vip set --require. Every node that is allowed to hold such a\n"
         "VIP runs the check. A node that fails the check releases these VIPs, and a node must pass the check\n"
-        "before it gets them. See docs/health.md.",
+        "before it gets them. See docs/configure/health.md.",
         "  vipctl check add haproxy --http http://127.0.0.1:8404/healthz --every 1s\n"
         "  vipctl vip set web --require haproxy\n  vipctl check add router --ping gateway --scope node\n",
         check_options, 1, 1, true, run_check_add,
@@ -548,7 +548,7 @@ static const struct command table[] = {
         "metrics", "", UNDERSTAND, "Print Prometheus metrics",
         "The output is in the Prometheus text format, for the textfile collector of node_exporter. If the\n"
         "daemon does not answer, the command prints vipd_up 0 and still exits with code 0. See\n"
-        "docs/monitoring.md for a systemd timer and alerts.",
+        "docs/operate/monitoring.md for a systemd timer and alerts.",
         "  vipctl metrics\n  vipctl metrics -o json\n", NULL, 0, 0, false, run_metrics,
     },
     {
@@ -563,7 +563,7 @@ static const struct command table[] = {
     },
     {
         "apply", "[FILE]", DOCUMENT, "Apply a cluster configuration from a YAML file",
-        "The file is called a document; docs/cluster-document.md describes its format. The command changes\n"
+        "The file is called a document; docs/reference/cluster-document.md describes its format. The command changes\n"
         "only what differs, and makes either all changes or none. It changes nothing if the document has an\n"
         "error (exit code 2, with line and column), if the change is unsafe, for example because no node\n"
         "could hold a VIP (exit code 3, unless you give --force), or if the cluster is not at the revision\n"
@@ -579,7 +579,7 @@ static const struct command table[] = {
     },
     {
         "export", "", DOCUMENT, "Print the cluster configuration as YAML",
-        "Applying the output to the same cluster changes nothing. docs/backup.md explains how to build a new\n"
+        "Applying the output to the same cluster changes nothing. docs/operate/backup.md explains how to build a new\n"
         "cluster from it.",
         "  vipctl export > cluster.yaml\n  vipctl export --state > backup.yaml\n", export_options, 0, 0, false, run_export,
     },
@@ -695,7 +695,7 @@ static const struct command table[] = {
         "                   hosts and the network, or the profile fast, default or wan\n"
         "timing.fastest     the fastest timing that auto may choose (default: fast)\n"
         "timing.slowest     the slowest timing that auto may choose (default: wan)\n"
-        "timing.interval    heartbeat interval; turns auto off. docs/timing.md explains\n"
+        "timing.interval    heartbeat interval; turns auto off. docs/reference/timing.md explains\n"
         "                   it, and timing.suspect, .promise, .margin and .election\n"
         "voters.count       the number of voters: 3, 5 or 7\n"
         "voters.replace     time after which a standby replaces a lost voter, 1s..24h",

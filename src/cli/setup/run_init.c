@@ -112,7 +112,8 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
             "    vipctl join %s\n\n"
             "A cluster of three nodes survives the failure of any one. Two nodes need an arbiter for that, "
             "or\n"
-            "a third host that only votes (--witness): see docs/two-machines.md. The nodes must be able to\n"
+            "a third host that only votes (--witness): see docs/start/two-machines.md. The nodes must be "
+            "able to\n"
             "reach each other on this port, over both TCP and UDP.\n",
             TIME(get_int(invitation, "until_ms")), token);
     } else {

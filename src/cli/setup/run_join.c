@@ -333,11 +333,12 @@ static void print_join_result(struct cli *cli, const struct host *host, const st
         has_option(cli, "witness") ? "witness" : progress->role, progress->n_nodes, plural(progress->n_nodes),
         progress->n_voters, progress->n_voters == 1 ? "s" : "");
     if (progress->n_nodes == 2) {
-        say(cli, "With two nodes, you can drain and reboot them in turn. If one crashes, the other keeps its "
-                 "own VIPs,\n"
-                 "and vipctl takeover gives it the rest. For automatic failover, do one of these:\n"
-                 "  join a third host that only votes (a witness): add --witness to its vipctl join command\n"
-                 "  set an arbiter, such as: vipctl settings set arbiter=gateway (docs/two-machines.md)\n");
+        say(cli,
+            "With two nodes, you can drain and reboot them in turn. If one crashes, the other keeps its "
+            "own VIPs,\n"
+            "and vipctl takeover gives it the rest. For automatic failover, do one of these:\n"
+            "  join a third host that only votes (a witness): add --witness to its vipctl join command\n"
+            "  set an arbiter, such as: vipctl settings set arbiter=gateway (docs/start/two-machines.md)\n");
     }
 }
 

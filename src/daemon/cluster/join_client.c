@@ -592,9 +592,10 @@ static int join_cluster(struct join_client *client)
     int status;
 
     if (missing_algorithm) {
-        return print_error(ERROR_FAILED,
-                           "check 'openssl list -providers' and this host's openssl.cnf (docs/operations.md)",
-                           "this host's OpenSSL configuration does not provide %s", missing_algorithm);
+        return print_error(
+            ERROR_FAILED,
+            "check 'openssl list -providers' and this host's openssl.cnf (docs/operate/operations.md)",
+            "this host's OpenSSL configuration does not provide %s", missing_algorithm);
     }
     if (client->data_dir) {
         int err = credential_file_open(client->data_dir, &credential);

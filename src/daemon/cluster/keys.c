@@ -1,4 +1,4 @@
-/* The cluster's keys of this node, and their change while it runs (docs/security.md).
+/* The cluster's keys of this node, and their change while it runs (docs/operate/security.md).
  *
  * Happy path: the start takes what the configuration read; SIGHUP takes the file as it is then. A change for the whole
  * cluster is driven by `vipctl key rotate`, step by step on each node: accept, use, renew, drop. Failure modes: the file

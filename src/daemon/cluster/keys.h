@@ -1,8 +1,8 @@
 #ifndef VIPD_DAEMON_CLUSTER_KEYS_H
 #define VIPD_DAEMON_CLUSTER_KEYS_H
 
-/* The cluster's shared keys on this node, and their rotation while it runs (docs/security.md). A node uses
- * one key, and may accept a second one. */
+/* The cluster's shared keys on this node, and their rotation while it runs (docs/operate/security.md). A node
+ * uses one key, and may accept a second one. */
 
 #include "daemon/cluster/members.h"
 #include "daemon/context.h"

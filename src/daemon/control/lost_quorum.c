@@ -293,7 +293,7 @@ static void take_over_here(struct lost_quorum *handler, const struct table *tabl
     join_names(table, handler->named, names);
     handler->epoch = raft_node_begin_epoch(handler->deps.raft, table, handler->named, highest_term);
     if (handler->epoch == 0) {
-        call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/recovery.md",
+        call_refuse(call, ERROR_UNSAFE, "run the command on another node, or see docs/repair/recovery.md",
                     "node %s cannot become a voter now", handler->context->name);
         return;
     }

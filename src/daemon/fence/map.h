@@ -1,8 +1,9 @@
 #ifndef VIPD_DAEMON_FENCE_MAP_H
 #define VIPD_DAEMON_FENCE_MAP_H
 
-/* Keeps the packet fence's map of addresses equal to the table's VIPs (docs/safety.md, rule N5). Without a
- * fence, the module only tracks the addresses. An error while the map is written ends the daemon. */
+/* Keeps the packet fence's map of addresses equal to the table's VIPs (docs/reference/safety.md, rule N5).
+ * Without a fence, the module only tracks the addresses. An error while the map is written ends the daemon.
+ */
 
 #include "daemon/context.h"
 #include "daemon/fence/packet_fence.h"

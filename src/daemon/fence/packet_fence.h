@@ -1,7 +1,8 @@
 #ifndef VIPD_DAEMON_FENCE_PACKET_FENCE_H
 #define VIPD_DAEMON_FENCE_PACKET_FENCE_H
 
-/* Chooses the node's packet fence, and gives it the lease (docs/safety.md, rule N5). map.h gives it the VIPs.
+/* Chooses the node's packet fence, and gives it the lease (docs/reference/safety.md, rule N5). map.h gives it
+ * the VIPs.
  *
  * The fence consists of eBPF programs or of nftables rules. With `fence: addresses` in the node's file, or if
  * the kernel refuses both, there is no fence. Only the event loop may call these functions. */

@@ -5,8 +5,8 @@
  * Holds the loaded eBPF programs of services, and tracks the forwarding state (enum balance_state) of each
  * VIP that has a service.
  *
- * A VIP's state depends on whether this node may hold it (docs/safety.md, rule N2). It is updated after each
- * iteration of the loop, and before the VIP's address is added or removed.
+ * A VIP's state depends on whether this node may hold it (docs/reference/safety.md, rule N2). It is updated
+ * after each iteration of the loop, and before the VIP's address is added or removed.
  */
 
 #include "daemon/context.h"

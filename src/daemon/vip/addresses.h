@@ -4,9 +4,9 @@
 /*
  * Adds, removes, renews and announces the addresses of the VIPs that this node holds.
  *
- * The ownership state machine waits for the kernel's answer to each change (docs/safety.md, rule N3). Every
- * address has a lifetime that this module renews, so the address expires if the daemon dies and never
- * returns.
+ * The ownership state machine waits for the kernel's answer to each change (docs/reference/safety.md, rule
+ * N3). Every address has a lifetime that this module renews, so the address expires if the daemon dies and
+ * never returns.
  */
 
 #include "daemon/context.h"

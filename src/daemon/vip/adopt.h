@@ -1,7 +1,8 @@
 #ifndef VIPD_DAEMON_VIP_ADOPT_H
 #define VIPD_DAEMON_VIP_ADOPT_H
 
-/* Adopts or removes the addresses that an earlier process left in the kernel (docs/safety.md, rule N4). */
+/* Adopts or removes the addresses that an earlier process left in the kernel (docs/reference/safety.md, rule
+ * N4). */
 
 #include "daemon/context.h"
 #include "daemon/fence/map.h"

@@ -21,7 +21,7 @@
 #define GONE_MS 20 /* later when a filter was removed: who works on many interfaces, or is to put his own there, gets that far first */
 
 /* Addresses that were adopted during a rolling upgrade are converted this long after the switch to the new data format. That switch follows
- * the last node's restart at once, and a conversion should not coincide with that restart or its leader election (docs/upgrading.md). */
+ * the last node's restart at once, and a conversion should not coincide with that restart or its leader election (docs/operate/upgrading.md). */
 #define CONVERSION_DELAY_MS 30000
 
 struct kernel

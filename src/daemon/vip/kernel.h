@@ -105,7 +105,8 @@ void kernel_command_applied(struct kernel *kernel, const struct command *command
 void kernel_caught_up(struct kernel *kernel);
 
 /* Starts to attach this process's fence in the place of the earlier one, if kernel_caught_up() has kept that.
- * The node neither takes a VIP nor reports a release until the new fence is attached (docs/safety.md, N7). */
+ * The node neither takes a VIP nor reports a release until the new fence is attached
+ * (docs/reference/safety.md, N7). */
 void kernel_replace_earlier_fence(struct kernel *kernel);
 
 /* Resumes the work that had to wait until this process's packet fence was attached. */

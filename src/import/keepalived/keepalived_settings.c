@@ -247,7 +247,7 @@ static void report_cluster_size(struct import *import, const struct ka_config *c
         import_add_note(
             import, IMPORT_NOTE, at, "",
             "a cluster of two machines needs an arbiter to fail over when either machine crashes. Run "
-            "`vipctl settings set arbiter=gateway`, or add a witness (see docs/two-machines.md)");
+            "`vipctl settings set arbiter=gateway`, or add a witness (see docs/start/two-machines.md)");
     }
 }
 

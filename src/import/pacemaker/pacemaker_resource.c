@@ -563,7 +563,7 @@ static void read_cluster_options(struct cib *cib)
     } OPTIONS[] = {
         {"no-quorum-policy", "stop suicide fence demote",
          "a node without quorum always releases its VIPs. For the options with two nodes, see "
-         "docs/two-machines.md"},
+         "docs/start/two-machines.md"},
         {"maintenance-mode", "",
          "Pacemaker is currently not managing any resources, but vipd will place and move the VIPs"},
         {"stop-all-resources", "",

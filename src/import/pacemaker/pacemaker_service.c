@@ -139,7 +139,7 @@ static void add_systemd_unit_to_vip(struct cib *cib, const struct cib_resource *
         "%s starts when its node holds VIP %s. You must permit the unit on each node. After a "
         "failover, it may still be stopping on the old node. Pacemaker by default restarts a failed service "
         "on "
-        "the same node, but vipd moves the VIP unless the unit has `Restart=` (see docs/units.md)",
+        "the same node, but vipd moves the VIP unless the unit has `Restart=` (see docs/configure/units.md)",
         unit, vip->name);
     cib_report_failure_policy(cib, service->element);
     const struct cib_resource *previous = companions->previous;
@@ -191,7 +191,7 @@ static void report_unconverted_colocated_resource(struct cib *cib, const struct 
         companions->address->name,
         "Pacemaker runs this address together with %s, which is not converted, so the two can end up "
         "on different nodes. If that resource stays in Pacemaker, make the VIP require a role check that "
-        "passes only where it is active (see docs/health.md)",
+        "passes only where it is active (see docs/configure/health.md)",
         separated->name);
 }
 

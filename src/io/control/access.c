@@ -31,7 +31,7 @@ const char *access_refusal(const struct access *access, uid_t uid, bool (*in)(vo
         return NULL;
     }
     if (reader) {
-        *ret_hint = uid == CONTROL_PROGRAM ? "programs that vipd starts cannot make changes; for tasks that need root, see docs/hooks.md"
+        *ret_hint = uid == CONTROL_PROGRAM ? "programs that vipd starts cannot make changes; for tasks that need root, see docs/configure/hooks.md"
                                            : "run the command as root, or as a member of the admin group (vipd-admin)";
         return "this user has read-only access";
     }

@@ -1,4 +1,4 @@
-/* The kernel's half of the fence (docs/safety.md, N5): runs at the ingress and egress of every interface that can
+/* The kernel's half of the fence (docs/reference/safety.md, N5): runs at the ingress and egress of every interface that can
  * carry VIPs, and goes on doing so when the daemon is stopped, frozen or gone.
  *
  * While the lease runs, every frame passes but for one kind: ARP and neighbour advertisements by which this host itself speaks as a

@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_FENCE_H
 #define VIPD_IO_FENCE_H
 
-/* The kernel fence (docs/safety.md, N5; docs/design/fence.md): programs at the ingress and egress of
+/* The kernel fence (docs/reference/safety.md, N5; docs/design/fence.md): programs at the ingress and egress of
  * interfaces, which let nothing of a VIP pass once the lease has ended, whatever has become of the daemon.
  *
  * Order of a start, so that there is no moment without a fence after a crash of an earlier run:

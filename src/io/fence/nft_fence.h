@@ -3,7 +3,7 @@
 
 /*
  * The packet fence for hosts that refuse eBPF: tables of nftables that let nothing of a VIP pass once the
- * lease has ended (docs/safety.md, rule N5; docs/design/nftables.md). It covers all interfaces.
+ * lease has ended (docs/reference/safety.md, rule N5; docs/design/nftables.md). It covers all interfaces.
  *
  * A start has this order, so that there is no moment without a fence after a crash of an earlier run:
  *

@@ -4,7 +4,7 @@
 /* TLS 1.3 (RFC 8446) between two nodes of a cluster: bytes in, bytes out, no sockets. Both ends prove that they have a
  * key of the cluster and mean the cluster of that name; a key is used as external PSK with (EC)DHE, so what was recorded
  * stays secret even when the key is lost later. Which member of the cluster is at the other end, a key that all share
- * cannot prove: the hello inside says it (wire/hello.h, docs/security.md).
+ * cannot prove: the hello inside says it (wire/hello.h, docs/operate/security.md).
  *
  * In the clear there is only the PSK's identity: 8 bytes that stand for the key and 8 that stand for the key and the
  * cluster's name, both derived from the key, so that who does not have the key learns neither. */

@@ -13,7 +13,7 @@ struct replica
     uint64_t last_term, last_index; /* the last entry on this node's own disk */
     /*
      * The log index that this node must have applied to the table to count as caught up after a start (rule
-     * V2 of docs/safety.md). It is NEVER until Raft has started.
+     * V2 of docs/reference/safety.md). It is NEVER until Raft has started.
      */
     uint64_t target;
     /*

@@ -1,4 +1,4 @@
-/* What goes before and after a VIP's coming and going (docs/hooks.md): which hook is asked for when, and for how long the VIP
+/* What goes before and after a VIP's coming and going (docs/configure/hooks.md): which hook is asked for when, and for how long the VIP
  * waits for it. The caller runs the programs; what comes of them never decides where a VIP is.
  *
  * Happy path of a take: the move gives the VIP to this node, before-take is asked for at once, beside all else that the take

@@ -3,8 +3,8 @@
  * released (docs/design/release.md).
  *
  * A wait costs time, and never safety. Unless this node is fenced, the next owner takes a VIP only after this
- * node has reported its release (rule N2 in docs/safety.md), and no release is reported while the address is
- * in the kernel (N3). A node without a lease waits for nothing.
+ * node has reported its release (rule N2 in docs/reference/safety.md), and no release is reported while the
+ * address is in the kernel (N3). A node without a lease waits for nothing.
  */
 
 #include "ownership/holder/release.h"

@@ -33,7 +33,7 @@ void leader_propose(struct core *core, struct actions *actions)
 }
 
 /* Returns whether this node leads, and has applied both its Raft barrier and its own last proposal (rule
- * L6 in docs/safety.md). */
+ * L6 in docs/reference/safety.md). */
 bool leader_ready(const struct core *core)
 {
     return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&

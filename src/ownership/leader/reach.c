@@ -369,8 +369,8 @@ static bool enough_probers_agree(uint64_t nodes, uint64_t askers)
 }
 
 /*
- * Returns whether the VIP must leave its owner (rule R1 in docs/safety.md). `able` is the set of nodes that
- * could take it.
+ * Returns whether the VIP must leave its owner (rule R1 in docs/reference/safety.md). `able` is the set of
+ * nodes that could take it.
  *
  * Missing replies alone do not prove a fault. An owner that receives packets from other hosts in the subnet
  * still serves clients, even if the probers are cut off from it. A firewall may also drop only the probes.

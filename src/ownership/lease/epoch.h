@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_LEASE_EPOCH_H
 #define VIPD_OWNERSHIP_LEASE_EPOCH_H
 
-/* Keeps the leases of two epochs apart (table/epoch.h, and rules T1 to T3 in docs/safety.md). */
+/* Keeps the leases of two epochs apart (table/epoch.h, and rules T1 to T3 in docs/reference/safety.md). */
 
 #include "ownership/core.h"
 

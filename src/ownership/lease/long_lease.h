@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_LONG_LEASE_H
 #define VIPD_OWNERSHIP_LONG_LEASE_H
 
-/* Long leases (docs/design/leases.md, and rule L8 in docs/safety.md).
+/* Long leases (docs/design/leases.md, and rule L8 in docs/reference/safety.md).
  *
  * When so many voters are missing that one more failure would end the majority, no failover is possible, so a
  * short lease has no benefit. Each ack to a voter that owns VIPs then also carries a "long promise": the

@@ -5,10 +5,10 @@
  * (docs/design/leases.md).
  *
  * The nodes need not agree on the timing. Each ack carries the length of the lease that it supports, which
- * is shorter than the voter's promise, whatever timing either node uses (rule N1 in docs/safety.md). A voter
- * forgets its promises when it restarts, so it then waits for the longest promise that it may have made
- * before (V2). For that, the table keeps the previous timing until every member has applied the change and
- * the promises made until then have expired. Until then the change is "open".
+ * is shorter than the voter's promise, whatever timing either node uses (rule N1 in
+ * docs/reference/safety.md). A voter forgets its promises when it restarts, so it then waits for the longest
+ * promise that it may have made before (V2). For that, the table keeps the previous timing until every member
+ * has applied the change and the promises made until then have expired. Until then the change is "open".
  *
  * For availability, a node that has not applied the change yet gets the longer of the two `suspect` timeouts
  * and the longer of the two promises. Heartbeats keep the shorter interval for the length of two promises.

@@ -69,7 +69,7 @@ time_ns core_get_give_up_deadline(const struct core *core, int node)
 }
 
 /* Returns the time at which the promises of a majority of the voters to the fenced `node` have expired, or
- * NEVER if that is not known yet (rules V3, L2 and N2 in docs/safety.md). */
+ * NEVER if that is not known yet (rules V3, L2 and N2 in docs/reference/safety.md). */
 time_ns core_get_promise_expiry(const struct core *core, int node)
 {
     const struct node *fenced = &core->table->nodes[node];
@@ -96,7 +96,7 @@ time_ns core_get_promise_expiry(const struct core *core, int node)
 /*
  * Returns whether the previous owner of the VIP certainly does not hold it any more. That is so if that node
  * has reported the release, if the table records that its lease has ended (NODE_CLEARED), or if it is fenced
- * and the voters' promises to it have expired (rules N2 and L3 in docs/safety.md).
+ * and the voters' promises to it have expired (rules N2 and L3 in docs/reference/safety.md).
  */
 bool core_previous_owner_has_released(const struct core *core, int vip, time_ns now)
 {

@@ -2,8 +2,8 @@
 #define VIPD_OWNERSHIP_ROLL_CALL_H
 
 /* A node that starts as the only voter waits for the other members before it takes VIPs (rule N8 in
- * docs/safety.md). It needs no ack for its lease, so nothing else would stop it if the cluster has gone on
- * without it, after an administrator's takeover or a recovery. A member that accepts the node sends
+ * docs/reference/safety.md). It needs no ack for its lease, so nothing else would stop it if the cluster has
+ * gone on without it, after an administrator's takeover or a recovery. A member that accepts the node sends
  * heartbeats. One that has excluded it refuses the connection, which stops the daemon. */
 
 #include "ownership/core.h"

@@ -2,8 +2,9 @@
 #define VIPD_OWNERSHIP_PAIR_H
 
 /* The rules for a pair, which is a cluster of two voters (docs/design/pairs.md, and P1 to P5 in
- * docs/safety.md). A node "takes over" when it becomes the only voter without the other node's consent. The
- * pair's takeover terms (table/pair.h) are the conditions for that, and are unrelated to Raft's terms.
+ * docs/reference/safety.md). A node "takes over" when it becomes the only voter without the other node's
+ * consent. The pair's takeover terms (table/pair.h) are the conditions for that, and are unrelated to Raft's
+ * terms.
  *
  * In pair_terms.c the leader sets and withdraws the takeover terms. pair_takeover.c has what each node does
  * when the other node's heartbeats stop. */

@@ -57,7 +57,7 @@ static void delete_receiver(const struct apply *apply, int slot)
 }
 
 /* Returns the slot of the receiver that the command names, or SLOT_NONE. Sets the outcome to OUTCOME_STALE
- * if the receiver has changed since the command was proposed (rule L0 in docs/safety.md). */
+ * if the receiver has changed since the command was proposed (rule L0 in docs/reference/safety.md). */
 static int find_receiver_and_check_unchanged(const struct apply *apply)
 {
     int slot = table_receiver_by_name(apply->table, apply->command->notify.name);

@@ -286,7 +286,8 @@ static void delete_service(const struct apply *apply, int slot)
 }
 
 /* Returns the slot of the service `name`, or SLOT_NONE. Sets the outcome to OUTCOME_STALE unless the
- * service was last changed at the log index that the command expects (rule L0 in docs/safety.md). */
+ * service was last changed at the log index that the command expects (rule L0 in docs/reference/safety.md).
+ */
 static int find_service_and_check_unchanged(const struct apply *apply, const char *name,
                                             uint64_t expected_index)
 {

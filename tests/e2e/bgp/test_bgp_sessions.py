@@ -194,7 +194,7 @@ def test_vip_stays_during_a_graceful_restart_of_its_router():
 
 def read_manual_example(language):
     """Returns the manual's configuration for the host's own daemon, with the addresses of this network."""
-    text = re.search(rf"```{language}\n(.*?)```", (TOP / "docs" / "bgp.md").read_text(), re.DOTALL)[1]
+    text = re.search(rf"```{language}\n(.*?)```", (TOP / "docs/configure/bgp.md").read_text(), re.DOTALL)[1]
     return text.replace("10.1.0.1", "10.77.0.250")
 
 

@@ -83,14 +83,14 @@ def test_the_daemons_manual_page():
 
 
 def test_the_document_has_every_command():
-    text = (TOP / "docs/vipctl.md").read_text()
+    text = (TOP / "docs/reference/vipctl.md").read_text()
     for words in COMMANDS:
         assert words.split()[-1] in text, words
 
 
 def printed_commands():
     """Each `vipctl ...` of the documents, as one would copy it, without its comment and what a shell does behind it."""
-    for path in [TOP / "README.md", *TOP.glob("docs/*.md"), *TOP.glob("cluster-examples/*/README.md")]:
+    for path in [TOP / "README.md", *TOP.glob("docs/*.md"), *TOP.glob("docs/[!d]*/*.md"), *TOP.glob("cluster-examples/*/README.md")]:
         for line in re.findall(r"(?:^|`|sudo |=-)(vipctl [^`\n]+)", path.read_text().replace("\\\n", " "), re.MULTILINE):
             yield path.name, re.split(r"\s+#|\s{3}|&&|;|[|>]", line)[0].strip()
 

@@ -1,4 +1,4 @@
-"""Tests docs/backup.md: the output of `vipctl export --state` recreates the same cluster on empty hosts."""
+"""Tests docs/operate/backup.md: the output of `vipctl export --state` recreates the same cluster on empty hosts."""
 
 import re
 

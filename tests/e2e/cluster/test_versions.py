@@ -16,7 +16,7 @@ from cluster import BIN, CALM, DONE, FAILED, UNWANTED, USAGE, VIPD, Cluster, ip,
 from compacted import column, compact, wait_snapshot
 from releases import BUILD_S
 
-CONVERSION_DELAY_S = 30  # docs/upgrading.md promises this delay.
+CONVERSION_DELAY_S = 30  # docs/operate/upgrading.md promises this delay.
 VERSION = run(VIPD, "--version").stdout.split()[1]
 LAST = 7  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"

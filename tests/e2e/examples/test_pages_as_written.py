@@ -1,4 +1,4 @@
-"""Runs the commands of the README and the steps of docs/from-keepalived.md as they are written there."""
+"""Runs the commands of the README and the steps of docs/recipes/from-keepalived.md as they are written there."""
 
 import contextlib
 import re
@@ -152,7 +152,7 @@ def test_readme_commands_work_in_their_order():
 
 @pytest.mark.skipif(not shutil.which("keepalived"), reason="keepalived is not installed")
 def test_steps_of_the_switch_from_keepalived():
-    page = get_section((TOP / "docs/from-keepalived.md").read_text(), "Switching over")
+    page = get_section((TOP / "docs/recipes/from-keepalived.md").read_text(), "Switching over")
     with Machines(3) as machines:
         a, b, _ = machines.machines
         for machine, state, priority in ((a, "MASTER", 101), (b, "BACKUP", 100)):

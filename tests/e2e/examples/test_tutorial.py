@@ -1,4 +1,4 @@
-"""Runs the commands of docs/tutorial.md as they are written, on three hosts with systemd and Debian's HAProxy."""
+"""Runs the commands of docs/start/tutorial.md as they are written, on three hosts with systemd and Debian's HAProxy."""
 
 import re
 
@@ -7,7 +7,7 @@ import pytest
 from cluster import PATIENCE_S, TOP, wait_until
 from systemd_hosts import systemd_hosts
 
-PAGE = TOP / "docs" / "tutorial.md"
+PAGE = TOP / "docs/start/tutorial.md"
 # A step is a block of commands after "On `lb1`:", or a sentence that switches a host.
 STEP = re.compile(r"^On (?P<hosts>`.+`):\n\n```sh\n(?P<block>(?s:.*?))```|[Ss]witch `(?P<host>\w+)` (?P<power>on|off)", re.MULTILINE)
 EXPECTATION = re.compile(r"(?P<command>.+?) +# prints (?P<output>\w+)")

@@ -1,4 +1,4 @@
-"""The way over from keepalived, as docs/from-keepalived.md describes it: both run beside each other until the address changes hands."""
+"""The way over from keepalived, as docs/recipes/from-keepalived.md describes it: both run beside each other until the address changes hands."""
 
 import contextlib
 import gzip

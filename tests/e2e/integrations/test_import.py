@@ -193,7 +193,7 @@ def health_check_reports_service_state(cluster, what, name, on):
 def address_holders_match_keepalived(here, there):
     """Returns whether each address is on the same nodes with vipd (`here`) as with keepalived (`there`).
     One difference is accepted: if the check fails everywhere, keepalived drops the address while vipd
-    keeps it (docs/from-keepalived.md)."""
+    keeps it (docs/recipes/from-keepalived.md)."""
     return all(not holders or here[vip] == holders for vip, holders in there.items())
 
 

@@ -1,4 +1,4 @@
-"""Follows docs/kubernetes.md with the real kubeadm, API servers and kubectl. There is no kubelet, so the test starts the servers."""
+"""Follows docs/recipes/kubernetes.md with real kubeadm, API servers and kubectl. There is no kubelet, so the test starts the servers."""
 
 import shutil
 import subprocess

@@ -1,4 +1,4 @@
-"""Tries the settings of docs/servers.md with the real servers. The tests read them from that page."""
+"""Tries the settings of docs/recipes/servers.md with the real servers. The tests read them from that page."""
 
 import contextlib
 import os
@@ -19,7 +19,7 @@ WAIT_S = 30
 
 def read_block(heading):
     """Returns the first code block below a heading of the page, with the VIP of the tests."""
-    section = (TOP / "docs/servers.md").read_text().split(f"## {heading}\n")[1]
+    section = (TOP / "docs/recipes/servers.md").read_text().split(f"## {heading}\n")[1]
     return re.search(r"```\w+\n(.*?)```", section, re.DOTALL)[1].replace("10.0.0.50/24", f"{VIP}/16")
 
 

@@ -38,7 +38,7 @@ def test_installation_is_complete_and_uses_its_prefix(tmp_path):
     assert "/opt/vipd/share/doc/vipd" in (top / "share/man/man8/vipd.8").read_text()
     for file in ("sbin/vipd", "bin/vipctl", "lib/sysusers.d/vipd.conf", "lib/systemd/system/vipd-metrics.timer", "share/man/man1/vipctl.1",
                  "share/bash-completion/completions/vipctl", "share/zsh/site-functions/_vipctl",
-                 "share/fish/vendor_completions.d/vipctl.fish", "share/doc/vipd/docs/vipctl.md"):  # fmt: skip
+                 "share/fish/vendor_completions.d/vipctl.fish", "share/doc/vipd/docs/reference/vipctl.md"):  # fmt: skip
         assert (top / file).stat().st_size > 0, file
     readme = (top / "share/doc/vipd/README.md").read_text()
     for link in re.findall(r"\]\((cluster-examples/[^)#]+)", readme):
@@ -81,8 +81,8 @@ def test_daemon_runs_without_real_time_priority_in_a_cpu_cgroup():
 
 
 def test_documented_library_example_builds_and_runs(tmp_path):
-    """The example of docs/library.md is built outside the checkout, with the command that the page gives."""
-    page = (TOP / "docs/library.md").read_text()
+    """The example of docs/reference/library.md is built outside the checkout, with the command that the page gives."""
+    page = (TOP / "docs/reference/library.md").read_text()
     build = re.search(r"`(cc -o vips [^`]+)`", page)[1]
     program = re.search(r"```c\n(.*?)```", page, re.DOTALL)[1]
     run("cmake", "--install", BIN, "--prefix", tmp_path / "usr")

@@ -1,4 +1,4 @@
-"""The stated limits are reached, and what goes beyond them is refused (docs/limits.md)."""
+"""The stated limits are reached, and what goes beyond them is refused (docs/reference/limits.md)."""
 
 import json
 import time

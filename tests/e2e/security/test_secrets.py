@@ -1,5 +1,5 @@
 """Tests that secrets (webhook URLs, invitations, the cluster key, credentials) appear in no process list, log or reply. Only an
-administrator's export and the commands meant to print them may show them (docs/security.md)."""
+administrator's export and the commands meant to print them may show them (docs/operate/security.md)."""
 
 import pathlib
 import shutil

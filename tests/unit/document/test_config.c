@@ -793,12 +793,12 @@ static void the_manual_has_every_key(void **state)
     for (int i = 0; i < CONFIG_KEYS_N; i++) {
         assert_manual_page_has(text, CONFIG_KEYS[i].name);
     }
-    text = read_text("docs/configuration.md");
+    text = read_text("docs/reference/configuration.md");
     for (int i = 0; i < CONFIG_KEYS_N; i++) {
         snprintf(heading, sizeof(heading), "| `%s` |", CONFIG_KEYS[i].name);
         assert_non_null(strstr(text, heading));
     }
-    text = read_text("docs/timing.md");
+    text = read_text("docs/reference/timing.md");
     for (int i = 0; i < TIMING_ATTRIBUTES_N; i++) {
         snprintf(heading, sizeof(heading), "| `%s` |", TIMING_ATTRIBUTES[i].name);
         assert_non_null(strstr(text, heading));

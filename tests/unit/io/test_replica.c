@@ -24,8 +24,8 @@ static struct table *allocate_table(uint64_t applied)
 }
 
 /*
- * By rule V2 of docs/safety.md, a node has caught up when it has applied the Raft log that was on its disk
- * at startup, or what remains of that log after a truncation.
+ * By rule V2 of docs/reference/safety.md, a node has caught up when it has applied the Raft log that was on
+ * its disk at startup, or what remains of that log after a truncation.
  */
 static void test_node_is_caught_up_at_end_of_startup_log(void **state)
 {

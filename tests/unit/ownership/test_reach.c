@@ -1,4 +1,5 @@
-/* Tests ownership/leader/reach.c: which nodes probe a VIP, and what the leader concludes from their results. */
+/* Tests ownership/leader/reach.c: which nodes probe a VIP, and what the leader concludes from their results.
+ */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -127,7 +128,7 @@ static void test_filtered_probes_count_only_if_the_owner_reports_a_fault(void **
     assert_int_equal(core_get_vip_reachability(bed->core, 0, &why), REACHED_UNKNOWN);
 }
 
-/* This tests rule R1 of docs/safety.md. Node b holds the VIP, and the nodes a, c and d probe it. */
+/* This tests rule R1 of docs/reference/safety.md. Node b holds the VIP, and the nodes a, c and d probe it. */
 static void test_vip_moves_only_if_probers_and_owner_agree(void **state)
 {
     const uint64_t a = 1;

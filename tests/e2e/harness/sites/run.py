@@ -12,7 +12,7 @@ from sites.story import draw_story
 from sites.violations import TIMED_RULES, read_known
 from witness import MS
 
-TOLERATED_STALL_HEARTBEATS = 3  # docs/timing.md promises that such a stall costs no lease.
+TOLERATED_STALL_HEARTBEATS = 3  # docs/reference/timing.md promises that such a stall costs no lease.
 TAIL_LINES = 40
 
 

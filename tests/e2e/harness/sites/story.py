@@ -301,7 +301,7 @@ class BadMaintenance(Maintenance):
 
 
 class Replace(Step):
-    """Follows docs/recovery.md."""
+    """Follows docs/repair/recovery.md."""
 
     kind, text = "replace", "{node} is replaced by a new node of that name"
     effect_s = Boot.effect_s
