@@ -400,7 +400,7 @@ static int find_clients_above_fair_share(struct balance *balance, const struct f
 {
     /* A flow may need two entries: one for the share of its backend's ports, one for that of the flow map. */
     const size_t capacity = 2 * BALANCE_FLOWS_MAX;
-    AUTO_FREE struct client_usage *entries = calloc(capacity, sizeof *entries);
+    AUTO_FREE struct client_usage *entries = HEAP_NEW(struct client_usage, capacity);
     struct usage_list usages = {.tally = tally, .entries = entries, .capacity = capacity};
     size_t n_known;
 
