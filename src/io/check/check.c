@@ -27,7 +27,7 @@ struct check_run
 {
     struct handles handles; /* closed: the result was told, or never will be. A child holds it */
     uv_timer_t timer;
-    uv_poll_t poll;
+    struct lasting_poll poll;
     struct check_run **place; /* NULL: it was given up */
     const struct check_ops *ops;
     void *ud;
@@ -83,11 +83,11 @@ static int replace_socket(struct check_run *run, int fd, int events, uv_poll_cb 
     if (replacement < 0) {
         return replacement;
     }
-    (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
+    (void)uv_poll_stop(&run->poll.handle); /* Stopping cannot fail. */
     if (dup3(replacement, run->handles.fd, O_CLOEXEC) < 0) {
         return -errno;
     }
-    return uv_poll_start(&run->poll, events, callback);
+    return uv_poll_start(&run->poll.handle, events, callback);
 }
 
 /* ------------------------------------------------------------------
@@ -98,9 +98,6 @@ static void on_answer(uv_poll_t *poll, int status, int events)
     struct check_run *run = poll->data;
     char bytes[HTTP_READ_BYTES];
 
-    if (status < 0) {
-        (void)uv_poll_start(poll, UV_READABLE, on_answer); /* libuv stops a handle whose socket has an error, before all is read */
-    }
     ssize_t n = read(run->handles.fd, bytes, sizeof bytes);
     if (n < 0 && errno == EAGAIN) {
         return;
@@ -122,7 +119,7 @@ static void send_http_request(struct check_run *run)
     if (send(run->handles.fd, request, len, MSG_NOSIGNAL) < 0) { /* a new connection has room for it */
         REPORT(run, CHECK_FAILED, "cannot send the request: %s", uv_strerror(-errno));
     } else {
-        (void)uv_poll_start(&run->poll, UV_READABLE, on_answer);
+        (void)handles_start_lasting_poll(&run->poll, on_answer);
     }
 }
 
@@ -249,7 +246,7 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
     struct sockaddr_storage to;
     socklen_t len = sockaddr_from_endpoint(&run->target.at, &to);
     int fd = socket_open(to.ss_family, SOCK_STREAM, 0);
-    int err = handles_add_poll(run, &run->poll, fd, on_connected);
+    int err = handles_add_poll(run, &run->poll.handle, fd, on_connected);
 
     if (err < 0) {
         return err;
@@ -263,7 +260,7 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
     if (connect(fd, (struct sockaddr *)&to, len) < 0 && errno != EINPROGRESS) {
         return -errno;
     }
-    return uv_poll_start(&run->poll, UV_WRITABLE, on_connected);
+    return uv_poll_start(&run->poll.handle, UV_WRITABLE, on_connected);
 }
 
 static void make_http_query(const struct check_spec *spec, const struct target *target, struct http_query *ret)
@@ -343,7 +340,6 @@ static void on_echoes(uv_poll_t *poll, int status, int events)
 {
     struct check_run *run = poll->data;
 
-    (void)uv_poll_start(poll, UV_READABLE, on_echoes); /* libuv stops a handle whose socket had an error, which may be another echo's */
     echo_receive(&run->echo, 16, on_echo, run);
 }
 
@@ -361,7 +357,7 @@ static int send_empty_datagram(struct check_run *run)
 
 static int send_ping(struct check_run *run, const struct check_job *job, const struct echo_source *source)
 {
-    int err = handles_add_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
+    int err = handles_add_lasting_poll(run, &run->poll, echo_open(&run->echo), on_echoes);
 
     if (err < 0) {
         return err;
@@ -631,8 +627,8 @@ int check_start(struct check_run **place, uv_loop_t *loop, const struct check_jo
     run->is_starting = false;
 
     bool has_started = run->at_timeout.outcome == CHECK_TIMED_OUT;
-    if (!has_started && uv_is_active((const uv_handle_t *)&run->poll)) {
-        (void)uv_poll_stop(&run->poll); /* Stopping cannot fail. */
+    if (!has_started && uv_is_active((const uv_handle_t *)&run->poll.handle)) {
+        (void)uv_poll_stop(&run->poll.handle); /* Stopping cannot fail. */
     }
     (void)uv_timer_start(&run->timer, on_timer, has_started ? job->spec->timeout_ms : 0, 0); /* behind a child's own */
     return 0;
