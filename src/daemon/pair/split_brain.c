@@ -15,8 +15,10 @@
 
 #define FILE_NAME_SIZE 64
 
-/* Writes the table as a cluster document, with its secrets. Returns 0 or a negative errno. */
-static int save_document(const struct table *table, const char *directory, const char *name)
+/* Writes the table as a cluster document, with its secrets. The store syncs the file before it next changes
+ * the log. Returns 0 or a negative errno. */
+static int save_document(struct storage *storage, const struct table *table, const char *directory,
+                         const char *name)
 {
     AUTO_CLOSE int directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory_fd < 0) {
@@ -35,9 +37,8 @@ static int save_document(const struct table *table, const char *directory, const
     if (err != 0) {
         return err;
     }
-    if (fsync(fd) < 0 || fsync(directory_fd) < 0) {
-        return -errno;
-    }
+    store_sync_before_next_write(storage_store(storage), fd);
+    fd = -1;
     return 0;
 }
 
@@ -49,7 +50,7 @@ void split_brain_discard_takeover_and_stop(const struct context *context, struct
     char name[FILE_NAME_SIZE];
 
     TEXT_PRINT(name, DATA_FILE_SPLIT_BRAIN("%jd"), daemon_wall_ms() / 1000);
-    int err = save_document(context->table, directory, name);
+    int err = save_document(storage, context->table, directory, name);
     if (err != 0) {
         log_write(LOG_FATAL,
                   "what=\"split brain: both nodes took over, and this node cannot save its cluster "
@@ -78,14 +79,15 @@ void split_brain_discard_takeover_and_stop(const struct context *context, struct
 }
 
 /* Returns whether the configuration was saved, and logs where, or why not. */
-static bool save_and_log(const struct context *context, const struct table *table, bool yields)
+static bool save_and_log(const struct context *context, struct storage *storage, const struct table *table,
+                         bool yields)
 {
     const char *directory = context->config->data;
     char name[FILE_NAME_SIZE];
 
     TEXT_PRINT(name, yields ? DATA_FILE_SPLIT_BRAIN("%jd") : DATA_FILE_SUPERSEDED("%jd"),
                daemon_wall_ms() / 1000);
-    int err = save_document(table, directory, name);
+    int err = save_document(storage, table, directory, name);
     if (err != 0) {
         log_write(LOG_SUPERSEDED, "unsaved=%s/%s error=\"%s\"", directory, name, strerror(-err));
         return false;
@@ -97,7 +99,7 @@ static bool save_and_log(const struct context *context, const struct table *tabl
 void split_brain_yield_to_epoch(const struct context *context, struct storage *storage,
                                 const struct table *table, uint32_t epoch)
 {
-    if (table->cluster_id != 0 && !save_and_log(context, table, true)) {
+    if (table->cluster_id != 0 && !save_and_log(context, storage, table, true)) {
         log_write(LOG_FATAL,
                   "what=\"another node took over, and this node cannot save its cluster configuration\"");
         context_stop(context, DAEMON_UNWANTED);
@@ -121,10 +123,11 @@ void split_brain_yield_at_start(const struct context *context, struct storage *s
     }
 }
 
-void split_brain_save_superseded(const struct context *context, const struct table *table)
+void split_brain_save_superseded(const struct context *context, struct storage *storage,
+                                 const struct table *table)
 {
     if (table->cluster_id != 0) {
         /* The administrator has accepted the loss of these entries, so a failure is only logged. */
-        (void)save_and_log(context, table, false);
+        (void)save_and_log(context, storage, table, false);
     }
 }

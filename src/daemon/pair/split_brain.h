@@ -8,7 +8,7 @@
 #include "daemon/context.h"
 
 /* Executes ACT_YIELD: saves the configuration in the data directory, has the takeover and all later entries
- * deleted from the log, and ends the daemon. It waits for the disk, as the node holds no VIP any more. */
+ * deleted from the log, and ends the daemon. */
 void split_brain_discard_takeover_and_stop(const struct context *context, struct storage *storage,
                                            const struct raft_node *raft);
 
@@ -22,6 +22,7 @@ void split_brain_yield_at_start(const struct context *context, struct storage *s
                                 const struct consensus_state *state);
 
 /* Saves the configuration of `table`, whose last entries an administrator's takeover is about to replace. */
-void split_brain_save_superseded(const struct context *context, const struct table *table);
+void split_brain_save_superseded(const struct context *context, struct storage *storage,
+                                 const struct table *table);
 
 #endif

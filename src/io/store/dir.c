@@ -32,6 +32,16 @@ static int sync_parent(const char *path)
     return 0;
 }
 
+int store_dir_sync_file(const char *path, int fd)
+{
+    AUTO_CLOSE int directory_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (directory_fd < 0 || fsync(fd) < 0 || fsync(directory_fd) < 0) {
+        return -errno;
+    }
+    return 0;
+}
+
 static int make_directory(const char *path, char text[STORE_TEXT_SIZE])
 {
     if (strlen(path) >= PATH_MAX - 16) {

@@ -30,6 +30,9 @@ void store_dir_room(const char *path, uint64_t *ret_free, uint64_t *ret_all);
 /* Whether the disk has so many bytes left. */
 bool store_dir_has_room(const char *path, size_t size);
 
+/* Syncs a new file, and its name in the directory `path`. Returns 0 or -errno. */
+NODISCARD int store_dir_sync_file(const char *path, int fd);
+
 /* Writes the lock file's content again and syncs it. Returns 0 or -errno. */
 NODISCARD int store_dir_rewrite_lock(int fd);
 

@@ -72,6 +72,8 @@ struct store
 {
     char *path;
     int lock_fd;
+    _Atomic int unsynced_fd; /* of store_sync_before_next_write(), or -1 */
+    _Atomic int sync_error;  /* -errno once such a file could not be synced */
     struct sql sql;
     struct sqlite3_stmt *statements[SQL_N];
     pthread_mutex_t mutex;

@@ -219,6 +219,11 @@ void sql_reset(struct sqlite3_stmt *statement)
 
 int store_begin(struct store *store)
 {
+    store_sync_before_next_write(store, -1);
+    if (store->sync_error < 0) {
+        TEXT_PRINT(store->sql.error, "a file in the data directory cannot be synced: %s", strerror(-store->sync_error));
+        return store->sync_error;
+    }
     pthread_mutex_lock(&store->mutex);
     int r = sql_run(&store->sql, store->statements[SQL_BEGIN]);
     if (r < 0) {

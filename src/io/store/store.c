@@ -1,7 +1,9 @@
+#include "base/heap.h"
 #include "io/store/private.h"
 
 #include <errno.h>
 #include <limits.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -297,6 +299,7 @@ int store_open(const struct store_options *options, struct store **ret, char tex
         return -ENOMEM;
     }
     store->lock_fd = -1;
+    store->unsynced_fd = -1;
     (void)lock_init_priority_inheriting(&store->mutex);
     (void)lock_init_priority_inheriting(&store->deferred.mutex);
     int r = lock_and_open(store, options, text);
@@ -314,6 +317,7 @@ void store_close(struct store *store)
     if (store == NULL) {
         return;
     }
+    store_sync_before_next_write(store, -1);
     store_unload(store);
     if (store->sql.db != NULL) {
         (void)!sql_execute(&store->sql, "PRAGMA journal_size_limit=-1");
@@ -326,6 +330,18 @@ void store_close(struct store *store)
     pthread_mutex_destroy(&store->deferred.mutex);
     free(store->path);
     free(store);
+}
+
+void store_sync_before_next_write(struct store *store, int fd)
+{
+    AUTO_CLOSE int earlier_fd = atomic_exchange(&store->unsynced_fd, fd);
+    if (earlier_fd < 0) {
+        return;
+    }
+    int err = store_dir_sync_file(store->path, earlier_fd);
+    if (err < 0) {
+        store->sync_error = err;
+    }
 }
 
 const char *store_error(const struct store *store)

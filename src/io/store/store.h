@@ -43,6 +43,10 @@ void store_unload(struct store *store);
  * remembers this log, and would never send it again. */
 NODISCARD int store_discard_log(struct store *store, uint64_t min_term);
 
+/* Takes over `fd`, a new file in the data directory. The next transaction syncs it first; if that fails, nothing is written any more.
+ * A file of an earlier call that still waits is synced at once, and with -1 the function does only that. */
+void store_sync_before_next_write(struct store *store, int fd);
+
 /* Writes the entry at index 1 (see consensus_founding()) and term 1. -EEXIST: there is a log or a term already. */
 NODISCARD int store_found(struct store *store, const void *configuration, size_t len);
 

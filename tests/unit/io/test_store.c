@@ -197,6 +197,19 @@ static void test_fresh(void **state)
     store_close(NULL);
 }
 
+static void test_log_stays_if_an_earlier_file_cannot_be_synced(void **state)
+{
+    clear_dir();
+    struct store *store = opened();
+    store_sync_before_next_write(store, open(path_of("d/saved"), O_WRONLY | O_CREAT, 0600));
+    fill(store);
+    store_sync_before_next_write(store, open("/dev/null", O_WRONLY));
+    assert_int_equal(store_discard_log(store, 0), -EINVAL);
+    assert_int_equal(store_discard_log(store, 0), -EINVAL);
+    assert_true(is_filled(loaded(store)));
+    store_close(store);
+}
+
 static void test_reopen(void **state)
 {
     clear_dir();
@@ -889,6 +902,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_crc),
         cmocka_unit_test(test_fresh),
+        cmocka_unit_test(test_log_stays_if_an_earlier_file_cannot_be_synced),
         cmocka_unit_test(test_reopen),
         cmocka_unit_test(test_truncation_and_install),
         cmocka_unit_test(test_group),
