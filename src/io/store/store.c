@@ -1,4 +1,3 @@
-#include "base/heap.h"
 #include "io/store/private.h"
 
 #include <errno.h>
@@ -12,6 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/data_files.h"
+#include "base/heap.h"
 #include "io/process/lock.h"
 #include "io/store/dir.h"
 
