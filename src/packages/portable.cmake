@@ -80,7 +80,7 @@ endif()
 # warning. List only functions that libcurl 7.76 has.
 if(CURL_FOUND)
   set(stub curl_easy_cleanup curl_easy_getinfo curl_easy_init curl_easy_perform curl_easy_setopt curl_easy_strerror curl_global_init
-    curl_slist_append curl_slist_free_all)
+    curl_slist_append curl_slist_free_all curl_version_info)
   list(TRANSFORM stub REPLACE "^.+$" "void \\0(void) {}\n")
   list(JOIN stub "" stub)
   file(CONFIGURE OUTPUT generated/curl_stub.c CONTENT "${stub}")

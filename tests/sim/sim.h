@@ -23,7 +23,7 @@
 #define INDEX_MAX 60000
 #define FAULTS_MAX 4096
 #define SESSIONS 3
-#define FAULTY_BYTES 12288 /* of a datagram or a report */
+#define FAULTY_BYTES 16384 /* of a datagram or a report */
 #define IDS_MAX 256      /* that a cluster gives out */
 
 /* ------------------------------------------------------------------ chance */
