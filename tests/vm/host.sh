@@ -228,7 +228,7 @@ sed -i 's/^lisen:/listen:/' /etc/vipd/vipd.yaml
 check 'the slip is mended' systemctl start vipd
 soon 'and the node is up' all_up
 
-# docs/configure/hooks.md: a service that asks for the release before it stops
+# docs/recipes/servers.md: a service that asks for the release before it stops
 cat >/etc/systemd/system/svc.service.d/drain.conf <<'EOF'
 [Service]
 ExecStop=

@@ -484,7 +484,7 @@ def test_history_is_an_audit_trail(ready):
 def test_metrics(ready):
     """What Prometheus reads: each VIP that is held is held once; no daemon is a figure, too."""
     sample = re.compile(r'(vipd_[a-z0-9_]+)(?:\{(?:[a-z]+="([^"\\]*)",?)+\})? ([0-9.]+)')
-    documented = set(re.findall(r"`(vipd_[a-z_]+)", (TOP / "docs/operate/monitoring.md").read_text()))
+    documented = set(re.findall(r"`(vipd_[a-z_]+)", (TOP / "docs/reference/metrics.md").read_text()))
     held = collections.Counter()
     for node in ready:
         lines = node.vipctl_raw("metrics").stdout.splitlines()

@@ -121,6 +121,6 @@ def test_a_reader_finds_the_way(example):
     for part in ("## What it shows", "## What to try", "## On real machines"):
         assert part in readme
     assert len(readme.splitlines()) <= 80, "longer than a page"
-    assert f"cluster-examples/{example}" in (TOP / "README.md").read_text()
+    assert f"cluster-examples/{example}" in (TOP / "docs/start/examples.md").read_text()
     for target in re.findall(r"\]\(([^)#]+)", readme):
         assert (EXAMPLES / example / pathlib.Path(target)).exists(), target

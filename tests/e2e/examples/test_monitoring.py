@@ -45,7 +45,7 @@ def test_every_alert_and_metric_is_documented():
     assert re.findall(r"^\| `(Vip\w+)`", PAGE, re.MULTILINE) == alerts
     assert set(alerts) <= set(re.findall(r"Vip\w+", (TOP / "tests/e2e/examples/alerts.yml").read_text())), "an alert is not tested"
     asked = set(re.findall(r"\bvipd_[a-z_]+", RULES + (HERE / "dashboard.json").read_text()))
-    documented = set(re.findall(r"`(vipd_[a-z_]+)", (TOP / "docs/operate/monitoring.md").read_text()))
+    documented = set(re.findall(r"`(vipd_[a-z_]+)", (TOP / "docs/reference/metrics.md").read_text()))
     assert {re.sub("_bucket$", "", name) for name in asked} <= documented
 
 

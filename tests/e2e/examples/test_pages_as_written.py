@@ -1,4 +1,4 @@
-"""Runs the commands of the README and the steps of docs/recipes/from-keepalived.md as they are written there."""
+"""Runs the commands of the README, docs/start/tasks.md and docs/recipes/from-keepalived.md as they are written there."""
 
 import contextlib
 import re
@@ -132,7 +132,7 @@ def test_readme_commands_work_in_their_order():
         wait_until(lambda: machines.client_reaches(VIP), 10, "the VIP replies")
 
         provide_what_the_examples_assume(machines)
-        introduction, table = get_section(README, "What you can do").split("\n|", 1)
+        introduction, table = (TOP / "docs/start/tasks.md").read_text().split("\n|", 1)
         a.shell("useradd --user-group eva; USER=eva; " + re.search(r"`(sudo usermod [^`]*)`", introduction)[1])
         commands = re.findall(r"`(vipctl [^`]*)`", table)
         assert len(commands) >= 15

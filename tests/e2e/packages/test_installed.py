@@ -40,8 +40,8 @@ def test_installation_is_complete_and_uses_its_prefix(tmp_path):
                  "share/bash-completion/completions/vipctl", "share/zsh/site-functions/_vipctl",
                  "share/fish/vendor_completions.d/vipctl.fish", "share/doc/vipd/docs/reference/vipctl.md"):  # fmt: skip
         assert (top / file).stat().st_size > 0, file
-    readme = (top / "share/doc/vipd/README.md").read_text()
-    for link in re.findall(r"\]\((cluster-examples/[^)#]+)", readme):
+    examples = (top / "share/doc/vipd/docs/start/examples.md").read_text()
+    for link in re.findall(r"\]\(\.\./\.\./(cluster-examples/[^)#]+)", examples):
         assert (top / "share/doc/vipd" / link).exists(), link
 
     (tmp_path / "program.c").write_text(PROGRAM)
