@@ -1,4 +1,4 @@
-"""Turns the results of tests/bench/run into tables and plots, for the terminal, docs/reference/performance.md and the README."""
+"""Turns the results of tests/bench/run into tables and plots, for the terminal, the manual and the README."""
 
 import textwrap
 
@@ -173,6 +173,12 @@ def rest_table(rows):
     return columns, [[r.get(key, 0) for key in keys] for r in rows]
 
 
+def rest_summary_table(rows):
+    keys = ["timing", "nodes", "vips", "cpu_median_percent", "memory_mb"]
+    body = [[r.get(key, 0) for key in keys] for r in rows if not r.get("requests_s")]
+    return ["Timing", "Nodes", "VIPs", "CPU (% of a core)", "Memory (MB)"], body
+
+
 def changes_table(rows):
     lines = {
         "floor_us": "One `fdatasync` (µs)",
@@ -274,16 +280,31 @@ def replace_section(text, name, section):
     return before + mark + section + rest[rest.index("<!-- end -->"):]
 
 
-def write_docs(page, readme, results):
-    """Puts the results into the page and the README. Only one complete run of one version is published."""
+def write_summary(page, results):
+    """Writes the three tables for users."""
+    summaries = {
+        "outage": fault_table(results["outage"]["rows"], describe_outage),
+        "split-brain": split_brain_table(results["split-brain"]["rows"]),
+        "rest": rest_summary_table(results["rest"]["rows"]),
+    }
+    text = replace_section(page.read_text(), "about", describe_run(results))
+    for name, table in summaries.items():
+        text = replace_section(text, name, tables.as_markdown(*table) + "\n")
+    page.write_text(text)
+
+
+def write_docs(top, results):
+    """Puts the results into the manual and the README. Only one complete run of one version is published."""
     missing = [part for part in TABLES if part not in results]
     if missing:
         raise SystemExit(f"nothing was published, because these parts have no results: {', '.join(missing)}; --resume runs them")
     if len({(result["run"], result.get("version")) for result in results.values()}) > 1:
         raise SystemExit("nothing was published, because the results come from several runs or versions; run all parts again")
+    page, summary, readme = top / "docs/dev/benchmarks.md", top / "docs/reference/performance.md", top / "README.md"
     text = replace_section(page.read_text(), "about", describe_run(results))
     for part, result in results.items():
         text = replace_section(text, part, as_markdown(part, result))
     page.write_text(text)
+    write_summary(summary, results)
     readme.write_text(replace_section(readme.read_text(), "comparison", tables.as_markdown(*comparison_table(results)) + "\n"))
-    print(f"{page}, {readme}, {write_plots(page, results)}")
+    print(f"{page}, {summary}, {readme}, {write_plots(page, results)}")
