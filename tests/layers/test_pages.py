@@ -10,7 +10,7 @@ import subprocess
 TOP = pathlib.Path(__file__).resolve().parents[2]
 OPERATORS = {ast.Mult: operator.mul, ast.LShift: operator.lshift, ast.Add: operator.add, ast.Sub: operator.sub}
 DEFINITION = re.compile(r"^#define ([A-Z][A-Z0-9_]+) +(.+?)(?: */\*.*)?$", re.MULTILINE)
-LIMIT = re.compile(r"^\| .+ \| ([\d; ]+) \| ((?:`[A-Z_0-9]+`(?:, )?)+)(?: in `(?:src/)?(.+)`)? \|$", re.MULTILINE)
+LIMIT = re.compile(r"^\| .+ \| ([\d; ]+) <!-- ((?:`[A-Z_0-9]+`(?:, )?)+)(?: in `(?:src/)?(.+)`)? --> \|$", re.MULTILINE)
 
 
 def list_tracked_files(*patterns):
