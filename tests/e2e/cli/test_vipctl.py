@@ -11,6 +11,7 @@ import stat
 import subprocess
 import tempfile
 
+import command_reference
 import pytest
 from cluster import BIN, CONFLICT, DONE, FAILED, NOT_FOUND, PATIENCE_S, TOP, USAGE, VIPCTL, VIPD, run
 
@@ -82,15 +83,17 @@ def test_the_daemons_manual_page():
         assert not shown.stderr and "SIGUSR2" in shown.stdout
 
 
-def test_the_document_has_every_command():
-    text = (TOP / "docs/reference/vipctl.md").read_text()
-    for words in COMMANDS:
-        assert words.split()[-1] in text, words
+def test_the_documents_have_the_current_help_of_every_command():
+    text = command_reference.PAGE.read_text()
+    assert text.splitlines() == command_reference.make_page().splitlines(), "run tests/e2e/harness/command_reference.py"
+    assert set(COMMANDS) <= set(re.findall(r"^### (.+)", text, re.MULTILINE))
 
 
 def printed_commands():
     """Each `vipctl ...` of the documents, as one would copy it, without its comment and what a shell does behind it."""
     for path in [TOP / "README.md", *TOP.glob("docs/*.md"), *TOP.glob("docs/[!d]*/*.md"), *TOP.glob("cluster-examples/*/README.md")]:
+        if path == command_reference.PAGE:  # It is vipctl's own help.
+            continue
         for line in re.findall(r"(?:^|`|sudo |=-)(vipctl [^`\n]+)", path.read_text().replace("\\\n", " "), re.MULTILINE):
             yield path.name, re.split(r"\s+#|\s{3}|&&|;|[|>]", line)[0].strip()
 
