@@ -52,6 +52,19 @@ def test_every_markdown_link_has_a_target():
     assert [link for name in list_tracked_files("*.md") for link in find_broken_links(TOP / name)] == []
 
 
+def list_linked_pages(page):
+    paths = re.findall(r"\]\((?!https?:)([^)#\s]+\.md)", read_page_without_code_blocks(page))
+    return {(page.parent / path).resolve() for path in paths}
+
+
+def test_the_index_reaches_every_page():
+    """The index lists each page itself, except for the design pages, which may be one link further."""
+    index = TOP / "docs/README.md"
+    listed = list_linked_pages(index)
+    designs = {target for page in listed for target in list_linked_pages(page) if target.parent.name == "design"}
+    assert {TOP / name for name in list_tracked_files("docs/*.md")} - listed - designs == {index}
+
+
 def test_pages_mentioned_in_source_files_exist():
     names = list_tracked_files("src", "include", "tests", "cluster-examples", "CMakeLists.txt", ":!tests/layers", ":!tests/fuzz/corpus")
     texts = {name: (TOP / name).read_text(errors="replace") for name in names if not name.endswith((".png", ".svg", ".md"))}
