@@ -21,16 +21,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "api/vip/units.h"
 #include "api/cluster/metrics.h"
 #include "api/problems/pair.h"
+#include "api/problems/units.h"
 #include "api/service/service.h"
-#include "table/command.h"
-#include "ownership/core.h"
-#include "placement/plan.h"
-#include "table/table.h"
 #include "document/cluster_document.h"
 #include "document/config.h"
+#include "ownership/core.h"
+#include "placement/plan.h"
+#include "table/command.h"
+#include "table/table.h"
 #include "wire/control.h"
 #include "wire/value.h"
 
@@ -123,7 +123,7 @@ struct api_daemon
     const char *no_reset;           /* why connections cannot be reset here, or NULL */
     const struct api_services *services; /* NULL = none */
     const struct api_metrics *metrics;   /* NULL = none */
-    const struct api_notices *notices;   /* api/events/notices.h; NULL = none */
+    const struct api_notices *notices;   /* api/notify/notices.h; NULL = none */
     uint64_t heard;        /* nodes, by slot, that anything was heard of lately */
     const char *dead_link; /* the interface with the address at which it listens, if that is down; else NULL */
     bool lacks_carrier;    /* That interface is administratively up. */

@@ -191,7 +191,7 @@ static inline uint32_t own_failback(uint32_t failback_ms)
     return failback_ms + 1;
 }
 
-/* Results of applying a command; also what a client is told (api/request/outcome.c maps them to exit codes). */
+/* Results of applying a command; also what a client is told (api/dispatch/outcome.c maps them to exit codes). */
 enum outcome_code
 {
     OUTCOME_DONE = 0,

@@ -59,7 +59,7 @@ MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian
 LAYERS = tuple(MAY_INCLUDE)
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = {
-    "api": ("request", "vip", "cluster", "service", "document", "problems", "events"),
+    "api": ("request", "vip", "cluster", "service", "document", "problems", "events", "status", "notify", "dispatch"),
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools", "bgp", "programs", "checks", "connections"),
     "ownership": ("lease", "holder", "leader", "pair", "view"),
     "table": ("apply", "attribute"),

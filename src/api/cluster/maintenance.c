@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "api/api.h"
+#include "api/cluster/explain.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
-#include "api/vip/explain.h"
 #include "ownership/core.h"
 #include "placement/plan.h"
 #include "table/author.h"

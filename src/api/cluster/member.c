@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "api/api.h"
+#include "api/problems/condition_text.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
-#include "api/request/rows.h"
 #include "table/upgrade.h"
 #include "wire/value.h"
 

@@ -1,18 +1,11 @@
 #ifndef VIPD_API_DOCUMENT_DOCUMENT_H
 #define VIPD_API_DOCUMENT_DOCUMENT_H
 
-/* The operations on the cluster's YAML document (docs/design/documents.md). This header covers all the files
- * of api/document/. */
+/* Writes the cluster's YAML document, and lists what a document changes (docs/design/documents.md). This
+ * header covers all the files of api/document/. */
 
 #include "api/request/call.h"
 #include "base/buffer.h"
-
-/* Handles "diff", which shows what applying a document would change. Returns the result, or NULL after
- * rejecting the request. */
-struct value *api_diff_document(const struct api_call *call);
-
-/* Translates "apply" or "rollback" into `command`. Returns false after rejecting the request. */
-bool api_apply_document(const struct api_call *call, struct command *command);
 
 /* Handles "export". Returns the document as an array of strings, or NULL after rejecting the request. */
 struct value *api_export_document(const struct api_call *call);

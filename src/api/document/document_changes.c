@@ -7,7 +7,6 @@
 #include "api/document/document.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
-#include "api/request/outcome.h"
 #include "api/service/service_change.h"
 #include "api/vip/check_warnings.h"
 #include "api/vip/group.h"

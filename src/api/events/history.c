@@ -11,7 +11,7 @@
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/move_cause.h"
-#include "api/events/notices.h"
+#include "api/events/notice_events.h"
 #include "api/request/argument.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"

@@ -4,7 +4,7 @@
 
 #include "api/api.h"
 #include "api/events/event.h"
-#include "api/events/notices.h"
+#include "api/events/notice_events.h"
 #include "api/request/call.h"
 #include "table/history.h"
 

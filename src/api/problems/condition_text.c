@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "api/problems/finding.h"
-#include "api/request/rows.h"
 
 #define MESSAGE_SIZE 1024
 
@@ -79,4 +78,21 @@ void api_add_condition_problem(const struct api_call *call, const struct conditi
         finding.node = call->table->nodes[condition->node].name;
     }
     api_add_finding(call, api_describe_condition(call, condition, VIEW_PROBLEM), &finding);
+}
+
+const char *api_node_state_to_string(enum node_state state)
+{
+    switch (state) {
+    case NODE_STATE_UP:
+        return "up";
+    case NODE_STATE_DRAINING:
+        return "draining";
+    case NODE_STATE_DRAINED:
+        return "drained";
+    case NODE_STATE_FENCED:
+        return "fenced";
+    case NODE_STATE_DOWN:
+        return "down";
+    }
+    return "unknown";
 }

@@ -23,4 +23,7 @@ const char *api_describe_condition(const struct api_call *call, const struct con
 /* Adds a condition that VIEW_PROBLEM shows to call->findings. */
 void api_add_condition_problem(const struct api_call *call, const struct condition *condition);
 
+/* Returns the name that replies use for a node's state, for example "drained". */
+const char *api_node_state_to_string(enum node_state state);
+
 #endif

@@ -7,7 +7,7 @@
 
 #include <stdarg.h>
 
-#include "api/events/notices.h"
+#include "api/events/notice_events.h"
 #include "api/request/call.h"
 #include "base/buffer.h"
 #include "wire/value.h"

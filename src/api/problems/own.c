@@ -9,8 +9,8 @@
 
 #include "api/api.h"
 #include "api/problems/finding.h"
+#include "api/problems/hook.h"
 #include "api/request/call.h"
-#include "api/vip/hook.h"
 #include "ownership/core.h"
 #include "wire/value.h"
 

@@ -45,3 +45,10 @@ struct api_call api_make_call(const struct api_view *view, const struct control_
         .now = view->now,
     };
 }
+
+void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings)
+{
+    if (value_first(warnings) != NULL) {
+        value_put(arena, result, "warnings", warnings);
+    }
+}

@@ -79,4 +79,7 @@ static inline uint64_t api_get_usable_nodes(const struct api_view *view)
     return core_usable(view->core, view->now);
 }
 
+/* Puts the array `warnings` into `result`, unless the array is NULL or empty. */
+void api_put_warnings(struct value_arena *arena, struct value *result, struct value *warnings);
+
 #endif

@@ -4,9 +4,6 @@
 /*
  * Looks up VIPs, nodes, groups, health checks, services and notifications by name; this module calls them
  * all objects. An object's slot is its index in the table's array for its type.
- *
- * The module also handles the operations that health checks, services and notifications have in common:
- * list, show, add, set and del.
  */
 
 #include "api/request/call.h"
@@ -20,6 +17,29 @@ enum api_object_type
     OBJECT_NOTIFICATION,
     OBJECT_GROUP,
 };
+
+/* Describes where the objects of one type are stored. */
+struct object_type_info
+{
+    const char *name;         /* the type's name in messages and replies */
+    const char *command;      /* the type's command in vipctl, and the prefix of its operations */
+    size_t first_name_offset; /* offset in struct table of the name of the type's first object */
+    size_t object_size;
+    int n_slots;
+};
+
+const struct object_type_info *api_get_object_type(enum api_object_type type);
+
+/*
+ * Returns the name of the object with the index `slot`. For every type except nodes, the name is the first
+ * member, so the result also points to the object's struct.
+ */
+const char *api_get_object_name(const struct table *table, enum api_object_type type, int slot);
+
+bool api_object_exists_at_index(const struct table *table, enum api_object_type type, int slot);
+
+/* Returns the slot of the object with exactly this name, or SLOT_NONE. */
+int api_find_object_index_by_name(const struct table *table, enum api_object_type type, const char *name);
 
 /* Looks up the object that a request names. A VIP may be given by its name, its address, or its address with
  * a prefix length; a node by its name, its address, or as "self".
@@ -55,28 +75,5 @@ const char *api_get_node_name(const struct table *table, int node);
 /* Returns whether the operation `op` is about a check, a service or a notification. If so, stores the
  * object's type in `*ret`. */
 bool api_get_object_type_of_op(const char *op, enum api_object_type *ret);
-
-/* Handles "check.list", "service.list" and "notify.list". Returns {rows}; services are sorted by name. */
-struct value *api_list_objects(const struct api_call *call);
-
-/* Handles "check.show", "service.show" and "notify.show". Returns the result, or NULL after rejecting the
- * request. */
-struct value *api_show_object(const struct api_call *call);
-
-/* Translates "check.add", "service.add" or "notify.add" into `command`. Returns false after rejecting the
- * request. */
-bool api_add_object(const struct api_call *call, struct command *command);
-
-/* Translates "check.set", "service.set" or "notify.set" into `command`. Returns false after rejecting the
- * request. */
-bool api_change_object(const struct api_call *call, struct command *command);
-
-/* Translates "check.del", "service.del" or "notify.del" into `command`. Returns false after rejecting the
- * request. */
-bool api_delete_object(const struct api_call *call, struct command *command);
-
-/* Puts the row of the object that the request has changed into `result`. A deleted service or notification
- * appears as nil, and a deleted check is left out. */
-void api_put_changed_object(const struct api_call *call, struct value *result, enum api_object_type type);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "api/service/service_status.h"
 
-#include "api/cluster/metrics.h"
+#include "api/counters.h"
 #include "api/problems/finding.h"
 #include "api/request/call.h"
 #include "api/service/service.h"

@@ -2,7 +2,7 @@
 
 #include "api/vip/serving.h"
 
-#include "api/events/notices.h"
+#include "api/events/notice_events.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
 #include "table/serving.h"

@@ -5,7 +5,7 @@
 
 #include <limits.h>
 
-#include "api/events/notices.h"
+#include "api/notify/notices.h"
 #include "daemon/context.h"
 
 #define NOTIFICATION_TIMEOUT_MS 30000u /* The program is killed after this time. */

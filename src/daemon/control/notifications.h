@@ -8,7 +8,7 @@
  * backoff, and finally given up. A deposed leader reports its results to the new one. If the leader dies, the
  * new one sends the same message with the same id. So each event is delivered at least once. */
 
-#include "api/events/notices.h"
+#include "api/notify/notices.h"
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"

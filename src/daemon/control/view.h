@@ -10,7 +10,7 @@
  */
 
 #include "api/api.h"
-#include "api/events/notices.h"
+#include "api/notify/notices.h"
 #include "daemon/checks/health.h"
 #include "daemon/cluster/bootstrap.h"
 #include "daemon/cluster/datagrams.h"

@@ -3,7 +3,7 @@
 
 /* Has vipd-units start and stop the systemd units that follow VIPs (docs/design/units.md). */
 
-#include "api/vip/units.h"
+#include "api/problems/units.h"
 #include "daemon/context.h"
 
 struct units;

@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "api/cluster/metrics.h"
-#include "api/events/notices.h"
+#include "api/notify/notices.h"
 #include "table/apply/apply.h"
 #include "table/history.h"
 #include "table_digest.h"

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "api/events/notices.h"
+#include "api/notify/notices.h"
 #include "base/secret.h"
 #include "base/utf8.h"
 #include "io/process/child.h"

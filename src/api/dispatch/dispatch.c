@@ -1,0 +1,214 @@
+/*
+ * The entry points for requests. They find the handler of an operation, and complete the parts that all
+ * replies have in common.
+ */
+
+#include <string.h>
+
+#include "api/api.h"
+#include "api/cluster/receiver.h"
+#include "api/dispatch/operation.h"
+#include "api/document/document.h"
+#include "api/request/call.h"
+#include "api/request/refusal.h"
+#include "api/service/service_change.h"
+#include "document/cluster_document.h"
+#include "table/first_probe.h"
+#include "wire/value.h"
+
+/* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
+static void mark_reply_as_local(const struct api_call *call)
+{
+    struct control_reply *reply = call->reply;
+    struct value *result = (struct value *)reply->result;
+    const struct value *rows = value_get(result, "rows");
+
+    if (reply->code == CONTROL_NOT_FOUND) {
+        api_turn_not_found_into_no_quorum(call);
+    } else if (value_is(rows, VALUE_ARRAY)) {
+        FOR_ITEMS(row, rows) {
+            value_fill(call->arena, (struct value *)row, "local %d", true);
+        }
+    }
+    value_fill(call->arena, result, "local %d?",
+               reply->code == CONTROL_DONE && value_is(result, VALUE_MAP) &&
+                   !streq(call->request->op, "status"));
+}
+
+void api_read(const struct api_view *view, const struct control_request *request, struct value_arena *arena,
+              struct control_reply *ret)
+{
+    struct control_reply reply = {.code = CONTROL_DONE, .index = view->table->applied, .local = view->local};
+    const struct api_call call = api_make_call(view, request, arena, &reply);
+    const struct api_operation *operation = api_find_operation(request->op);
+
+    if (operation == NULL || operation->read == NULL) {
+        api_reject(&call, ERROR_UNKNOWN_OPERATION, "vipctl version shows the version of each node",
+                   "node %s (vipd %s) does not support the operation \"%s\": upgrade it first",
+                   view->daemon->node, VIPD_VERSION, request->op);
+    } else if (view->table->cluster_id == 0 && operation->kind == API_READ && !streq(request->op, "status") &&
+               !streq(request->op, "doctor")) {
+        /*
+         * The cluster has not been bootstrapped yet. The request is rejected, because a reply would present
+         * the still empty table as the cluster's state.
+         */
+        api_no_quorum(view, &reply);
+        reply.retry = false;
+    } else {
+        struct value *result = operation->read(&call);
+        if (result != NULL) {
+            reply.result = result;
+        }
+        if (view->local) {
+            mark_reply_as_local(&call);
+        }
+    }
+    if (value_failed(arena) && reply.code == CONTROL_DONE) {
+        reply = control_make_error(ERROR_TOO_LARGE, "the reply exceeds the size limit", NULL);
+    }
+    reply.local = view->local;
+    *ret = reply;
+}
+
+/*
+ * Replies to a request that the cluster has already applied, or may have applied. Returns false if the
+ * request is new.
+ *
+ * It is enough to check the client sessions in the table, which cover only applied log entries. The entries
+ * that are not applied yet are too few to evict a client's session.
+ */
+static bool reply_if_repeated_request(const struct api_call *call)
+{
+    struct outcome outcome = {.code = OUTCOME_DONE};
+
+    if (table_find_request_result(call->table, call->request->id, &outcome)) {
+        if (outcome.code == OUTCOME_DONE && call->view->note != NULL) {
+            api_load_result_of_repeated_request(call);
+        }
+        api_outcome(call->view, call->request, &outcome, call->arena, call->reply);
+        return true;
+    }
+    if (call->request->has_since && call->table->sessions.forgotten > call->request->since) {
+        api_unknown(call->reply);
+        call->reply->retry = false;
+        return true;
+    }
+    return false;
+}
+
+/* Returns whether `command` would change nothing, so that it needs no entry in the log. */
+static bool is_noop_command(const struct table *table, const struct command *command)
+{
+    switch (command->type) {
+    case COMMAND_APPLY:
+        if (command->probe_rule == PROBE_RULE_WHEN_FREE && first_probe_conflict_blocks_any_vip(table)) {
+            return false;
+        }
+        return !cluster_changes(&command->apply);
+    case COMMAND_DRAIN:
+        return table->nodes[command->drain.node].draining == command->drain.on;
+    case COMMAND_VIP_SET:
+        return command->vip_set.set == VIP_SET_ENABLED && command->probe_rule != PROBE_RULE_WHEN_FREE &&
+               table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
+    case COMMAND_SERVICE_SET:
+    case COMMAND_SERVICE_DRAIN:
+        return api_is_noop_service_command(table, command);
+    case COMMAND_NOTIFY_SET:
+        return api_is_noop_receiver_command(table, command);
+    case COMMAND_NODE_REMOVE:
+        return table->nodes[command->node_remove.node].removing;
+    case COMMAND_NODE_SET:
+        return command_node_is_so(&table->nodes[command->node_set.node], command);
+    case COMMAND_FOUND:
+    case COMMAND_FENCE:
+    case COMMAND_CLEAR:
+    case COMMAND_ADMIT:
+    case COMMAND_MOVE:
+    case COMMAND_VIP_ADD:
+    case COMMAND_VIP_DELETE:
+    case COMMAND_VIP_PURGE:
+    case COMMAND_NODE_REPORT:
+    case COMMAND_LEAVE:
+    case COMMAND_SETTINGS:
+    case COMMAND_GROUP_SET:
+    case COMMAND_CONFLICT:
+    case COMMAND_NODE_ADD:
+    case COMMAND_NODE_DELETE:
+    case COMMAND_VOTERS:
+    case COMMAND_VOTING:
+    case COMMAND_CHECK_SET:
+    case COMMAND_CHECK_DELETE:
+    case COMMAND_HEALTH:
+    case COMMAND_MAINTENANCE:
+    case COMMAND_FORMAT:
+    case COMMAND_REBALANCE:
+    case COMMAND_SERVICE_DELETE:
+    case COMMAND_REACHED:
+    case COMMAND_TIMING_DONE:
+    case COMMAND_NOTIFY_DELETE:
+    case COMMAND_NOTIFY_TEST:
+    case COMMAND_DELIVERY:
+    case COMMAND_TUNE:
+    case COMMAND_OUTAGE:
+    case COMMAND_RESTART:
+    case COMMAND_PAIR:
+    case COMMAND_ALARM:
+    case COMMAND_LONG_LEASE:
+    case COMMAND_SERVING:
+#if VIPD_PRETEND_FORMAT
+    case COMMAND_MARK:
+#endif
+        break;
+    }
+    return false;
+}
+
+/*
+ * Translates the request into `command`. Returns false if there is no command to propose to Raft; the reply
+ * to the client is then already complete.
+ */
+static bool translate_request(const struct api_call *call, struct command *command)
+{
+    const struct api_operation *operation = api_find_operation(call->request->op);
+
+    if (operation == NULL || operation->translate == NULL) {
+        api_reject(call, ERROR_UNKNOWN_OPERATION, "vipctl version shows the version of each node",
+                   "node %s (vipd %s) does not support the change \"%s\": upgrade it first",
+                   call->daemon->node, VIPD_VERSION, call->request->op);
+        return false;
+    }
+    if (reply_if_repeated_request(call)) {
+        return false;
+    }
+    if (!operation->translate(call, command)) {
+        return false;
+    }
+    if (is_noop_command(call->table, command)) {
+        struct outcome unchanged = {.code = OUTCOME_DONE};
+
+        api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
+        return false;
+    }
+    return true;
+}
+
+int api_command(const struct api_view *view, const struct control_request *request, const char *who,
+                struct value_arena *arena, struct command *ret, struct control_reply *ret_reply)
+{
+    struct control_reply reply = {.code = CONTROL_FAILED};
+    const struct api_call call = api_make_call(view, request, arena, &reply);
+    struct command command;
+
+    memset(&command, 0, sizeof command);
+    command.format = view->table->format;
+    command.at_ms = view->wall_ms;
+    command.request = request->id;
+    TEXT_COPY(command.who, who);
+    if (!translate_request(&call, &command)) {
+        *ret_reply = reply;
+        return API_ANSWERED;
+    }
+
+    *ret = command;
+    return 0;
+}

@@ -1,0 +1,214 @@
+/* The cluster's document: diff, apply, rollback (docs/design/documents.md).
+ *
+ * Happy path of apply: api_document_text() (document_text.c) puts the text together, the caller has it parsed off the loop and comes with the
+ * tree; it is read, judged against the table as it now is, and becomes one command. What is wrong is refused with
+ * its place. When the command goes stale, all of it is done again on the new table. */
+
+#include "api/dispatch/document.h"
+#include "api/document/document.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api.h"
+#include "api/dispatch/command.h"
+#include "api/dispatch/outcome.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/refusal.h"
+#include "document/cluster_document.h"
+#include "document/deflated.h"
+#include "table/upgrade.h"
+#include "wire/command.h"
+#include "wire/value.h"
+
+#define KEPT_BYTES_MAX_1 65536u /* what format 1 keeps; above, documents are compressed */
+
+/* ------------------------------------------------------------------ diff and apply */
+
+/* Reads and judges into the scratch's document; false after the refusal. */
+static bool judge(const struct api_call *call, bool force, struct cluster_document **ret)
+{
+    const struct api_note *note = call->view->note;
+    char error[CONFIG_ERROR_SIZE];
+    struct cluster_reader reader = { .config = { .document = note == NULL ? NULL : note->document, .error = error },
+                                     .table = call->table,
+                                     .into = &call->scratch->document,
+                                     .force = force,
+                                     .when_free = value_as_bool(api_get_arg(call, "when_free"), false) };
+
+    reader.previews_when_free = streq(call->request->op, "diff") || (reader.when_free && call->request->dry_run);
+    if (note == NULL || note->document == NULL) {
+        api_reject(call, ERROR_INVALID_DOCUMENT, NULL, "%s", note != NULL && note->error != NULL ? note->error : "the request contains no document");
+        return false;
+    }
+    int err = cluster_read(&reader);
+    if (err == 0) {
+        err = cluster_judge(&reader);
+    }
+    if (err != 0) {
+        api_reject(call, reader.cause, api_format(call, "%s", reader.hint), "%s", error);
+        call->reply->retry = reader.retry;
+        return false;
+    }
+    *ret = reader.into;
+    return true;
+}
+
+/* What is replaced, to go back to: as it is where it fits, else compressed. False: it does not fit. In format 1 nothing is compressed, and
+ * what does not fit is not kept, which keeps nobody from applying. */
+static bool keep(const struct api_call *call, struct command *command)
+{
+    struct api_scratch *scratch = call->scratch;
+    struct buffer text = api_write_document(call->table, false);
+    size_t size = text.bytes != NULL ? text.used : SIZE_MAX;
+    uint32_t kept_size = (uint32_t)size;
+    bool fits = size <= KEPT_BYTES_MAX_1 && size <= sizeof scratch->kept, kept = true;
+
+    if (fits) {
+        memcpy(scratch->kept, text.bytes, size);
+    } else if (call->table->format >= 2) {
+        kept = size <= DOCUMENT_SIZE_MAX && deflated_compress_text(text.bytes, size, scratch->kept, sizeof scratch->kept, &kept_size) >= 0;
+    }
+    free(text.bytes);
+    if (kept && (fits || call->table->format >= 2)) {
+        command->apply.kept_size = kept_size;
+        command->apply.kept = scratch->kept;
+    }
+    return kept;
+}
+
+#define NOT_KEPT "the current document is too large to keep, so this apply could not be rolled back"
+#define NOT_KEPT_HINT "save it to a file with vipctl export, then use --force to apply anyway"
+
+/* What apply would refuse as unsafe is shown with the reason: how else would one see what --force does? The table has a say, too: what it would
+ * refuse of an apply is refused here; what could not be taken back is unsafe. */
+struct value *api_diff_document(const struct api_call *call)
+{
+    struct control_reply *reply = call->reply, begun = *reply;
+    struct cluster_document *document;
+    struct value *result = value_map(call->arena);
+    struct outcome outcome;
+
+    if (!judge(call, call->request->force, &document)) {
+        if (reply->code != CONTROL_UNSAFE) {
+            return NULL;
+        }
+        value_fill(call->arena, result, "unsafe %s, hint %s", reply->error, reply->hint);
+        *reply = begun;
+        if (!judge(call, true, &document)) {
+            return NULL;
+        }
+    }
+    bool changes = cluster_changes(&document->changes);
+    struct command command = {
+        .type = COMMAND_APPLY, .format = call->table->format, .at_ms = call->view->wall_ms, .apply = document->changes
+    };
+    const struct api_effects effects = api_trial(call->view, &command, call->arena, &outcome);
+    if (changes && outcome.code != OUTCOME_DONE && outcome.code != OUTCOME_STALE) {
+        api_outcome(call->view, call->request, &outcome, call->arena, reply);
+        return NULL;
+    }
+    if (changes && value_get(result, "unsafe") == NULL && !call->request->force && !keep(call, &command)) {
+        value_fill(call->arena, result, "unsafe %s, hint %s", NOT_KEPT, NOT_KEPT_HINT);
+    }
+    value_fill(call->arena, result, "differs %d, revision %ju", changes, call->table->revision);
+    api_put_document_changes(call, document, result);
+    api_put_predicted_effects(call->arena, result, &effects);
+    return result;
+}
+
+/* What a client waits for: the VIPs that change, by name, and those that go, by address. Where none does, those of the document: the same
+ * one again is no more real than it was the first time. When they are too many for one request, all VIPs. */
+static struct value *wait_of(const struct api_call *call, const struct cluster_document *document)
+{
+    struct value *wait = value_map(call->arena), *names = value_array(call->arena);
+    bool none = document->changes.n_vips + document->changes.n_deletes == 0 && document->has_vips;
+
+    if ((none ? document->n_vips : document->changes.n_vips + document->changes.n_deletes) > API_VIPS_MAX) {
+        return wait;
+    }
+    if (none) {
+        for (uint32_t i = 0; i < document->n_vips; i++) {
+            value_say(call->arena, names, "%s", call->table->vips[document->vips[i].item.slot].name);
+        }
+    }
+    FOR_FIRST(item, document->items, document->changes.n_vips) {
+        value_say(call->arena, names, "%s", cluster_vip_name(call->table, document, item->slot));
+    }
+    FOR_FIRST(delete, document->deletes, document->changes.n_deletes) {
+        const struct vip *vip = &call->table->vips[delete->vip];
+
+        if (addr_zone(&vip->address.addr) != 0) {
+            value_say(call->arena, names, "%s%%%s", ADDR_TEXT(&vip->address.addr), vip->settings.dev);
+        } else {
+            value_say(call->arena, names, "%s", ADDR_TEXT(&vip->address.addr));
+        }
+    }
+    return value_fill(call->arena, wait, "vips %p, until %s", names, "apply");
+}
+
+static bool revision_is(const struct api_call *call)
+{
+    const struct value *wanted = api_get_arg(call, "if_rev");
+
+    if (wanted == NULL || value_as_uint(wanted, 0) == call->table->revision) {
+        return true;
+    }
+    api_reject(call, ERROR_REVISION_CHANGED, "vipctl diff -f FILE shows what would change now; vipctl history shows who changed the configuration",
+               "the cluster is at revision %ju, not %ju", call->table->revision,
+               value_as_uint(wanted, 0));
+    return false;
+}
+
+/* The answer's rows and what to wait for must outlive this attempt: they are the call's. */
+static void note_changes(const struct api_call *call, const struct cluster_document *document)
+{
+    struct api_note *note = call->view->note;
+    struct api_call lasting = *call;
+
+    lasting.arena = note->arena;
+    note->changes = value_map(note->arena);
+    api_put_document_changes(&lasting, document, note->changes);
+    note->wait = wait_of(&lasting, document);
+}
+
+bool api_apply_document(const struct api_call *call, struct command *command)
+{
+    struct cluster_document *document;
+    char source[API_SOURCE_SIZE];
+    size_t len;
+
+    if (!revision_is(call)) {
+        return false;
+    }
+    if (!judge(call, call->request->force, &document)) {
+        return false;
+    }
+    api_get_document_name(call->request, source);
+    command->type = COMMAND_APPLY;
+    command->apply = document->changes;
+    if (document->has_vips) {
+        command->probe_rule = api_get_probe_rule(call);
+    }
+    TEXT_PRINT(command->apply.source, "%.63s",
+             strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
+    if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {
+        api_reject(call, ERROR_NO_ROLLBACK, NOT_KEPT_HINT, NOT_KEPT);
+        return false;
+    }
+    if (document->changes.n_services + document->changes.n_receivers > 0 &&
+        !api_require_format(call, 2, document->changes.n_services > 0 ? "services" : "notifications")) {
+        return false;
+    }
+    command->format = call->table->format;
+    if (command_encode(command, NULL, 0, &len) == -EMSGSIZE) {
+        api_reject(call, ERROR_TOO_LARGE, "apply the document in several steps, with fewer new VIPs in each step",
+                   "%s changes %u VIPs, which exceeds the limit of %zu bytes for one change", source,
+                   document->changes.n_vips + document->changes.n_deletes, call->table->format >= 2 ? COMMAND_BYTES_MAX : COMMAND_BYTES_MAX / 4);
+        return false;
+    }
+    note_changes(call, document);
+    return true;
+}

@@ -1,0 +1,151 @@
+/* What became of a change, as its client is told. */
+
+#include <string.h>
+
+#include "api/api.h"
+#include "api/cluster/maintenance.h"
+#include "api/cluster/receiver.h"
+#include "api/cluster/rows.h"
+#include "api/dispatch/object_operations.h"
+#include "api/dispatch/outcome.h"
+#include "api/dispatch/wait.h"
+#include "api/document/document.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/service/service_change.h"
+#include "api/vip/bgp.h"
+#include "api/vip/check_warnings.h"
+#include "api/vip/group.h"
+#include "api/vip/vip_fit.h"
+#include "wire/value.h"
+
+static const struct
+{
+    enum error_cause cause;
+    const char *hint;
+} OUTCOMES[] = {
+    [OUTCOME_STALE] = { ERROR_CHANGED_MEANWHILE, "another change was made at the same time: check the current state and try again" },
+    [OUTCOME_CONFLICT] = { ERROR_CONFLICT, NULL },
+    [OUTCOME_NOT_FOUND] = { ERROR_NOT_FOUND, NULL },
+    [OUTCOME_INVALID] = { ERROR_INVALID_ARGUMENT, NULL },
+    [OUTCOME_LIMIT] = { ERROR_LIMIT_REACHED, "see docs/reference/limits.md for the limits" },
+    [OUTCOME_FAILED] = { ERROR_FAILED, NULL },
+    [OUTCOME_UNSAFE] = { ERROR_UNSAFE, "use --force to do it anyway" },
+    [OUTCOME_NO_QUORUM] = { ERROR_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing" },
+    [OUTCOME_TIMEOUT] = { ERROR_TIMEOUT, NULL },
+};
+_Static_assert(LENGTH(OUTCOMES) == OUTCOME_FAILED + 1, "each outcome code except OUTCOME_DONE has a row");
+
+/* Returns the cause to report. The exit code is always that of `general`, because only the outcome's code is stored for a repeated request. */
+static enum error_cause choose_error_cause(const struct control_request *request, enum error_cause general, enum error_cause specific)
+{
+    if (specific != ERROR_FAILED && error_cause_get_exit_code(specific) == error_cause_get_exit_code(general)) {
+        return specific;
+    }
+    if (general == ERROR_INVALID_ARGUMENT && api_has_document(request->op)) {
+        return ERROR_INVALID_DOCUMENT;
+    }
+    return general;
+}
+
+/* The VIPs that a request named, as they are now. */
+static struct value *outcome_vips(const struct api_call *call)
+{
+    const struct value *named = api_get_arg(call, "vips");
+    struct value *rows = value_array(call->arena);
+
+    FOR_ITEMS(item, named) {
+        int slot = api_find_vip_slot(call->table, api_get_vip_name_after_change(call->request, item, (char[NAME_SIZE]){0}));
+        if (slot != SLOT_NONE) {
+            value_push(call->arena, rows, api_make_vip_row(call, slot));
+        }
+    }
+    return rows;
+}
+
+void api_put_predicted_effects(struct value_arena *arena, struct value *result, const struct api_effects *effects)
+{
+    value_fill(arena, result, "moves %p, services %p", effects->moves != NULL ? effects->moves : value_array(arena),
+               effects->services != NULL ? effects->services : value_array(arena));
+    api_put_warnings(arena, result, effects->warnings);
+}
+
+static struct value *wait_for(const struct api_view *view, const struct control_request *request,
+                              struct value_arena *arena)
+{
+    if (!api_has_document(request->op)) {
+        return api_make_wait_args(arena, request);
+    }
+    /* A request that was done before is not judged again, so what it changed is not known any more: all VIPs. */
+    return view->note != NULL && view->note->wait != NULL ? view->note->wait : value_map(arena);
+}
+
+void api_outcome(const struct api_view *view, const struct control_request *request, const struct outcome *outcome,
+                 struct value_arena *arena, struct control_reply *ret)
+{
+    enum outcome_code code = outcome->code < LENGTH(OUTCOMES) ? outcome->code : OUTCOME_FAILED;
+    struct control_reply reply = { .code = CONTROL_DONE, .index = outcome->index };
+    struct api_call call = api_make_call(view, request, arena, &reply);
+
+    call.follows_change = true;
+
+    if (outcome->code != OUTCOME_DONE) {
+        const char *detail = outcome->detail[0] != '\0' ? outcome->detail : "refused";
+
+        reply = control_make_error(choose_error_cause(request, OUTCOMES[code].cause, outcome->cause), NULL, OUTCOMES[code].hint);
+        reply.index = outcome->index;
+        reply.retry = outcome->code == OUTCOME_STALE || outcome->code == OUTCOME_NO_QUORUM;
+        if (outcome->code == OUTCOME_UNSAFE && streq(request->op, "vip.move")) {
+            reply.hint = "with --force, the VIP moves as soon as that node can hold it";
+        }
+        reply.error = value_as_string(value_string(arena, detail), "the request was refused (out of memory while reporting the reason)");
+        *ret = reply;
+        return;
+    }
+    struct value *result = value_row(arena, "changed %d", !request->dry_run && outcome->index > 0);
+    enum api_object_type noun;
+    bool of_object = api_get_object_type_of_op(request->op, &noun);
+    if (of_object) {
+        api_put_changed_object(&call, result, noun);
+    }
+    if (api_has_document(request->op)) {
+        api_put_apply_result(&call, outcome, result);
+    } else if (strncmp(request->op, "maintenance.", 12) == 0) {
+        value_put(arena, result, "maintenance", api_show_maintenance(&call));
+    } else if (of_object && noun == OBJECT_NOTIFICATION) {
+        api_put_test_event_number(&call, outcome, result);
+    } else if (of_object && noun == OBJECT_SERVICE) {
+        struct value *warnings = value_array(arena);
+
+        if (!request->dry_run && outcome->index > 0) {
+            api_warn_of_unbracketed_ports(view->table, arena, outcome->index, warnings);
+        }
+        api_put_warnings(arena, result, warnings);
+    } else {
+        struct value *vips = outcome_vips(&call);
+
+        value_put(arena, result, "vips", vips);
+        api_put_saved_changes(&call, result);
+        if (streq(request->op, "vip.add") || streq(request->op, "vip.set")) {
+            api_warn_of_unknown_tracked_link(&call, result);
+            api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_circular_checks(view->table, arena, api_warn_of_split_groups(view->table, arena, vips)));
+        } else if (of_object && noun == OBJECT_CHECK && !request->dry_run) {
+            api_put_warnings(arena, result, api_warn_of_circular_checks(view->table, arena, value_array(arena)));
+        } else if (streq(request->op, "settings.set") && outcome->index > 0) {
+            api_put_warnings(arena, result, api_warn_of_bgp_session_reset(&call));
+        }
+    }
+    if (request->dry_run) {
+        value_put_bool(arena, result, "dry_run", true);
+        value_put_bool(arena, result, "would_change", view->note != NULL && view->note->effects.would_change);
+        api_put_predicted_effects(arena, result, view->note != NULL ? &view->note->effects : &(struct api_effects){ .moves = NULL });
+    }
+    struct value *wait = request->dry_run ? NULL : wait_for(view, request, arena);
+    value_fill(arena, result, "wait %p?", wait);
+    reply.result = result;
+    if (value_failed(arena)) {
+        reply.result = NULL; /* it is done, and that is what counts */
+    }
+    *ret = reply;
+}

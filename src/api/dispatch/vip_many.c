@@ -1,0 +1,302 @@
+/* Translates "vip.enable", "vip.disable" and "vip.move".
+ *
+ * A request for one VIP becomes a COMMAND_VIP_SET. A request for several VIPs becomes a single COMMAND_APPLY,
+ * as if a document had changed them. */
+
+#include "api/dispatch/vip_many.h"
+
+#include <string.h>
+
+#include "api/api.h"
+#include "api/cluster/explain.h"
+#include "api/dispatch/command.h"
+#include "api/request/argument.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/refusal.h"
+#include "placement/plan.h"
+#include "wire/value.h"
+
+/*
+ * From this data format on, one request can change several VIPs, because a COMMAND_APPLY without a document
+ * name creates no history event of its own. With older formats, clients send a request for each VIP.
+ */
+#define FORMAT_WITH_BULK_CHANGES 2
+
+/* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
+ * the request. */
+typedef bool get_settings_fn(const struct api_call *call, int slot, struct vip_settings *ret);
+
+/* Returns the first item of the `vips` argument, which may have several items if the cluster's format allows
+ * that. Returns NULL after rejecting the request. */
+static const struct value *get_first_requested_vip(const struct api_call *call)
+{
+    return api_get_vips_arg(call, call->table->format >= FORMAT_WITH_BULK_CHANGES ? API_VIPS_MAX : 1);
+}
+
+/* Saves the names of the VIPs that already have the wanted settings, so that the reply can list them. */
+static void save_unchanged_vip_names_for_reply(const struct api_call *call, struct value *unchanged)
+{
+    struct api_note *note = call->view->note;
+
+    if (note != NULL && value_first(unchanged) != NULL) {
+        note->changes = value_map(note->arena);
+        note->wait = value_map(note->arena);
+        value_put(note->arena, note->changes, "unchanged", unchanged);
+    }
+}
+
+/*
+ * Builds a COMMAND_APPLY that changes the attributes in the mask `set`, for the VIP `first` and all VIPs
+ * after it in the request. Returns false after rejecting the request.
+ */
+static bool build_bulk_vip_command(const struct api_call *call, const struct value *first,
+                                   struct command *command, uint32_t set, get_settings_fn *get_settings)
+{
+    const struct table *table = call->table;
+    struct api_scratch *scratch = call->scratch;
+    struct value_arena *arena = call->view->note != NULL ? call->view->note->arena : call->arena;
+    struct value *unchanged = value_array(arena);
+    uint32_t n_changed = 0;
+
+    memset(scratch->taken, 0, sizeof scratch->taken);
+    for (const struct value *named = first; named != NULL; named = named->next) {
+        int slot = api_resolve_vip(call, value_as_string(named, ""));
+        if (slot == SLOT_NONE) {
+            return false;
+        }
+
+        const struct vip *vip = &table->vips[slot];
+        struct vip_item item = {.slot = (uint16_t)slot, .set = set, .spec.settings = vip_settings_default()};
+        if (!get_settings(call, slot, &item.spec.settings)) {
+            return false;
+        }
+
+        if (bitset_test(scratch->taken, slot)) {
+            continue; /* The request names this VIP twice. */
+        }
+
+        bitset_assign(scratch->taken, slot, true);
+
+        item.spec.address = vip->address;
+        if ((vip_settings_find_differences(&vip->settings, &item.spec.settings) & set) != 0) {
+            scratch->document.items[n_changed++] = item;
+        } else {
+            value_say(arena, unchanged, "%s", vip->name);
+        }
+    }
+    command->type = COMMAND_APPLY;
+    command->apply = (struct apply_command){
+        .revision = table->revision, .n_vips = n_changed, .vips = scratch->document.items};
+    if (n_changed > 0) {
+        save_unchanged_vip_names_for_reply(call, unchanged);
+    }
+    return true;
+}
+
+static bool get_requested_enabled_setting(const struct api_call *call, int slot, struct vip_settings *ret)
+{
+    ret->enabled = streq(call->request->op, "vip.enable");
+    return true;
+}
+
+bool api_enable_or_disable_vips(const struct api_call *call, struct command *command)
+{
+    const struct value *first = get_first_requested_vip(call);
+
+    if (first == NULL) {
+        return false;
+    }
+    if (first->next != NULL) {
+        return build_bulk_vip_command(call, first, command, VIP_SET_ENABLED, get_requested_enabled_setting);
+    }
+
+    int slot = api_begin_vip_set(call, command);
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    command->vip_set.set = VIP_SET_ENABLED;
+    return get_requested_enabled_setting(call, slot, &command->vip_set.spec.settings);
+}
+
+/*
+ * Returns the node that the placement planner would choose for the VIP with the index `slot` if its owner
+ * were drained. Returns SLOT_NONE if there is no such node, or if another VIP that must move with this one
+ * cannot go there.
+ */
+static int choose_new_owner_for_vip(const struct api_view *view, int slot)
+{
+    struct plan_candidate candidates[NODES_MAX];
+    struct plan_input current = api_make_plan_input(view);
+    struct plan_input drained = current;
+    int8_t owner = view->table->vips[slot].owner;
+    int target = SLOT_NONE;
+
+    drained.drained = owner == SLOT_NONE ? 0 : 1ull << owner;
+    int n_candidates = plan_explain(&drained, &view->scratch->plan, slot, candidates);
+    FOR_FIRST(candidate, candidates, n_candidates) {
+        if (candidate->step == CONDITION_NONE && candidate->node != owner) {
+            target = (int)candidate->node;
+        }
+    }
+    if (target == SLOT_NONE) {
+        return SLOT_NONE;
+    }
+
+    int barred_vip;
+    enum condition_kind step = plan_barred(&current, &view->scratch->plan, slot, target, &barred_vip);
+    if (step != CONDITION_NONE && barred_vip != slot) {
+        return SLOT_NONE;
+    }
+    return target;
+}
+
+/* Checks that the optional argument `from` names the current owner of `vip`. Returns false after rejecting
+ * the request. */
+static bool validate_from_arg_is_owner(const struct api_call *call, const struct vip *vip)
+{
+    const char *name = api_get_string_arg(call, "from");
+
+    if (name == NULL) {
+        return true;
+    }
+    int from = api_resolve_node(call, name);
+    if (from == SLOT_NONE) {
+        return false;
+    }
+    if (from != vip->owner) {
+        const char *owner = api_get_node_name(call->table, vip->owner);
+
+        api_reject(call, ERROR_CHANGED_MEANWHILE,
+                   api_format(call, "vipctl vip show %s shows its current owner", vip->name),
+                   "%s is on %s%s, not on %s", vip->name, owner != NULL ? "node " : "no node",
+                   owner != NULL ? owner : "", call->table->nodes[from].name);
+        return false;
+    }
+    return true;
+}
+
+static void reject_move_without_target(const struct api_call *call, const struct vip *vip)
+{
+    const char *hint;
+
+    if (vip->settings.nodes != 0) {
+        hint = api_format(
+            call,
+            "vipctl explain vip %s shows the reason; vipctl vip set %s --nodes all allows the other nodes",
+            vip->name, vip->name);
+    } else {
+        hint = api_format(call,
+                          "vipctl explain vip %s shows the reason; use --to NODE --force to move it anyway",
+                          vip->name);
+    }
+    api_reject(call, ERROR_NO_ELIGIBLE_NODE, hint, "no other node can hold %s now", vip->name);
+}
+
+/* Returns the node to which the VIP in `slot` is to be pinned, or SLOT_NONE after rejecting the request. */
+static int resolve_move_target(const struct api_call *call, int slot)
+{
+    const char *name = api_get_string_arg(call, "to");
+    const struct vip *vip = &call->table->vips[slot];
+
+    if (!validate_from_arg_is_owner(call, vip)) {
+        return SLOT_NONE;
+    }
+    if (!vip->settings.enabled) {
+        api_reject(call, ERROR_VIP_DISABLED,
+                   api_format(call, "enable it first: vipctl vip enable %s", vip->name), "%s is disabled",
+                   vip->name);
+        return SLOT_NONE;
+    }
+
+    int to;
+    if (name != NULL) {
+        to = api_resolve_owner_node(call, name);
+        if (to == SLOT_NONE) {
+            return SLOT_NONE;
+        }
+    } else {
+        to = choose_new_owner_for_vip(call->view, slot);
+        if (to == SLOT_NONE) {
+            reject_move_without_target(call, vip);
+            return SLOT_NONE;
+        }
+    }
+
+    if (vip->settings.nodes != 0 && !has_bit(vip->settings.nodes, to)) {
+        api_reject(call, ERROR_NODE_NOT_ELIGIBLE,
+                   api_format(call, "allow every node with vipctl vip set %s --nodes all", vip->name),
+                   "%s is not allowed on node %s", vip->name, call->table->nodes[to].name);
+        return SLOT_NONE;
+    }
+    return to;
+}
+
+/*
+ * Stores in `*ret` the node to which one VIP of a bulk move is to be pinned. A VIP that is in a group or
+ * must stay apart from others is rejected: its move depends on the moves before it, so it needs a request of
+ * its own. Returns false after rejecting the request.
+ */
+static bool get_requested_pin_setting(const struct api_call *call, int slot, struct vip_settings *ret)
+{
+    const struct vip *vip = &call->table->vips[slot];
+
+    if (vip->group != SLOT_NONE || vip->settings.n_apart > 0 || api_get_string_arg(call, "to") == NULL) {
+        api_reject(call, ERROR_INVALID_ARGUMENT, "move each VIP with a separate request",
+                   "%s cannot be moved together with other VIPs", vip->name);
+        return false;
+    }
+    ret->pinned = (int8_t)resolve_move_target(call, slot);
+    return ret->pinned != SLOT_NONE;
+}
+
+static bool build_bulk_move_command(const struct api_call *call, const struct value *first,
+                                    struct command *command)
+{
+    struct plan_input input = api_make_plan_input(call->view);
+    int barred_vip;
+
+    if (!build_bulk_vip_command(call, first, command, VIP_SET_PINNED, get_requested_pin_setting)) {
+        return false;
+    }
+    if (call->request->force) {
+        return true;
+    }
+
+    const struct vip_item *barred =
+        plan_first_barred(&input, &call->scratch->plan, command->apply.vips, command->apply.n_vips);
+    if (barred == NULL) {
+        return true;
+    }
+    const char *name = call->table->vips[barred->slot].name;
+    api_reject(call, ERROR_NODE_NOT_ELIGIBLE,
+               api_format(call, "vipctl explain vip %s shows the reason", name),
+               "node %s cannot hold VIP %s now", call->table->nodes[barred->spec.settings.pinned].name, name);
+    call->reply->retry = plan_barred(&input, &call->scratch->plan, barred->slot, barred->spec.settings.pinned,
+                                     &barred_vip) == CONDITION_LINK_UNTESTED;
+    return false;
+}
+
+bool api_move_vips(const struct api_call *call, struct command *command)
+{
+    const struct value *first = get_first_requested_vip(call);
+
+    if (first == NULL) {
+        return false;
+    }
+    if (first->next != NULL) {
+        return build_bulk_move_command(call, first, command);
+    }
+
+    int slot = api_begin_vip_set(call, command);
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    int to = resolve_move_target(call, slot);
+    if (to == SLOT_NONE) {
+        return false;
+    }
+    command->vip_set.set = VIP_SET_PINNED;
+    command->vip_set.spec.settings.pinned = (int8_t)to;
+    return true;
+}

@@ -1,0 +1,480 @@
+/* Composes a notification for a person who may be woken by it: what happened, the current state of the
+ * cluster, and what to do. */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api.h"
+#include "api/events/event.h"
+#include "api/events/move_cause.h"
+#include "api/notify/notices.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/status/doctor.h"
+#include "base/buffer.h"
+#include "base/utf8.h"
+#include "wire/value.h"
+
+#define ITEM_VIP_NAMES_MAX 8 /* the most VIPs that one line of a notification names */
+#define LISTED_OWNERS_MAX 20 /* If more VIPs than this are held, a notification omits their owners. */
+#define NOTICE_BODY_SIZE 16384
+
+/* Appends a VIP to the list in item->text, as "web (10.1.0.50)". A VIP whose name is its address appears
+ * once. */
+static void append_vip_name(const struct table *table, struct notice_item *item, const char *name)
+{
+    struct buffer names = {.bytes = item->text, .size = sizeof item->text, .used = strlen(item->text)};
+    int slot = table_vip_by_name(table, name);
+    const char *address = slot != SLOT_NONE ? ADDR_TEXT(&table->vips[slot].address.addr) : name;
+
+    buffer_print(&names, "%s%s", names.used > 0 ? ", " : "", name);
+    if (!streq(address, name)) {
+        buffer_print(&names, " (%s)", address);
+    }
+}
+
+/*
+ * Returns whether the history entry `entry` and the notification line `item` both describe VIP moves, with
+ * the same old owner, new owner and reason.
+ */
+static bool can_merge_move_into_item(const struct notice_item *item, const struct history *entry)
+{
+    return entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE &&
+           item->entry->reason == entry->reason && item->entry->from == entry->from &&
+           item->entry->to == entry->to;
+}
+
+static void add_event_to_notice(struct notice *notice, const struct notice_event *event)
+{
+    const struct table *table = notice->view->table;
+    struct notice_item *item = notice->items;
+
+    while (item < notice->items + notice->n_items && !can_merge_move_into_item(item, event->entry)) {
+        item++;
+    }
+    if (item == notice->items + NOTICE_ITEMS_MAX) {
+        notice->n_more++;
+        return;
+    }
+    if (item == notice->items + notice->n_items) {
+        *item = (struct notice_item){
+            .entry = &item->event, .event = *event->entry, .severity = event->severity, .over = event->over};
+        item->backend = history_has_backend(event->entry->kind)
+                            ? table_history_was(table, event->number % HISTORY_MAX)
+                            : "";
+        notice->n_items++;
+    }
+    item->n++;
+    if (event->entry->kind == HISTORY_MOVE && item->n <= ITEM_VIP_NAMES_MAX) {
+        append_vip_name(table, item, event->entry->subject);
+    }
+}
+
+/* Replaces the list of VIP names in item->text by the complete description of the item's moves. */
+static void describe_move_item(const struct table *table, struct notice_item *item)
+{
+    const struct history *entry = item->entry;
+    const char *from = api_get_node_name_at_index(table, entry->from, entry->index);
+    const char *to = api_get_node_name_at_index(table, entry->to, entry->index);
+    char names[sizeof item->text];
+    struct move_explanation why = api_explain_move(table, entry);
+
+    memcpy(names, item->text, sizeof names);
+    struct buffer text = buffer_from_array(item->text, sizeof item->text);
+    if (item->n == 1) {
+        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, why.message);
+        return;
+    }
+
+    buffer_print(&text, "%u VIPs moved from %s to %s (%.100s): %.900s", item->n, from, to, why.message,
+                 names);
+    if (item->n > ITEM_VIP_NAMES_MAX) {
+        buffer_print(&text, " and %u more", item->n - ITEM_VIP_NAMES_MAX);
+    }
+}
+
+static void count_vips_by_state(struct notice *notice)
+{
+    const struct api_view *view = notice->view;
+    uint32_t counts[VIP_STATES_N] = {0};
+    char why[API_EXPLANATION_SIZE];
+
+    for (int slot = 0; slot < view->table->vips_end; slot++) {
+        if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
+            continue;
+        }
+        enum vip_state state = api_get_vip_state(view, slot, why);
+        counts[state]++;
+    }
+    notice->held = counts[VIP_HELD];
+    notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];
+    notice->unheld = counts[VIP_UNHELD];
+    notice->disabled = counts[VIP_DISABLED];
+}
+
+static const struct notice_item *find_outage_item(const struct notice *notice)
+{
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == HISTORY_OUTAGE) {
+            return item;
+        }
+    }
+    return NULL;
+}
+
+/* Writes a line like "Current owners: web on b, db on c", unless too many VIPs are held. */
+static void write_vip_owners(const struct notice *notice, struct buffer *text)
+{
+    const struct table *table = notice->view->table;
+    bool is_first = true;
+    char why[API_EXPLANATION_SIZE];
+
+    if (notice->held == 0 || notice->held > LISTED_OWNERS_MAX) {
+        return;
+    }
+    for (int slot = 0; slot < table->vips_end; slot++) {
+        const struct vip *vip = &table->vips[slot];
+
+        if (notice_filter_matches_vip(table, notice->receiver, slot) &&
+            api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
+            buffer_print(text, "%s%s on %s", is_first ? "  Current owners: " : ", ", vip->name,
+                         api_get_node_name(table, vip->owner));
+            is_first = false;
+        }
+    }
+    if (!is_first) {
+        buffer_append(text, "\n");
+    }
+}
+
+static void write_indented_line_if_not_empty(const char *line, struct buffer *text)
+{
+    if (line[0] != '\0') {
+        buffer_print(text, "    %s\n", line);
+    }
+}
+
+/* Writes one row of the cluster's list of problems: its cause, its effect, and what to do. */
+static void write_problem(const struct value *row, struct buffer *text)
+{
+    const char *command = value_get_string(row, "command", "");
+    const char *advice = value_get_string(row, "advice", "");
+
+    buffer_print(text, "  ! %s\n", value_get_string(row, "text", ""));
+    write_indented_line_if_not_empty(value_get_string(row, "effect", ""), text);
+    write_indented_line_if_not_empty(command, text);
+    if (!streq(advice, command)) {
+        write_indented_line_if_not_empty(advice, text);
+    }
+}
+
+/* Writes the cluster's current problems, with the same wording as `vipctl status`. */
+static void write_current_problems(const struct notice *notice, struct buffer *text)
+{
+    struct value_arena arena;
+    const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
+
+    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
+    const struct value *row = value_first(api_list_problems(&call, notice->receiver));
+    if (row == NULL) {
+        buffer_append(text, "  No problems\n");
+    }
+    for (; row != NULL; row = row->next) {
+        write_problem(row, text);
+    }
+    value_arena_close(&arena);
+}
+
+static void write_current_cluster_state(struct notice *notice, struct buffer *text)
+{
+    buffer_print(text, "\nNow\n");
+    if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
+        if (notice->held == 1) {
+            buffer_append(text, "  The VIP is held\n");
+        } else {
+            buffer_print(text, "  All %u VIPs are held\n", notice->held);
+        }
+    } else if (notice->held + notice->moving + notice->unheld > 0) {
+        buffer_print(text, "  %u VIP%s held, %u moving, %u not held\n", notice->held, plural(notice->held),
+                     notice->moving, notice->unheld);
+    }
+    write_vip_owners(notice, text);
+    write_current_problems(notice, text);
+}
+
+static void write_event_list(const struct notice *notice, struct buffer *text)
+{
+    buffer_print(text, "What happened\n");
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        buffer_print(text, "  %s  %s\n", CLOCK_TEXT(item->entry->at_ms, "%T"), item->text);
+    }
+    if (notice->n_more > 0) {
+        buffer_print(text, "  ... and %u more events: vipctl history\n", notice->n_more);
+    }
+    if (notice->receiver->told < notice_get_first_unsent_entry(notice->view->table, notice->receiver)) {
+        buffer_print(text, "  ... and earlier events that are no longer in the history\n");
+    }
+    if (notice->n_items == 0) {
+        buffer_append(text, notice->unheld > 0 ? "  Some VIPs are not held by any node\n"
+                                               : "  Every VIP is held again\n");
+    }
+}
+
+/* Appends `prefix` and "node a failed", "nodes a and b failed" or "3 nodes failed" to `title`. Returns false,
+ * and appends nothing, if the notification reports no failed node. */
+static bool write_failed_nodes(const struct notice *notice, const char *prefix, struct buffer *title)
+{
+    const char *names[2] = {"", ""};
+    unsigned n_failed = 0;
+
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING) {
+            if (n_failed < LENGTH(names)) {
+                names[n_failed] = item->entry->subject;
+            }
+            n_failed++;
+        }
+    }
+    if (n_failed == 1) {
+        buffer_print(title, "%snode %s failed", prefix, names[0]);
+    } else if (n_failed == 2) {
+        buffer_print(title, "%snodes %s and %s failed", prefix, names[0], names[1]);
+    } else if (n_failed > 2) {
+        buffer_print(title, "%s%u nodes failed", prefix, n_failed);
+    }
+    return n_failed > 0;
+}
+
+static uint32_t count_moved_vips(const struct notice *notice)
+{
+    uint32_t n_moved = 0;
+
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == HISTORY_MOVE) {
+            n_moved += item->n;
+        }
+    }
+    return n_moved;
+}
+
+static void write_notice_title(struct notice *notice)
+{
+    const struct notice_item *outage = find_outage_item(notice);
+    struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
+    uint32_t n_moved = count_moved_vips(notice);
+
+    buffer_print(&title, "[%s] ", notice->view->table->cluster);
+    if (notice->test) {
+        buffer_print(&title, "test of notification %s", notice->receiver->name);
+        return;
+    }
+    if (notice->unheld > 0) {
+        buffer_print(&title, "DOWN: %u VIP%s not held by any node", notice->unheld,
+                     notice->unheld == 1 ? " is" : "s are");
+        write_failed_nodes(notice, "; ", &title);
+    } else if (outage != NULL) {
+        buffer_print(&title, "%s", outage->text);
+    } else if (notice->over) {
+        buffer_print(&title, "resolved: %s",
+                     notice->n_items > 0 ? notice->items[notice->n_items - 1].text
+                                         : "every VIP is held again");
+    } else if (write_failed_nodes(notice, "", &title)) {
+        if (n_moved > 0) {
+            buffer_print(&title, "; %u VIP%s moved, %s", n_moved, plural(n_moved),
+                         notice->moving == 0 ? "all are held" : "not all are held yet");
+        }
+    } else if (notice->n_items > 0) {
+        const struct notice_item *worst = notice->items;
+        for (unsigned i = 1; i < notice->n_items; i++) {
+            if (notice->items[i].severity > worst->severity) {
+                worst = &notice->items[i];
+            }
+        }
+        buffer_print(&title, "%.150s", worst->text);
+        if (notice->n_items > 1) {
+            buffer_print(&title, ", and %u more", notice->n_items - 1);
+        }
+    }
+}
+
+bool notice_item_is_ended_by(const struct notice_item *item, const struct notice_item *end)
+{
+    const char *alert = EVENT_KINDS[item->entry->kind].alert;
+    const char *ended_alert = EVENT_KINDS[end->entry->kind].alert;
+
+    if (!end->over || end->entry->to != item->entry->to) {
+        return false;
+    }
+    if (item->entry->to != SLOT_NONE) {
+        return true;
+    }
+    return alert != NULL && ended_alert != NULL && streq(alert, ended_alert) &&
+           streq(item->entry->subject, end->entry->subject) && streq(item->backend, end->backend);
+}
+
+/*
+ * Returns whether the notification's item at `index`, or a later item about the same node, reports the end
+ * of a problem.
+ */
+static bool is_item_problem_resolved(const struct notice *notice, unsigned index)
+{
+    for (unsigned i = index; i < notice->n_items; i++) {
+        if (notice_item_is_ended_by(&notice->items[index], &notice->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/*
+ * Sets the notification's members `severity`, `test`, `missed` and `over` from its items. A notification
+ * counts as resolved (`over`) if every VIP is held by a node and every problem that it warns of has ended.
+ */
+static void set_notice_severity_and_flags(struct notice *notice)
+{
+    bool has_recovery = false;
+    bool all_resolved = true;
+
+    notice->severity = notice->unheld > 0 || notice->receiver->unheld > 0 ? SEVERITY_CRITICAL : SEVERITY_INFO;
+    for (unsigned i = 0; i < notice->n_items; i++) {
+        const struct notice_item *item = &notice->items[i];
+
+        notice->severity = MAX(item->severity, notice->severity);
+        notice->missed = MAX(item->entry->missed, notice->missed);
+        if (item->entry->kind == HISTORY_NOTIFY_TEST) {
+            notice->test = true;
+        }
+        if (item->severity < SEVERITY_WARNING) {
+            continue;
+        }
+        if (item->over) {
+            has_recovery = true;
+        }
+        if (!is_item_problem_resolved(notice, i)) {
+            all_resolved = false;
+        }
+    }
+    notice->over = notice->unheld == 0 && all_resolved && (has_recovery || notice->n_items == 0);
+}
+
+static void collect_notice_items(struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+    struct notice_event event;
+    struct notice_walk walk;
+
+    notice_start_event_iterator(&walk, table, notice_get_first_unsent_entry(table, notice->receiver),
+                                notice->receiver->end);
+    while (notice_get_next_event(&walk, &event)) {
+        if (notice_filter_matches_event(table, notice->receiver, &event)) {
+            add_event_to_notice(notice, &event);
+        }
+    }
+}
+
+static void describe_notice_items(struct notice *notice)
+{
+    const struct table *table = notice->view->table;
+
+    FOR_FIRST(item, notice->items, notice->n_items) {
+        if (item->entry->kind == HISTORY_MOVE) {
+            describe_move_item(table, item);
+        } else {
+            api_describe_event(table, item->entry, item->backend, item->severity == SEVERITY_INFO,
+                               item->text);
+        }
+        /*
+         * The text may include a document's name, which can contain any bytes. The subject of a mail must
+         * stay on one line, so control characters are replaced.
+         */
+        utf8_replace_controls(item->text, ' ');
+    }
+}
+
+static struct notice *allocate_notice(const struct api_view *view, const struct receiver *receiver)
+{
+    struct notice *notice = calloc(1, sizeof *notice + NOTICE_BODY_SIZE);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice->view = view;
+    notice->receiver = receiver;
+    notice->text = (struct buffer){.bytes = (char *)(notice + 1), .size = NOTICE_BODY_SIZE};
+    TEXT_PRINT(notice->id, "%s-%08jx-%s-%ju-%ju", view->table->cluster, view->table->cluster_id & 0xffffffff,
+               receiver->name, receiver->told, receiver->end);
+    return notice;
+}
+
+struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
+                                             int64_t since_ms, bool is_over)
+{
+    const char *cluster = view->table->cluster;
+    const char *node = view->daemon->node;
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice->is_about_quorum = true;
+    notice->severity = SEVERITY_CRITICAL;
+    notice->over = is_over;
+    TEXT_PRINT(notice->id, "%.40s-%.40s-quorum-%ju-%jd-%d", cluster, receiver->name, view->daemon->id,
+               since_ms, is_over);
+    buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
+                 CLOCK_TEXT(since_ms, "%T"), node);
+    if (is_over) {
+        TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
+        buffer_append(&notice->text, "  The node has a quorum\n");
+    } else {
+        TEXT_PRINT(notice->title, "[%s] node %s has no quorum: VIPs may be down", cluster, node);
+        write_current_problems(notice, &notice->text);
+    }
+    buffer_print(&notice->text, "\nFor details, run vipctl status on %s\n", node);
+    return notice;
+}
+
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    notice_collect_open_problems(notice);
+    describe_notice_items(notice);
+    /* VIPs that are down are repeated only after a message about them, because only then is their return
+     * reported. */
+    if (receiver->unheld > 0) {
+        count_vips_by_state(notice);
+        write_current_cluster_state(notice, &notice->text);
+    }
+    if (notice->n_items == 0 && notice->unheld == 0) {
+        free(notice);
+        return NULL;
+    }
+    return notice;
+}
+
+struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
+{
+    struct notice *notice = allocate_notice(view, receiver);
+
+    if (notice == NULL) {
+        return NULL;
+    }
+    collect_notice_items(notice);
+    describe_notice_items(notice);
+    count_vips_by_state(notice);
+    set_notice_severity_and_flags(notice);
+    write_event_list(notice, &notice->text);
+    write_current_cluster_state(notice, &notice->text);
+    buffer_print(
+        &notice->text,
+        "\nFor details, run vipctl status on any node, for example on %s\nCluster %s, %s; sent by %s to %s\n",
+        view->daemon->node, view->table->cluster, CLOCK_TEXT(view->wall_ms, "%F %T %Z"), view->daemon->node,
+        receiver->name);
+    write_notice_title(notice);
+    utf8_replace_controls(notice->title, ' '); /* The title may have been truncated within a character. */
+    return notice;
+}

@@ -1,0 +1,91 @@
+#ifndef VIPD_API_NOTIFY_NOTICES_H
+#define VIPD_API_NOTIFY_NOTICES_H
+
+/*
+ * Notifications: selects the events of the history that a receiver gets, and composes the message.
+ *
+ * A message covers the history entries from receiver->told, the first that was not delivered, up to
+ * receiver->end. Its events and its id are the same whichever node sends it. A message also describes the
+ * cluster's state, as of the time when the message is composed.
+ *
+ * These functions run on the event loop, and neither wait nor send. events/notice_events.c has the severities
+ * and filters, notice.c composes the message, and notice_write.c encodes it as mail or JSON.
+ */
+
+#include "api/api.h"
+#include "api/cluster/receiver.h"
+#include "api/events/notice_events.h"
+#include "table/history.h"
+
+#define NOTICE_ID_SIZE 160
+#define NOTICE_TITLE_SIZE 256
+#define NOTICE_ITEMS_MAX 24
+#define NOTICE_ITEM_TEXT_SIZE 1280
+
+/* One line of a message: a single event, or the moves of several VIPs with the same nodes and reason. */
+struct notice_item
+{
+    const struct history *entry; /* a pointer to the member `event` */
+    struct history event;        /* a copy of the item's first event */
+    const char *backend;         /* the backend that the event is about, or ""; it points into the table */
+    enum severity severity;
+    bool over;                        /* true if the event ends a problem */
+    uint32_t n;                       /* number of events that the item combines */
+    char text[NOTICE_ITEM_TEXT_SIZE]; /* the item's description, without a full stop */
+};
+
+/* Returns whether `end` reports the end of a problem, and is about the same node as `item`. For an item
+ * without a node, it must be about the same problem. */
+bool notice_item_is_ended_by(const struct notice_item *item, const struct notice_item *end);
+
+/* A notification message, before it is encoded as mail or JSON. */
+struct notice
+{
+    const struct api_view *view;
+    const struct receiver *receiver;
+    char id[NOTICE_ID_SIZE]; /* the message's id, which does not depend on the sending node */
+    char title[NOTICE_TITLE_SIZE];
+    enum severity severity;
+    bool over;            /* true if all problems that the message reports have ended */
+    bool test;            /* true if the message contains a test event */
+    bool is_about_quorum; /* true if the message only reports the sender's own quorum */
+    unsigned n_items;
+    struct notice_item items[NOTICE_ITEMS_MAX];
+    uint32_t n_more; /* number of events that did not fit into `items` */
+
+    /* These four members count the VIPs that pass the receiver's filters, by their current state. */
+    uint32_t held;
+    uint32_t moving;
+    uint32_t unheld;
+    uint32_t disabled;
+
+    uint32_t missed;    /* number of VIPs that were down in the largest reported past outage */
+    struct buffer text; /* the message's body, as plain text */
+};
+
+/* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
+ * frees the message, which points to `view` and `receiver`. */
+struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);
+
+/* Fills the items of `notice`, without their texts, with the problems that began before receiver->told and
+ * have not ended. */
+void notice_collect_open_problems(struct notice *notice);
+
+/* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
+ * memory ran out. The caller frees the message. */
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
+
+/* Composes the message that this node has had no quorum since `since_ms`, or with `is_over`, that it has one
+ * again. The result is as for notice_compose_message(). */
+struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
+                                             int64_t since_ms, bool is_over);
+
+/* Appends `notice` to `out` as a mail with CR LF line ends. The mail has no From header. */
+void notice_write_mail(const struct notice *notice, struct buffer *out);
+
+/* Appends `notice` to `out` as JSON. If `alerts_only` is true, the JSON is the array that Alertmanager
+ * accepts at /api/v2/alerts. Otherwise it is an object for Slack, Mattermost and receivers of Alertmanager's
+ * webhooks. */
+void notice_write_json(const struct notice *notice, bool alerts_only, struct buffer *out);
+
+#endif

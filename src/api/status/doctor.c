@@ -1,0 +1,629 @@
+/* The one list of problems: what is not as it should be, as the cluster knows it. `status`, `doctor`, the web page and notifications tell it.
+ *
+ * A problem is a sentence that begins with what it is about, with the time since when it is so, then what follows from it, and a line to type.
+ * Causes come before what they cause. The leader makes the list: it hears all nodes, and each has reported what it alone can know (own.c). */
+
+#include "api/status/doctor.h"
+
+#include <string.h>
+
+#include "api/cluster/metrics.h"
+#include "api/cluster/receiver.h"
+#include "api/cluster/rows.h"
+#include "api/cluster/survey.h"
+#include "api/cluster/timing.h"
+#include "api/cluster/version.h"
+#include "api/events/event.h"
+#include "api/events/notice_events.h"
+#include "api/problems/condition_text.h"
+#include "api/problems/defaults.h"
+#include "api/problems/finding.h"
+#include "api/problems/kernel_errors.h"
+#include "api/problems/older_reports.h"
+#include "api/problems/own.h"
+#include "api/problems/reached.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/service/service_status.h"
+#include "api/vip/bgp.h"
+#include "api/vip/check.h"
+#include "api/vip/check_warnings.h"
+#include "api/vip/group.h"
+#include "api/vip/provider.h"
+#include "api/vip/serving.h"
+#include "base/buffer.h"
+#include "ownership/core.h"
+#include "ownership/view/contact.h"
+#include "ownership/view/standing.h"
+#include "table/history.h"
+#include "table/role.h"
+#include "wire/value.h"
+
+#define FOREIGN_MAX 20       /* conflicts that are told one by one */
+#define NAMED 5              /* VIPs and nodes of one problem */
+#define RESTLESS 6           /* moves of a VIP that nobody asked for ... */
+#define RESTLESS_MS 600000   /* ... in this time, after which they are told */
+
+/* ------------------------------------------------------------------------------------------------------------ nodes */
+
+static void find_node(const struct api_call *call, int slot)
+{
+    struct conditions list;
+
+    api_list_node_conditions(call, slot, &list);
+    const struct condition *problem = conditions_find_for_view(&list, VIEW_PROBLEM);
+    if (problem != NULL) {
+        api_add_condition_problem(call, problem);
+    }
+}
+
+/* Returns whether the node runs, and no problem about its connection to the whole cluster has been listed. */
+static bool is_in_contact(const struct api_call *call, int slot)
+{
+    struct conditions list;
+
+    api_list_node_conditions(call, slot, &list);
+    return !conditions_include(&list, CONDITION_ABSENT) && !conditions_include(&list, CONDITION_FENCED) && !conditions_include(&list, CONDITION_NO_REPLIES);
+}
+
+/* Voters that a running node cannot reach, though they run, too. That may cost nothing until another node fails. */
+static void find_broken_paths(const struct api_call *call, int slot)
+{
+    uint64_t voters = 0;
+
+    if (!core_is_leader(call->core) || !is_in_contact(call, slot)) {
+        return;
+    }
+    FOR_BITS(voter, call->table->voters) {
+        bool is_listed = has_bit(call->table->voters, slot) && voter < slot;
+        if (!is_listed && !contact_exists(call->core, slot, voter) && is_in_contact(call, voter)) {
+            voters |= 1ull << voter;
+        }
+    }
+    if (voters == 0) {
+        return;
+    }
+    const char *name = call->table->nodes[slot].name;
+    api_add_finding(call, api_format(call, "node %s cannot exchange messages with %s", name, api_join_node_names(call, voters, NAMED)),
+                    &(struct finding){
+                        .check = "path",
+                        .cause = PROBLEM_PATH_BROKEN,
+                        .node = name,
+                        .advice = "allow UDP and TCP between these nodes in both directions, to vipd's port (7400 by default)",
+                    });
+}
+
+/* Disks that hang (docs/design/raft.md), and clocks that somebody slews, each by its own node's word. */
+static void find_slow(const struct api_call *call, int slot)
+{
+    const char *name = call->table->nodes[slot].name;
+    uint32_t late_ms = core_disk_late_ms(call->core, slot, call->now);
+    struct core_disk disk = core_get_disk(call->core, slot, call->now);
+    struct core_slew clock;
+
+    if (late_ms > 0) {
+        api_add_finding(call, api_format(call, "node %s: its disk has not responded for %.1f s", name, late_ms / 1000.0),
+                        &(struct finding){
+                            .check = "disk",
+                            .cause = PROBLEM_DISK_STALLED,
+                            .node = name,
+                            .effect = "the node cannot be the leader, and gets no new VIPs",
+                            .command = api_format(call, "dmesg  # on %s", name),
+                        });
+    }
+    if (disk.error != 0) {
+        api_add_finding(call, api_format(call, "node %s cannot write to its disk: %s", name, strerror(disk.error)),
+                        &(struct finding){
+                            .check = "disk",
+                            .cause = PROBLEM_DISK_ERROR,
+                            .node = name,
+                            .effect = "vipd on that node will exit at the next change or failover",
+                            .command = api_format(call, "dmesg  # on %s", name),
+                        });
+    } else if (late_ms == 0 && disk.sync_ms >= API_SLOW_SYNC_MS) {
+        api_add_finding(call, api_format(call, "node %s: its disk is slow (a sync takes %u ms)", name, disk.sync_ms),
+                        &(struct finding){ .check = "disk", .cause = PROBLEM_DISK_SLOW, .ok = true });
+    }
+    core_node_slew(call->core, slot, call->now, &clock);
+    uint32_t ppm = MAX(clock.slow_ppm, clock.fast_ppm);
+    if (ppm > 0) {
+        const char *effect = "failovers may take slightly longer";
+        if (clock.unfit) {
+            effect = "the node cannot hold VIPs until the slewing stops";
+        } else if (clock.slow_ppm > 0) {
+            effect = "its lease is shortened";
+        }
+        api_add_finding(call, api_format(call, "node %s: its clock is being slewed by %.1f%%: %s", name, ppm / 10000.0, effect),
+                        &(struct finding){
+                            .check = "clock",
+                            .cause = PROBLEM_CLOCK_SLEWED,
+                            .node = name,
+                            .command = api_format(call, "chronyc tracking  # on %s", name),
+                            .advice = "this stops when the clock is correct (see also timedatectl timesync-status); to reduce the effect, lower chrony's maxslewrate",
+                        });
+    }
+}
+
+/* Returns the cause of a row of a node's self-diagnostics. */
+static enum problem_cause get_reported_cause(const struct value *row)
+{
+    const char *word = value_get_string(row, "cause", NULL);
+
+    return word != NULL ? problem_cause_from_string(word) : api_get_cause_of_older_report(row);
+}
+
+/* What each node has reported of itself. Of the one that was asked (`asked`) all is told, as it said it. */
+static void find_reported(const struct api_call *call, int asked)
+{
+    FOR_NODES(slot, call->table) {
+        const char *name = call->table->nodes[slot].name;
+
+        FOR_ITEMS(row, value_get(api_get_node_self_diagnostics(call, slot), "rows")) {
+            const char *check = value_get_string(row, "check", ""), *text = value_get_string(row, "text", "");
+            bool ok = value_get_bool(row, "ok", false);
+
+            /* The leader knows better how another node stands with the rest. */
+            if (slot == asked || (!ok && !streq(check, "quorum") && !streq(check, "node"))) {
+                api_add_finding(call, slot == asked ? text : api_format(call, "node %s: %s", name, text),
+                                &(struct finding){
+                                    .check = check,
+                                    .cause = get_reported_cause(row),
+                                    .ok = ok,
+                                    .node = name,
+                                    .vip = value_get_string(row, "vip", NULL),
+                                    .since_ms = value_get_int(row, "since_ms", 0),
+                                    .effect = value_get_string(row, "effect", NULL),
+                                    .command = value_get_string(row, "command", NULL),
+                                    .advice = value_get_string(row, "advice", NULL),
+                                });
+            }
+        }
+    }
+}
+
+/* ------------------------------------------------------------------------------------------------------- the cluster */
+
+/* Returns the voters that an election has to wait for, because they are writing to a slow disk. */
+static uint64_t slow_voters(const struct api_call *call)
+{
+    uint64_t nodes = 0;
+
+    FOR_BITS(slot, call->table->voters) {
+        if (core_disk_late_ms(call->core, slot, call->now) > 0) {
+            nodes |= 1ull << slot;
+        }
+    }
+    return nodes;
+}
+
+static void find_leader(const struct api_call *call)
+{
+    uint64_t unreached = core_leader_of_others(call->core, call->now);
+
+    if (unreached != 0) {
+        api_add_problem(call, "leader", PROBLEM_LEADER_UNREACHABLE, "check that firewalls allow TCP between the two nodes: heartbeats use UDP, but changes use TCP", "node %s cannot connect to the leader, %s",
+                        call->daemon->node, api_get_node_name(call->table, table_node_by_id(call->table, unreached)));
+    } else if (core_leader(call->core) == 0 && core_has_quorum(call->core, call->now) && slow_voters(call) != 0) {
+        api_add_problem(call, "leader", PROBLEM_ELECTION_WAITS_FOR_DISK, api_format(call, "the election is waiting for the disk of %s", api_join_node_names(call, slow_voters(call), NAMED)),
+                        "the cluster has no leader, so changes and failovers are not possible");
+    } else if (core_leader(call->core) == 0) {
+        api_add_problem(call, "leader", PROBLEM_NO_LEADER, "check that more than half of the voters can reach each other by TCP and UDP", "the cluster has no leader, so changes and failovers are not possible");
+    }
+    if (!core_caught_up(call->core)) {
+        api_add_problem(call, "up-to-date", PROBLEM_CATCHING_UP, "if this persists, check the network between this node and the leader", "node %s is still catching up with the cluster's changes",
+                        call->daemon->node);
+    }
+}
+
+static void find_foreign(const struct api_call *call)
+{
+    uint32_t n = 0;
+    struct conditions list;
+
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->owner == SLOT_NONE || core_get_vip_obstacles(call->core, slot).conflict.kind == CONFLICT_NONE) {
+            continue;
+        }
+        n++;
+        if (n <= FOREIGN_MAX) {
+            conditions_list_for_vip(call->core, slot, call->now, &list);
+            api_add_condition_problem(call, conditions_find_for_view(&list, VIEW_PROBLEM));
+        }
+    }
+    if (n > FOREIGN_MAX) {
+        api_add_problem(call, "foreign", PROBLEM_ADDRESS_CONFLICT, "vipctl vip list -o wide", "there are address conflicts for %u more VIP%s", n - FOREIGN_MAX, plural(n - FOREIGN_MAX));
+    }
+}
+
+/* When the check began to fail on the last of the nodes; 0: the history does not have it any more. */
+static int64_t fails_since(const struct table *table, const char *check, uint64_t nodes)
+{
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        if (entry->kind == HISTORY_CHECK_FAILS && entry->to >= 0 && has_bit(nodes, entry->to) && streq(entry->subject, check)) {
+            return entry->at_ms;
+        }
+    }
+    return 0;
+}
+
+/* Nodes that can hold VIPs, as far as the check has a say. */
+static uint64_t holders(const struct table *table)
+{
+    uint64_t nodes = 0;
+
+    FOR_NODES(slot, table) {
+        nodes |= (uint64_t)(!table->nodes[slot].witness && table->nodes[slot].status == NODE_ADMITTED) << slot;
+    }
+    return nodes;
+}
+
+/* What becomes of the VIPs that require a check which fails somewhere. */
+static const char *effect_of_check(const struct api_call *call, int check, uint64_t failing)
+{
+    const struct table *table = call->table;
+    const char *first = NULL;
+    uint32_t n = 0;
+
+    if (table->checks[check].spec.weight > 0) {
+        return "the check lowers the node's priority, so VIPs with preferences may move; other VIPs stay";
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (!vip->settings.enabled || !has_bit(table_checks_of(table, vip), check)) {
+            continue;
+        }
+        if (vip->owner != SLOT_NONE && has_bit(failing, vip->owner)) {
+            return api_format(call, "VIP %s stays on its owner %s: no other node can hold it", vip->name, table->nodes[vip->owner].name);
+        }
+        if (n == 0) {
+            first = vip->name;
+        }
+        n++;
+    }
+    if (n == 0) {
+        return NULL;
+    }
+    if (n == 1) {
+        return api_format(call, "VIP %s cannot run on a node where the check fails", first);
+    }
+    return api_format(call, "%s and %u more VIP%s cannot run on a node where the check fails", first, n - 1, plural(n - 1));
+}
+
+static void find_role(const struct api_call *call, int slot)
+{
+    const struct check *check = &call->table->checks[slot];
+    const char *name = check->spec.name;
+    const char *nodes = api_join_node_names(call, role_find_holders(call->table, check), NAMED);
+    struct finding problem = {.check = "checks", .command = api_format(call, "vipctl check show %s", name)};
+    enum alarm alarm;
+
+    if (!role_find_alarm(call->table, check, &alarm)) {
+        return;
+    }
+    switch (alarm) {
+    case ALARM_OFF:
+        api_add_ok_finding(call, "checks", "check %s: only node %s has the role", name, nodes);
+        break;
+    case ALARM_NONE_PASSES:
+        problem.cause = PROBLEM_ROLE_MISSING;
+        problem.effect = effect_of_check(call, slot, check->failing);
+        api_add_finding(call, api_format(call, "check %s: no node has the role", name), &problem);
+        break;
+    case ALARM_SEVERAL_PASS:
+        problem.cause = PROBLEM_ROLE_DUPLICATED;
+        problem.effect = "if this persists, it is a split brain: each of these nodes may accept writes that the others do not get";
+        api_add_finding(call, api_format(call, "check %s: %s have the role that only one node should have", name, nodes), &problem);
+        break;
+    }
+}
+
+static void find_checks(const struct api_call *call)
+{
+    const struct table *table = call->table;
+    uint64_t nodes = holders(table);
+
+    for (int slot = 0; slot < CHECKS_MAX; slot++) {
+        const char *name = table->checks[slot].spec.name;
+        uint64_t failing = table->checks[slot].failing & nodes;
+
+        if (table->checks[slot].spec.role) {
+            find_role(call, slot);
+            continue;
+        }
+        if (name[0] == '\0' || failing == 0) {
+            continue;
+        }
+        int first = __builtin_ctzll(failing);
+        const char *said = value_get_string(value_get(api_get_node_self_diagnostics(call, first), "checks"), name, "");
+        int64_t since_ms = fails_since(table, name, failing);
+        bool alone = failing == 1ull << first, all = !alone && (table->checks[slot].passing & nodes) == 0;
+
+        api_add_finding(call, api_format(call, "check %s fails on %s%s%s%s", name, all ? "every node" : api_join_node_names(call, failing, NAMED), api_format_since_time(call, since_ms),
+                                         said[0] != '\0' ? ": " : "", said),
+                        &(struct finding){
+                            .check = "checks",
+                            .cause = PROBLEM_CHECK_FAILING,
+                            .node = alone ? table->nodes[first].name : NULL,
+                            .since_ms = since_ms,
+                            .effect = effect_of_check(call, slot, failing),
+                            .command = api_format(call, "vipctl check show %s", name),
+                        });
+    }
+}
+
+/* VIPs that nobody holds: the first few by name, and why the first is so. */
+static void find_unheld(const struct api_call *call)
+{
+    const struct receiver *receiver = call->findings->receiver;
+    const char *names = "";
+    uint32_t n = 0;
+    int first = 0;
+    char why[192];
+
+    FOR_VIPS(slot, vip, call->table) {
+        if (api_get_vip_state(call->view, slot, why) == VIP_UNHELD && (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot))) {
+            if (n < NAMED) {
+                names = api_format(call, "%s%s%s", names, n > 0 ? ", " : "", vip->name);
+            }
+            if (n == 0) {
+                first = slot;
+            }
+            n++;
+        }
+    }
+    if (n == 0) {
+        return;
+    }
+    const char *name = call->table->vips[first].name;
+    int64_t since_ms = api_get_vip_state_start_ms(call, first, api_get_vip_state(call->view, first, why));
+    const char *text;
+    const char *effect = NULL;
+    if (n == 1) {
+        text = api_format(call, "VIP %s is not held by any node%s: %s", name, api_format_since_time(call, since_ms), why);
+    } else {
+        text = api_format(call, "%u VIPs are not held by any node%s: %s%s", n, api_format_since_time(call, since_ms), names, n > NAMED ? ", ..." : "");
+        effect = api_format(call, "%s: %s", name, why);
+    }
+    api_add_finding(call, text,
+                    &(struct finding){
+                        .check = "held",
+                        .cause = PROBLEM_VIP_UNHELD,
+                        .vip = name,
+                        .since_ms = since_ms,
+                        .effect = effect,
+                        .command = api_format(call, "vipctl explain vip %s", name),
+                    });
+}
+
+/* Reports the VIPs that no other node may take until the long lease of `node` has expired. */
+static void find_long_lease_wait(const struct api_call *call, int node)
+{
+    const struct receiver *receiver = call->findings->receiver;
+    const struct node *fenced = &call->table->nodes[node];
+    const char *first = NULL;
+    uint32_t n = 0;
+
+    if (fenced->status != NODE_FENCED) {
+        return;
+    }
+    FOR_VIPS(slot, vip, call->table) {
+        if (vip->prev != node || !standing_awaits_long_lease(call->core, slot, call->now)) {
+            continue;
+        }
+        if (receiver == NULL || notice_filter_matches_vip(call->table, receiver, slot)) {
+            first = n == 0 ? vip->name : first;
+            n++;
+        }
+    }
+    if (n == 0) {
+        return;
+    }
+    const char *others = n > 1 ? api_format(call, " and %u more", n - 1) : "";
+    api_add_finding(call, api_format(call, "VIP %s%s cannot fail over until the long lease of %s expires", first, others, fenced->name),
+                    &(struct finding){
+                        .check = "held",
+                        .cause = PROBLEM_LONG_LEASE_WAIT,
+                        .node = fenced->name,
+                        .vip = first,
+                        .since_ms = fenced->since_ms,
+                        .effect = api_format(call, "if %s is off, clients get no answer until then, which can take minutes", fenced->name),
+                        .command = api_format(call, "vipctl takeover %s  # only if %s is off", fenced->name, fenced->name),
+                    });
+}
+
+/* Whether it was nobody's wish. */
+static bool is_unasked(enum reason reason)
+{
+    return reason == REASON_CRASH || reason == REASON_HEALTH || reason == REASON_PREFER || reason == REASON_REBALANCE;
+}
+
+/* VIPs that go from node to node again and again, as with a link that comes and goes: each move may cost connections. */
+static void find_restless(const struct api_call *call)
+{
+    const struct table *table = call->table;
+    uint16_t moves[VIPS_MAX] = { 0 };
+    int most = 0;
+    uint32_t n = 0;
+
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
+        int slot = entry->kind == HISTORY_MOVE && is_unasked(entry->reason) ? table_vip_by_name(table, entry->subject) : SLOT_NONE;
+
+        if (entry->at_ms < call->view->wall_ms - RESTLESS_MS) {
+            break;
+        }
+        if (slot != SLOT_NONE) {
+            moves[slot]++;
+            if (moves[slot] == RESTLESS) {
+                n++;
+            }
+            most = moves[slot] > moves[most] ? slot : most;
+        }
+    }
+    if (n > 0) {
+        api_add_finding(call, api_format(call, "VIP %s has moved %u times in the last 10 minutes%s", table->vips[most].name, moves[most],
+                                         n == 1 ? "" : api_format(call, "; other VIPs that move as often: %u", n - 1)),
+                        &(struct finding){
+                            .check = "moves",
+                            .cause = PROBLEM_VIP_FLAPPING,
+                            .command = api_format(call, "vipctl history --vip %s", table->vips[most].name),
+                        });
+    }
+}
+
+static void find_others(const struct api_call *call)
+{
+    const struct maintenance *m = &call->table->maintenance;
+    const char *mixed = api_describe_mixed_versions(call);
+
+    if (maintenance_is_open(m) && m->why[0] != '\0') {
+        api_add_finding(call, api_format(call, "the maintenance is %s%s%s: %s", maintenance_state_text(m->state), m->at != SLOT_NONE ? " at node " : "",
+                                         m->at != SLOT_NONE ? m->steps[m->at].name : "", m->why),
+                        &(struct finding){
+                            .check = "maintenance",
+                            .cause = PROBLEM_MAINTENANCE_INTERRUPTED,
+                            .command = "vipctl maintenance status",
+                        });
+    }
+    if (mixed != NULL) {
+        api_add_problem(call, "versions", PROBLEM_MIXED_VERSIONS, "finish the upgrade (docs/operate/upgrading.md); until then, features of the newer version are not available",
+                        "the nodes run different versions: %s", mixed);
+    }
+    FOR_ITEMS(split, api_warn_of_split_groups(call->table, call->arena, NULL)) {
+        api_add_problem(call, "groups", PROBLEM_GROUP_SPLIT, "run vipctl group list, then change the VIPs with vipctl vip set --nodes or --group", "%s", split->string);
+    }
+}
+
+/* --------------------------------------------------------------------------------------------------------- redundancy */
+
+/* Whether the node would stand in if it were in service: as a voter, where a majority is at stake, else for the VIP. */
+static bool would_help(const struct table *table, int node, bool votes, const char *name)
+{
+    int slot = name != NULL ? table_vip_by_name(table, name) : SLOT_NONE;
+    const struct vip *vip = slot == SLOT_NONE ? NULL : &table->vips[slot];
+
+    if (votes || vip == NULL) {
+        return has_bit(table->voters, node);
+    }
+    return !table->nodes[node].witness && (vip->settings.nodes == 0 || has_bit(vip->settings.nodes, node)) &&
+           (api_get_failing_checks(table, vip, node) & table->required & ~table->roles) == 0;
+}
+
+/* Returns whether `problem` is the report of the running node `node` that another node's heartbeats do not reach it. */
+static bool is_about_peer(const struct api_call *call, const struct value *problem, int node)
+{
+    return problem_cause_from_string(value_get_string(problem, "cause", "")) == PROBLEM_UDP_BLOCKED && !has_bit(call->daemon->connected, node);
+}
+
+/* What must not fail as well: that follows from the first problem of a node that would stand in. Where there is none, it is told by itself. */
+static void find_redundancy(const struct api_call *call)
+{
+    static const char *const CAUSES[] = { "node", "links", "drain" };
+    const struct table *table = call->table;
+    struct value *survey = value_map(call->arena);
+    uint64_t lost = 0, others = holders(table) | (table->voters & api_get_usable_nodes(call->view));
+    bool quorum = true;
+    const char *vip = NULL;
+
+    api_put_node_loss_analysis(call, survey);
+    if (value_get_bool(survey, "survives", true)) {
+        return;
+    }
+    if (__builtin_popcountll(table->voters) == 2 && !value_get_bool(value_first(value_get(survey, "losses")), "quorum", true)) {
+        api_add_two_voters_finding(call);
+        return;
+    }
+    FOR_ITEMS(loss, value_get(survey, "losses")) {
+        lost |= 1ull << table_node_by_name(table, value_get_string(loss, "node", ""));
+        quorum &= value_get_bool(loss, "quorum", true);
+        vip = vip != NULL ? vip : value_as_string(value_first(value_get(loss, "vips")), NULL);
+    }
+    const char *effect = api_format(call, "%s%s", (others & ~lost) == 0 ? "no other node can fail without an outage" : api_format(call, "a failure of %s%s would cause an outage", __builtin_popcountll(lost) > 1 ? "any one of " : "", api_join_node_names(call, lost, NAMED)),
+                                    quorum && vip != NULL ? api_format(call, ": no other node can hold %s", vip) : "");
+    for (size_t i = 0; i < LENGTH(CAUSES); i++) {
+        if (!quorum && !streq(CAUSES[i], "node")) {
+            continue; /* A node that is drained, or has no interface, still votes. */
+        }
+        for (struct value *cause = api_get_first_problem(call, CAUSES[i]); cause != NULL; cause = cause->next) {
+            int node = table_node_by_name(table, value_get_string(cause, "node", ""));
+
+            if (node != SLOT_NONE && !is_about_peer(call, cause, node) && would_help(table, node, !quorum, vip)) {
+                value_fill(call->arena, cause, "effect %s", api_format(call, "until %s, %s", streq(CAUSES[i], "drain") ? "the node is undrained" : "the node is back", effect));
+                return;
+            }
+        }
+    }
+    api_add_finding(call, effect,
+                    &(struct finding){
+                        .check = "redundancy",
+                        .cause = PROBLEM_NO_REDUNDANCY,
+                        .ok = true,
+                        .advice = quorum ? api_format(call, "for details, run vipctl plan --fail %s", api_join_node_names(call, lost & -lost, 1))
+                              : "a cluster needs three voters to survive the loss of one; to add a node, run vipctl invite",
+                    });
+}
+
+/* ------------------------------------------------------------------------------------------------------------- the list */
+
+/* The problems as rows. asked: the slot of the node that the client is at, or SLOT_NONE where it asks for the cluster alone. */
+static struct value *problems_of(const struct api_call *call, int asked)
+{
+    struct value *rows = value_array(call->arena);
+
+    if (call->table->cluster_id == 0) {
+        api_add_problem(call, "founding", PROBLEM_NOT_STARTED, "start vipd on the missing nodes, and check the network between the nodes; if one node rejects another, its log has the reason", "%s",
+                        call->daemon->waits);
+    } else {
+        find_reported(call, call->view->local ? table_node_by_name(call->table, call->daemon->node) : asked);
+    }
+    if (call->table->cluster_id != 0 && api_has_quorum(call->view)) { /* else it knows what was, not what is */
+        find_leader(call);
+        FOR_NODES(slot, call->table) {
+            find_node(call, slot);
+            find_broken_paths(call, slot);
+            find_slow(call, slot);
+            find_long_lease_wait(call, slot);
+            api_add_bgp_findings(call, slot);
+            api_add_route_error_findings(call, slot);
+        }
+        api_add_routed_in_subnet_finding(call);
+        find_foreign(call);
+        find_checks(call);
+        find_unheld(call);
+        api_add_serving_finding(call);
+        api_add_unit_findings(call);
+        api_add_provider_findings(call);
+        find_restless(call);
+        find_others(call);
+        api_add_reachability_findings(call);
+        api_add_service_findings(call);
+        api_add_circular_check_findings(call);
+        api_add_timing_finding(call);
+        api_add_notification_findings(call);
+        find_redundancy(call);
+        api_add_earlier_default_findings(call);
+        api_add_default_ok_findings(call);
+    }
+    api_move_findings_to_rows(call, false, rows);
+    return rows;
+}
+
+struct value *api_list_problems(const struct api_call *call, const struct receiver *receiver)
+{
+    struct api_call looking = *call;
+
+    looking.findings = &(struct findings){ .receiver = receiver };
+    return problems_of(&looking, SLOT_NONE);
+}
+
+/* {healthy, node, rows}: the problems, then what is well. */
+struct value *api_run_doctor(const struct api_call *call)
+{
+    const char *asked = call->view->asked != NULL ? call->view->asked : call->daemon->node;
+    struct api_call looking = *call;
+
+    looking.findings = &(struct findings){ .receiver = NULL };
+    struct value *rows = problems_of(&looking, table_node_by_name(call->table, asked));
+    bool healthy = value_first(rows) == NULL;
+
+    api_move_findings_to_rows(&looking, true, rows);
+    return value_row(call->arena, "healthy %d, node %s, rows %p", healthy, asked, rows);
+}

@@ -1,0 +1,18 @@
+#ifndef VIPD_API_STATUS_DOCTOR_H
+#define VIPD_API_STATUS_DOCTOR_H
+
+/* Builds the cluster's list of problems, which `status`, `doctor`, the web page and notifications share. */
+
+#include "api/request/call.h"
+
+/*
+ * Handles "doctor". Returns {healthy, node, rows}. The rows list the problems first, and then the things
+ * that were found to be in order.
+ */
+struct value *api_run_doctor(const struct api_call *call);
+
+/* Returns an array of all current problems, with causes before their effects. If `receiver` is not NULL,
+ * problems of VIPs that its filters exclude are left out. */
+struct value *api_list_problems(const struct api_call *call, const struct receiver *receiver);
+
+#endif

@@ -1,0 +1,149 @@
+/* The cluster and this node as a whole: status, leader, settings, version, what the daemon says of itself. */
+
+#include "api/status/status.h"
+
+#include <string.h>
+
+#include "api/api.h"
+#include "api/cluster/maintenance.h"
+#include "api/cluster/metrics.h"
+#include "api/cluster/rows.h"
+#include "api/cluster/survey.h"
+#include "api/cluster/timing.h"
+#include "api/request/attribute.h"
+#include "api/request/call.h"
+#include "api/request/object.h"
+#include "api/request/vip_cause.h"
+#include "api/service/service_status.h"
+#include "api/status/doctor.h"
+#include "ownership/core.h"
+#include "table/attribute/attribute.h"
+#include "table/attribute/type.h"
+#include "wire/value.h"
+
+#define UNHELD_MAX 100 /* VIPs that `status` names; its counters have all */
+
+static const char *leader_name(const struct api_view *view)
+{
+    uint64_t id = core_leader(view->core);
+
+    return id == 0 ? NULL : api_get_node_name(view->table, table_node_by_id(view->table, id));
+}
+
+struct value *api_show_leader(const struct api_call *call)
+{
+    return value_row(call->arena, "leader %s, id %ju, quorum %d", leader_name(call->view), core_leader(call->core),
+                     api_has_quorum(call->view));
+}
+
+/* By their rows; those of a section are a map of their own. */
+struct value *api_show_settings(const struct api_call *call)
+{
+    struct value *result = value_map(call->arena), *voters = value_map(call->arena), *section = NULL;
+    char key[ATTRIBUTE_KEY_SIZE];
+
+    FOR_FIRST(row, SETTING_ATTRIBUTES, SETTING_ATTRIBUTES_N) {
+        if (row->type == &ATTRIBUTE_SECTION) {
+            section = value_map(call->arena);
+            value_put(call->arena, result, attribute_format_json_key(row, key), section);
+        } else if (row->type != &ATTRIBUTE_TIMING) {
+            api_put_attribute(call, strchr(row->name, '.') != NULL ? section : result, row, &call->table->settings);
+        }
+    }
+    FOR_ALL(voting_attribute, VOTING_ATTRIBUTES) {
+        api_put_attribute(call, voters, voting_attribute, &call->table->voting);
+    }
+    value_fill(call->arena, result, "voters %p", voters);
+    api_put_timing(call, result);
+    return result;
+}
+
+/* ------------------------------------------------------------------------------------------------- this node, status */
+
+static void put_own(const struct api_call *call, struct value *result)
+{
+    const struct api_daemon *daemon = call->daemon;
+
+    value_fill(call->arena, result, "node %s, version %s, started_ms %jd, fence %s, fence_why %s?", daemon->node, VIPD_VERSION, daemon->started_ms,
+               daemon->fence, daemon->fence_why);
+}
+
+struct value *api_show_daemon(const struct api_call *call)
+{
+    struct value *result = value_map(call->arena), *counters = value_map(call->arena);
+
+    put_own(call, result);
+    value_fill(call->arena, result, "cluster %s, quorum %d, caught_up %d, leader %s, index %ju",
+               call->table->cluster_id != 0 ? call->table->cluster : call->daemon->cluster, api_has_quorum(call->view), core_caught_up(call->core),
+               leader_name(call->view), call->table->applied);
+    FOR_FIRST(counter, call->daemon->counters, call->daemon->n_counters) {
+        value_put_uint(call->arena, counters, counter->name, counter->value);
+    }
+    return value_fill(call->arena, result, "counters %p", counters);
+}
+
+static void put_vips(const struct api_call *call, struct value *result)
+{
+    struct value *unheld = value_array(call->arena);
+    uint64_t counts[VIP_STATES_N] = { 0 }, total = 0;
+    char why[192];
+
+    FOR_VIPS(slot, vip, call->table) {
+        enum vip_state state = api_get_vip_state(call->view, slot, why);
+        total++;
+        counts[state == VIP_ATTACHING ? VIP_MOVING : state]++;
+        if (state == VIP_UNHELD && unheld != NULL && unheld->n < UNHELD_MAX) {
+            value_push(call->arena, unheld, value_row(call->arena, "name %s, why %s, cause %s", vip->name, why,
+                                                      api_get_vip_cause(call, slot, state)));
+        }
+    }
+    value_fill(call->arena, result, "vips %p, unheld %p",
+               value_row(call->arena, "total %ju, held %ju, moving %ju, unheld %ju, disabled %ju, unknown %ju", total, counts[VIP_HELD], counts[VIP_MOVING],
+                         counts[VIP_UNHELD], counts[VIP_DISABLED], counts[VIP_UNKNOWN]),
+               unheld);
+}
+
+/* `problems`, and their sentences alone as `warnings`. */
+static void put_problems(const struct api_call *call, struct value *result)
+{
+    struct value *problems = api_list_problems(call, NULL), *warnings = value_array(call->arena);
+
+    FOR_ITEMS(row, problems) {
+        value_say(call->arena, warnings, "%s", value_get_string(row, "text", ""));
+    }
+    value_fill(call->arena, result, "problems %p, warnings %p", problems, warnings);
+}
+
+/* A slow disk is no problem: it makes changes and failovers slower, and nothing else. */
+static void put_slow_disks(const struct api_call *call, struct value *result)
+{
+    struct value *disks = value_array(call->arena);
+
+    FOR_NODES(slot, call->table) {
+        struct core_disk disk = core_get_disk(call->core, slot, call->now);
+        if (disk.sync_ms >= API_SLOW_SYNC_MS) {
+            value_push(call->arena, disks, value_row(call->arena, "node %s, sync_ms %u", call->table->nodes[slot].name, disk.sync_ms));
+        }
+    }
+    value_fill(call->arena, result, "slow_disks %p", disks);
+}
+
+struct value *api_show_status(const struct api_call *call)
+{
+    struct value *result = value_row(call->arena, "cluster %s, quorum %d, leader %s, index %ju",
+                                     call->table->cluster_id != 0 ? call->table->cluster : call->daemon->cluster, api_has_quorum(call->view),
+                                     leader_name(call->view), call->table->applied);
+    put_own(call, result);
+    value_fill(call->arena, result, "nodes %p", api_make_node_rows(call));
+    put_vips(call, result);
+    api_put_service_summary(call, result);
+    api_put_timing(call, result);
+    struct value *maintenance = api_make_maintenance_summary(call);
+    value_fill(call->arena, result, "maintenance %p?", maintenance);
+    put_slow_disks(call, result);
+    api_put_pair(call, result);
+    value_put_bool(call->arena, result, "long_leases", call->table->long_lease.phase != LONG_LEASE_NONE);
+    put_problems(call, result);
+    api_put_node_loss_analysis(call, result);
+    return result;
+}
