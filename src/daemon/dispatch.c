@@ -11,7 +11,7 @@
 #include "io/process/manager.h"
 #include "io/process/pages.h"
 #include "io/process/priority.h"
-#include "ownership/lease/roll_call.h"
+#include "ownership/holder/roll_call.h"
 
 /* The actions that result from one event cannot cause more events than this. */
 #define QUEUED_EVENTS_MAX 2048

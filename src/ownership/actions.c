@@ -3,7 +3,7 @@
  * machine (core.h) returns to its caller for one event.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/actions.h"
 
 /* Appends an action for the node with the id `to`, or for no node if `to` is 0. Returns the action, whose
  * other members the caller fills in. */

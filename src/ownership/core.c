@@ -2,9 +2,9 @@
 
 #include "ownership/core_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/long_lease.h"
-#include "ownership/lease/roll_call.h"
 #include "ownership/pair/pair.h"
 
 size_t core_size(void)
@@ -35,7 +35,7 @@ void core_init(struct core *core, uint64_t self, uint64_t run, const struct tabl
     core->run = run;
     core->slot = SLOT_NONE;
     core->started = core->last_now = now;
-    core->agent.dirty = core->settle_dirty = true;
+    core->due.vips = core->due.settling = true;
     core->seen_changed = core->hook.due = NEVER;
     core->release.due = core->release.overflow = NEVER;
     for (int i = 0; i < NODES_MAX; i++) {
@@ -90,7 +90,8 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
             }
             core->hearing[i].id = id;
             core->hearing[i].since = now;
-            core->agent.acked[i] = core->long_lease.acked[i] = core->long_lease.promised[i] = 0;
+            core->lease.acked[i] = core->long_lease.acked[i] = core->long_lease.promised[i] = 0;
+            core->lead.extended_run[i] = 0;
             memset(&core->lead.flaps[i], 0, sizeof core->lead.flaps[i]);
             core->voter.promised[i] = earlier;
             core->voter.supported[i] = (struct supported){0};
@@ -107,8 +108,8 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     }
     core->voted = votes;
     core->seen_changed = table->changed;
-    core->agent.dirty = core->settle_dirty = true;
-    core->lead.plan_dirty = core->lead.plan_dirty || !core->lead.n_planned || table->changed != core->lead.own;
+    core->due.vips = core->due.settling = true;
+    core->due.plan = core->due.plan || !core->lead.n_planned || table->changed != core->lead.own;
     core->lead.calm_at = now + 2 * core_promise(core);
     epoch_table_changed(core);
     agent_table_changed(core);
@@ -157,7 +158,7 @@ static void missing_changed(struct core *core, time_ns now, struct actions *acti
             if (h->heard || !missed) {
                 core_log(actions, missed ? LOG_MISSING : LOG_HEARD, i, SLOT_NONE, 0);
             }
-            core->lead.plan_dirty = true;
+            core->due.plan = true;
         }
         time_ns from = MAX(h->heard, h->since);
         if (missed) {
@@ -169,9 +170,9 @@ static void missing_changed(struct core *core, time_ns now, struct actions *acti
             core_deadline(actions, from + pace_get_suspect_timeout(core, i) + 1);
         }
     }
-    if (missing != core->agent.missing) {
-        core->agent.missing = missing;
-        core->agent.beat_now = true;
+    if (missing != core->beat.missing) {
+        core->beat.missing = missing;
+        core->due.heartbeat = true;
     }
 }
 
@@ -183,16 +184,16 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_APPLIED:
         return;
     case EV_HEARTBEAT:
-        voter_heartbeat(core, event->heartbeat, event->now, actions);
+        beat_receive(core, event->heartbeat, event->now, actions);
         return;
     case EV_ANSWER:
         lease_answer(core, event->answer, event->now);
         return;
     case EV_DISK:
-        core->agent.last_term = event->disk.last_term;
-        core->agent.last_index = event->disk.last_index;
+        core->beat.last_term = event->disk.last_term;
+        core->beat.last_index = event->disk.last_index;
         if (event->disk.caught_up && !core->caught_up) {
-            core->caught_up = core->agent.dirty = core->agent.beat_now = true;
+            core->caught_up = core->due.vips = core->due.heartbeat = true;
             core->start_index = event->disk.target;
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
             tenure_resume_all(core, event->now);
@@ -210,8 +211,8 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_LINKS:
         report_copy(&core->agent.report, event->report);
-        core->agent.report.leaving |= core->agent.shutdown; /* The daemon's report does not have this flag. */
-        core->agent.has_report = core->agent.dirty = true;
+        core->agent.report.leaving |= core->shutdown.has_begun; /* The daemon's report does not have this flag. */
+        core->agent.has_report = core->due.vips = true;
         core->agent.report_at = 0;
         return;
     case EV_REPORT:
@@ -234,13 +235,13 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_RESET:
         release_end_stage(core, event->reset.vip, event->reset.moved, RELEASE_RESETS);
-        core->agent.dirty = true;
+        core->due.vips = true;
         return;
     case EV_UNITS:
         units_handle_event(core, event);
         return;
     case EV_REACHED:
-        core->agent.beat_now = true; /* it may wait for one: the first lease, the admission */
+        core->due.heartbeat = true; /* it may wait for one: the first lease, the admission */
         election_reached(core, event);
         return;
     case EV_ASKED:
@@ -253,15 +254,15 @@ static void dispatch(struct core *core, const struct event *event, struct action
         pair_handle_presence_event(core, event);
         return;
     case EV_EPOCH:
-        epoch_handle_event(core, event);
+        pair_handle_epoch_event(core, event);
         return;
     case EV_SHUTDOWN:
-        core->agent.shutdown = core->agent.dirty = true;
-        core->agent.idle_since = core->agent.shutdown_since = event->now;
-        core->agent.n_leaving = core->agent.n_present;
+        core->shutdown.has_begun = core->due.vips = true;
+        core->shutdown.idle_since = core->shutdown.since = event->now;
+        core->shutdown.n_leaving = core->agent.n_present;
         core->agent.report.leaving = true;
         core->agent.report_at = 0;
-        core->agent.shutdown_by = event->now + 4 * core_promise(core);
+        core->shutdown.by = event->now + 4 * core_promise(core);
         return;
     }
     __builtin_trap(); /* The caller has passed a value that is no event type. */
@@ -303,9 +304,10 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     }
     long_lease_update(core, now);
     missing_changed(core, now, actions);
-    standing_update(core, event->unconnected, now);
+    replies_update(core, event->unconnected, now);
     roll_call_step(core, now, actions);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);
+    shutdown_step(core, now, actions);
     election_step(core, now, actions);
     pair_step(core, now, actions);
     leader_step(core, now, actions);
@@ -314,4 +316,9 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->deadline = actions->deadline;
     core->latest = actions->latest;
     core->more = actions->more;
+}
+
+void core_set_boot_id(struct core *core, uint64_t boot_id)
+{
+    core->boot_id = boot_id;
 }

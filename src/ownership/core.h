@@ -9,11 +9,7 @@
  * globals, no logging (it emits ACT_LOG). The replicated table is changed only by table_apply(), which the daemon runs
  * as the log commits and then reports with EV_APPLIED; core reads it.
  *
- * Files: core.c dispatch; slew.c the own clock; disk.c a disk that hangs; voter.c promises (V1-V4); lease.c (N1);
- * delay.c, tune.c the timing that the leader chooses; right.c who may hold (N2); agent.c hold, release (N3-N5); beat.c heartbeats; report.c;
- * address_conflict.c other hosts (N6); hook.c hooks; release.c VIPs that leave;
- * leader.c, admission.c, moves.c, overview.c, request.c, roster.c fence, clear, move, admit, voters (L1-L6); election.c; stages.c, outage.c how long it took;
- * standing.c who counts as a voter and as a holder; plan.c placement; table.c the table.
+ * core.c passes each event to the folders, which docs/dev/architecture.md describes.
  *
  * Duties of the caller: execute the actions of a step completely and in order before the next step; results of
  * ACT_ADDR_ADD and ACT_ADDR_DEL are reported as EV_KERNEL before anything else is stepped (N3: one actuator, one thing
@@ -25,7 +21,7 @@
 #include "base/histogram.h"
 #include "ownership/action.h"
 #include "ownership/event.h"
-#include "ownership/leader/damping.h"
+#include "ownership/holder/damping.h"
 #include "ownership/message.h"
 #include "table/command.h"
 #include "table/limits.h"

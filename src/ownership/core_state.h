@@ -28,7 +28,6 @@ struct hearing
     bool missed;       /* not heard for `suspect` */
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
-    uint64_t extended_run; /* the run for whose restart this node, as the leader, has proposed a longer lease */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
 };
 
@@ -169,8 +168,12 @@ struct lag
     time_ns since;  /* it has not got on */
 };
 
+/* Each folder writes only the members under its heading; tests/layers checks that. core.c, which
+ * initialises the state and stores what events bring, may write all of them. */
 struct core
 {
+    /* ---------------------------------------------------------------- Written by core.c and shutdown.c */
+
     const struct table *table;
     uint64_t self, run;
     int slot; /* of self in the table, or SLOT_NONE */
@@ -183,10 +186,6 @@ struct core
     bool caught_up;
     uint64_t start_index; /* the last entry that was on this node's disk at its start; valid once `caught_up` is set */
     bool voted; /* it is a voter, by the table at the last look */
-    struct hearing hearing[NODES_MAX];
-    struct relayed relayed[NODES_MAX];
-    struct relayed relayed_partial[NODES_MAX];
-    struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
     uint64_t waiters[NODES_MAX]; /* [prev]: owners of VIPs whose last move took them from it */
     uint64_t parted;             /* nodes that a VIP was taken from, for another one or for none */
     uint64_t owners;             /* nodes that the table gives a VIP */
@@ -195,7 +194,70 @@ struct core
     time_ns deadline;            /* of the last whole step */
     time_ns latest;              /* That deadline with its slack. The event loop is late only after this time. */
     bool more;                   /* of the last whole step */
-    bool settle_dirty;           /* something that can settle a move has changed */
+
+    uint64_t boot_id; /* core_set_boot_id() */
+
+    struct /* shutdown.c */
+    {
+        bool has_begun, exited;
+        time_ns since;
+        time_ns by;
+        uint32_t n_leaving; /* the least that it has had since */
+        time_ns idle_since; /* shutting down: since when nothing is left to give away */
+    } shutdown;
+
+    /* ---------------------------------------------------------------- Written by every folder */
+
+    struct /* Work that one part requests from another. The part that does the work clears the flag. */
+    {
+        bool vips; /* The holder is to look at every VIP again. */
+        bool defence; /* The holder is to defend the VIPs in agent.claimed. */
+        bool heartbeat; /* A heartbeat is to be sent out of turn. */
+        bool plan; /* The leader is to plan again. */
+        bool settling; /* Something that can settle a move has changed. */
+    } due;
+
+    /* ---------------------------------------------------------------- Written by lease/ */
+
+    struct hearing hearing[NODES_MAX];
+    struct relayed relayed[NODES_MAX];
+    struct relayed relayed_partial[NODES_MAX];
+    struct runout runout[NODES_MAX][NODES_MAX]; /* [fenced][voter] */
+    time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
+    struct answer answer; /* of this step */
+    struct answer pushed[NODES_MAX];
+
+    struct /* lease.c */
+    {
+        time_ns sent[SEND_RING]; /* by seq */
+        time_ns acked[NODES_MAX]; /* send time of the newest heartbeat of this run that the voter acked ... */
+        time_ns granted[NODES_MAX]; /* ... and the lease that this ack is good for */
+        time_ns kept; /* how long the voter kept the ack that came last */
+        time_ns end; /* N1 */
+        time_ns supported; /* the newest send time that a majority has acked */
+        time_ns supported_until; /* as `end`, had the clock not been slewed: whether there is a majority */
+        bool leased; /* it has had a lease since it last returned promises */
+        bool returned; /* V4: it says that it has no lease, and asks for none before a majority answers */
+        uint64_t returned_seq; /* acks of heartbeats up to it count nothing ... */
+        uint64_t answered; /* ... and these voters have answered later ones */
+        time_ns foreign; /* N6: no gate before a majority acked a heartbeat sent after this; 0 = none */
+    } lease;
+
+    struct /* voter.c */
+    {
+        time_ns promised[NODES_MAX]; /* and slew_wait() longer */
+        struct supported supported[NODES_MAX];
+        struct ack owed[NODES_MAX]; /* to other voters, with this node's next heartbeat ... */
+        time_ns owed_since[NODES_MAX];
+        uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
+    } voter;
+
+    struct /* replies.c */
+    {
+        uint64_t voters;               /* of the table, at the last step */
+        time_ns replied_at[NODES_MAX]; /* when each voter last replied to a heartbeat */
+        uint64_t unreachable;          /* for the next heartbeat */
+    } replies;
 
     struct /* slew.c */
     {
@@ -209,8 +271,6 @@ struct core
         uint64_t index;     /* of the last change that this run knows of */
         time_ns lenient_by; /* who has yet to learn of it is promised as long as before, until then */
         time_ns brisk_by;   /* heartbeats keep the shorter interval until then */
-        uint64_t learned;   /* the leader: every member has learned of this one ... */
-        time_ns learned_at; /* ... since then */
     } pace;
 
     struct /* delay.c */
@@ -223,23 +283,68 @@ struct core
         time_ns awake; /* this node stood still until then: it says nothing of others who seemed to be silent */
     } delays;
 
-    struct /* tune.c; by this leader's own clock */
-    {
-        uint64_t index; /* of the change of the timing that these are about */
-        time_ns since, looked;
-        time_ns calm[TIMING_STEPS_N]; /* no delay has spoken against that step since */
-        int step;                     /* of that timing */
-        bool slowed;                  /* the one before it was faster */
-    } tune;
-
     struct /* disk.c */
     {
         time_ns writing_since; /* 0 = nothing is being written */
         uint32_t sync_ms;      /* as in struct heartbeat */
         uint16_t error;
         bool late;             /* as told to people and in heartbeats */
-        time_ns leave_at;      /* the leader: whether VIPs can leave a dead disk is not asked before */
     } disk;
+
+    struct /* long_lease.c */
+    {
+        uint64_t index;       /* the phase that `acked` is about */
+        bool has_assumed_promises;
+        time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
+        time_ns acked[NODES_MAX];    /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
+    } long_lease;
+
+    struct /* epoch.c */
+    {
+        uint32_t applied;        /* the table's epoch when the table was last examined */
+        uint32_t begun_alone;    /* the epoch that this process has begun while all other members were off, or 0 */
+        time_ns outdated_until;  /* A member has recently reported a higher epoch. */
+    } epoch;
+
+    /* ---------------------------------------------------------------- Written by holder/ */
+
+    struct /* agent.c, report.c, tenure.c */
+    {
+        time_ns gate;                /* what the kernel was told */
+        bool running;                /* lease is running: for the log */
+        uint64_t adopted[VIPS_MAX];  /* by VIP slot: the move under which an earlier run held it; 0 = none */
+        time_ns adopt_by;            /* what an earlier run left is kept until then (N4); 0 = not */
+        uint64_t present[BIT_WORDS]; /* VIP slots whose address is in the kernel, or may be there at any moment: */
+        uint64_t late[BIT_WORDS];    /* ... its addition is under way */
+        bool waits;                  /* as the last event had it */
+        bool awaits_fence;           /* The node has applied its log, but has not attached its packet fence yet (N7). */
+        bool has_unreported_errors;  /* from the last event */
+        uint64_t failed[BIT_WORDS];  /* additions that failed, tried again at retry_at */
+        uint64_t silent[BIT_WORDS];  /* present, but this run has not announced it */
+        struct addr where[VIPS_MAX]; /* the address that `present` is about: slots may be reused */
+        bool strays;                 /* ... and some are: a slot's address is another one in the table */
+        uint32_t n_present;
+        time_ns retry_at;
+        bool results; /* of address operations, that no whole step has seen */
+        time_ns results_at; /* what follows from results: not before */
+        bool breath;        /* the loop is to turn once before the next operations */
+        time_ns look_at; /* at every VIP again: not before */
+        uint64_t released, held;
+        struct lacks lacks;
+        struct report report;
+        bool has_report;
+        time_ns report_at; /* when to send it again unless the table has it */
+        uint64_t claimed[BIT_WORDS]; /* VIP slots that another host has announced, to be defended when the gate is open again */
+        struct tenure tenures[VIPS_MAX];
+        uint64_t watched[BIT_WORDS]; /* VIP slots that tenure.c has to look after */
+        uint32_t n_watched, n_defended;
+        bool obstacles_differ; /* from the table's, as far as was looked */
+        time_ns watch_at;      /* to look after them again: not before */
+        time_ns defend_at; /* of those that are claimed the next one may be announced */
+        time_ns told_at;   /* of hosts that are no conflict: not before */
+        uint8_t n_told;    /* conflicts in the last report */
+        struct conflict_item told_conflicts[CONFLICTS_MAX];
+    } agent;
 
     struct /* release.c */
     {
@@ -252,15 +357,64 @@ struct core
         bool forwards;     /* core_forwards() */
     } release;
 
-    time_ns restart_announced; /* when this run announced its restart, or 0 (restart.c) */
-
-    struct /* long_lease.c */
+    struct /* roll_call.c */
     {
-        uint64_t index;       /* the phase that `acked` is about */
-        bool has_assumed_promises;
-        time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
-        time_ns acked[NODES_MAX];    /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
-    } long_lease;
+        bool is_waiting;      /* This node takes no VIP yet (N8). */
+        uint64_t responded;   /* the members, by slot, that accept this node */
+        uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
+        time_ns ends_at;      /* 0 until the network is up */
+    } roll_call;
+
+    struct /* hook.c */
+    {
+        struct waiting taking[VIPS_MAX];
+        uint64_t taken[BIT_WORDS];   /* VIP slots whose after-take was asked for, and whose after-release was not */
+        uint64_t taken_by[VIPS_MAX]; /* under which move it was last taken */
+        time_ns due;                 /* the first `until`; NEVER = nothing waits */
+    } hook;
+
+    struct /* dry_run.c */
+    {
+        struct dry_run runs[VIPS_MAX];
+        uint64_t active[BIT_WORDS]; /* the VIP slots whose element of `runs` is in use */
+        uint32_t n_active;
+    } dry_run;
+
+    struct /* units.c */
+    {
+        uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
+        bool are_starting;           /* from the last event */
+    } units;
+
+    struct /* health.c */
+    {
+        struct damping checks[CHECKS_MAX];
+        uint64_t changed[CHECKS_MAX]; /* the definition that each is about, and that itself */
+        struct check_spec specs[CHECKS_MAX];
+        uint64_t running;             /* set of checks that this node runs */
+        uint64_t passing, failing;
+        uint64_t return_index;            /* maintenance_get_return_index() of this node */
+        uint8_t fresh_passes[CHECKS_MAX]; /* consecutive successful runs that began under return_index */
+        uint16_t awaited_service; /* as in struct heartbeat */
+    } health;
+
+    struct /* doubt.c */
+    {
+        time_ns until[CHECKS_MAX];    /* This node doubts a check that has recovered until then. */
+    } doubt;
+
+    struct /* outage.c */
+    {
+        uint64_t seen;             /* events of the history */
+        uint64_t moved[VIPS_MAX];  /* the VIP's last move */
+        time_ns since[VIPS_MAX];   /* when it lost its holder, if this node is to take it; 0: it never had one, or it is not known */
+        time_ns silent[NODES_MAX]; /* the last word of a fenced node */
+        time_ns lost;              /* when this node's lease ended; 0: it is running */
+        int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
+        struct histogram lasted;
+    } outage;
+
+    /* ---------------------------------------------------------------- Written by pair/ */
 
     struct /* pair_takeover.c */
     {
@@ -283,130 +437,10 @@ struct core
         uint64_t split_brain_number; /* the terms under which both nodes took over, or 0 */
         time_ns yield_at;            /* when the loser of a split brain ends, or 0 */
         time_ns announce_at;         /* the earliest time for the winner to announce its VIPs again */
+        uint32_t winning_epoch; /* the epoch to which this node yields, or 0 */
     } pair;
 
-    struct /* roll_call.c */
-    {
-        bool is_waiting;      /* This node takes no VIP yet (N8). */
-        uint64_t responded;   /* the members, by slot, that accept this node */
-        uint64_t required_id; /* the member for which the wait has no time limit, or 0 */
-        time_ns ends_at;      /* 0 until the network is up */
-    } roll_call;
-
-    struct /* epoch.c */
-    {
-        uint32_t applied;        /* the table's epoch when the table was last examined */
-        uint32_t begun_alone;    /* the epoch that this process has begun while all other members were off, or 0 */
-        uint32_t winner;         /* the epoch to which this node yields, or 0 */
-        time_ns outdated_until;  /* A member has recently reported a higher epoch. */
-    } epoch;
-
-    struct /* voter.c */
-    {
-        time_ns promised[NODES_MAX]; /* and slew_wait() longer */
-        struct supported supported[NODES_MAX];
-        struct ack owed[NODES_MAX]; /* to other voters, with this node's next heartbeat ... */
-        time_ns owed_since[NODES_MAX];
-        uint64_t fences_told; /* table->changed up to which waiting owners were told of fences */
-    } voter;
-
-    struct /* agent.c, lease.c, beat.c, report.c, tenure.c */
-    {
-        uint64_t seq;
-        uint64_t last_term, last_index;
-        time_ns sent[SEND_RING];     /* by seq */
-        time_ns acked[NODES_MAX];    /* send time of the newest heartbeat of this run that the voter acked ... */
-        time_ns granted[NODES_MAX];  /* ... and the lease that this ack is good for */
-        time_ns kept;                /* how long the voter kept the ack that came last */
-        time_ns lease_end;           /* N1 */
-        time_ns supported;           /* the newest send time that a majority has acked */
-        time_ns supported_until;     /* as lease_end, had the clock not been slewed: whether there is a majority */
-        time_ns gate;                /* what the kernel was told */
-        bool leased;                 /* it has had a lease since it last returned promises */
-        bool returned;               /* V4: it says that it has no lease, and asks for none before a majority answers */
-        uint64_t returned_seq;       /* acks of heartbeats up to it count nothing ... */
-        uint64_t answered;           /* ... and these voters have answered later ones */
-        time_ns foreign;             /* N6: no gate before a majority acked a heartbeat sent after this; 0 = none */
-        bool running;                /* lease is running: for the log */
-        uint64_t adopted[VIPS_MAX];  /* by VIP slot: the move under which an earlier run held it; 0 = none */
-        time_ns adopt_by;            /* what an earlier run left is kept until then (N4); 0 = not */
-        uint64_t present[BIT_WORDS]; /* VIP slots whose address is in the kernel, or may be there at any moment: */
-        uint64_t late[BIT_WORDS];    /* ... its addition is under way */
-        bool waits;                  /* as the last event had it */
-        bool awaits_fence;           /* The node has applied its log, but has not attached its packet fence yet (N7). */
-        bool has_unreported_errors;  /* from the last event */
-        uint64_t failed[BIT_WORDS];  /* additions that failed, tried again at retry_at */
-        uint64_t silent[BIT_WORDS];  /* present, but this run has not announced it */
-        struct addr where[VIPS_MAX]; /* the address that `present` is about: slots may be reused */
-        bool strays;                 /* ... and some are: a slot's address is another one in the table */
-        uint32_t n_present;
-        time_ns retry_at;
-        bool results; /* of address operations, that no whole step has seen */
-        time_ns results_at; /* what follows from results: not before */
-        bool breath;        /* the loop is to turn once before the next operations */
-        bool dirty; /* look at every VIP again ... */
-        time_ns look_at; /* ... but not before */
-        uint64_t released, held, missing;
-        struct lacks lacks;
-        struct heartbeat told; /* as last sent */
-        bool rested;           /* the one before said that it rests */
-        time_ns rests_since;   /* the first of those since then that say so; 0: the last did not */
-        time_ns beat_at;  /* next heartbeat in turn */
-        time_ns beat_last;
-        bool beat_now; /* something changed: send out of turn */
-        struct report report;
-        bool has_report;
-        time_ns report_at; /* when to send it again unless the table has it */
-        uint64_t claimed[BIT_WORDS]; /* VIP slots that another host has announced, to be defended when the gate is open again */
-        bool defends; /* it is, and there may be some */
-        struct tenure tenures[VIPS_MAX];
-        uint64_t watched[BIT_WORDS]; /* VIP slots that tenure.c has to look after */
-        uint32_t n_watched, n_defended;
-        bool obstacles_differ; /* from the table's, as far as was looked */
-        time_ns watch_at;      /* to look after them again: not before */
-        time_ns defend_at; /* of those that are claimed the next one may be announced */
-        time_ns told_at;   /* of hosts that are no conflict: not before */
-        uint8_t n_told;    /* conflicts in the last report */
-        struct conflict_item told_conflicts[CONFLICTS_MAX];
-        bool shutdown, exited;
-        time_ns shutdown_since, shutdown_by;
-        uint32_t n_leaving; /* the least that it has had since */
-        time_ns idle_since; /* shutting down: since when nothing is left to give away */
-    } agent;
-
-    struct /* standing.c */
-    {
-        uint64_t voters;               /* of the table, at the last step */
-        time_ns replied_at[NODES_MAX]; /* when each voter last replied to a heartbeat */
-        uint64_t unreachable;          /* for the next heartbeat */
-    } standing;
-
-    struct /* hook.c */
-    {
-        struct waiting taking[VIPS_MAX];
-        uint64_t taken[BIT_WORDS];   /* VIP slots whose after-take was asked for, and whose after-release was not */
-        uint64_t taken_by[VIPS_MAX]; /* under which move it was last taken */
-        time_ns due;                 /* the first `until`; NEVER = nothing waits */
-    } hook;
-
-    struct /* dry_run.c */
-    {
-        struct dry_run runs[VIPS_MAX];
-        uint64_t active[BIT_WORDS]; /* the VIP slots whose element of `runs` is in use */
-        uint32_t n_active;
-
-        /* The remaining members are the leader's, and come from its last plan. */
-        bool defers_moves;
-        int next_node; /* the node that `next_steps` are about */
-        uint32_t n_next_steps;
-        struct conflict_item next_steps[CONFLICTS_MAX];
-    } dry_run;
-
-    struct /* units.c */
-    {
-        uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
-        bool are_starting;           /* from the last event */
-    } units;
+    /* ---------------------------------------------------------------- Written by leader/ */
 
     struct /* leader.c */
     {
@@ -415,7 +449,6 @@ struct core
         uint64_t own;          /* index of the last entry that this leader proposed by its own judgement */
         uint64_t barrier;      /* index of its first entry, 0 = not appended yet (L6) */
         time_ns try_at;        /* after a refused proposal: not before */
-        bool plan_dirty;
         time_ns calm_at; /* no evening out before */
         bool uneven;     /* ... though there is something to even out */
         time_ns awaited_by; /* a VIP that nobody has waits until then for a node that it prefers; 0 = none does */
@@ -475,48 +508,41 @@ struct core
         struct conflict_item conflicts[CONFLICTS_MAX];
         struct command command;
         struct plan_scratch scratch;
+        time_ns disk_leave_at; /* whether VIPs can leave a dead disk is not asked before */
+        uint64_t timing_learned; /* every member has learned of this change of the timing ... */
+        time_ns timing_learned_at; /* ... since then */
+        uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
+        uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
     } lead;
 
-    uint64_t boot_id; /* core_set_boot_id() */
-
-    struct /* health.c */
+    struct /* tune.c; by this leader's own clock */
     {
-        struct damping checks[CHECKS_MAX];
-        uint64_t changed[CHECKS_MAX]; /* the definition that each is about, and that itself */
-        struct check_spec specs[CHECKS_MAX];
-        uint64_t running;             /* set of checks that this node runs */
-        uint64_t passing, failing;
-        uint64_t return_index;            /* maintenance_get_return_index() of this node */
-        uint8_t fresh_passes[CHECKS_MAX]; /* consecutive successful runs that began under return_index */
-        uint16_t awaited_service; /* as in struct heartbeat */
-    } health;
+        uint64_t index; /* of the change of the timing that these are about */
+        time_ns since, looked;
+        time_ns calm[TIMING_STEPS_N]; /* no delay has spoken against that step since */
+        int step;                     /* of that timing */
+        bool slowed;                  /* the one before it was faster */
+    } tune;
 
-    struct /* stages.c */
+    struct /* dry_run_requests.c; from the last plan */
     {
-        uint64_t seen, open; /* numbers: the next entry that is new; the first of which more may be learned */
-        time_ns look_at;     /* not before */
-        time_ns fenced_at[NODES_MAX];
-        struct stage ring[HISTORY_MAX];
-    } stages;
+        bool defers_moves;
+        int next_node; /* the node that `next_steps` are about */
+        uint32_t n_next_steps;
+        struct conflict_item next_steps[CONFLICTS_MAX];
+    } dry_run_requests;
 
-    struct /* outage.c */
+    struct /* outage_record.c */
     {
-        uint64_t seen;             /* events of the history */
-        uint64_t moved[VIPS_MAX];  /* the VIP's last move */
-        time_ns since[VIPS_MAX];   /* when it lost its holder, if this node is to take it; 0: it never had one, or it is not known */
-        time_ns silent[NODES_MAX]; /* the last word of a fenced node */
-        time_ns lost;              /* when this node's lease ended; 0: it is running */
-        int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
-        uint64_t term;             /* the rest is the leader's: of this term */
-        time_ns look_at;           /* at the VIPs again */
+        uint64_t term; /* the leader's term in which the rest was observed */
+        time_ns look_at; /* at the VIPs again */
         int64_t missing[VIPS_MAX]; /* since when nobody has the VIP, Unix; 0 = somebody has */
-        uint64_t had[BIT_WORDS];   /* VIPs that had a holder: others are not missed */
-        uint16_t back[VIPS_MAX];   /* those that were missed for long, and are held again: to be told */
+        uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
+        uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */
         uint32_t n_back;
         int64_t from_ms, until_ms;
         bool no_majority;
-        struct histogram lasted;
-    } outage;
+    } outage_record;
 
     struct /* serving_watch.c */
     {
@@ -529,12 +555,6 @@ struct core
             time_ns running_since; /* 0 while the VIP's units do not run */
         } trials[VIPS_MAX];
     } serving;
-
-    struct /* doubt.c */
-    {
-        time_ns until[CHECKS_MAX];    /* This node doubts a check that has recovered until then. */
-        uint64_t of_nodes[NODES_MAX]; /* on the leader: the set of checks that each node doubts */
-    } doubt;
 
     struct /* reach.c */
     {
@@ -551,8 +571,29 @@ struct core
         struct reached_item items[REACHED_MAX];
     } reach;
 
-    struct answer answer; /* of this step */
-    struct answer pushed[NODES_MAX];
+    /* ---------------------------------------------------------------- Written by beat/ */
+
+    struct /* beat.c */
+    {
+        uint64_t seq;
+        uint64_t last_term, last_index;
+        uint64_t missing; /* the nodes whose heartbeats have stopped */
+        struct heartbeat told; /* as last sent */
+        bool rested; /* the one before said that it rests */
+        time_ns rests_since; /* the first of those since then that say so; 0: the last did not */
+        time_ns next_at; /* next heartbeat in turn */
+        time_ns last_at;
+    } beat;
+
+    /* ---------------------------------------------------------------- Written by view/ */
+
+    struct /* stages.c */
+    {
+        uint64_t seen, open; /* numbers: the next entry that is new; the first of which more may be learned */
+        time_ns look_at;     /* not before */
+        time_ns fenced_at[NODES_MAX];
+        struct stage ring[HISTORY_MAX];
+    } stages;
 };
 
 static inline bool bit_get(const uint64_t *bits, unsigned i)

@@ -112,7 +112,7 @@ struct heartbeat
     bool restarts;       /* Its daemon is about to be restarted (restart.c). */
     bool has_unreported_errors; /* The table does not show the current errors of its kernel yet (table/kernel_error.h). */
     struct delay pause;  /* the last long pause of any node that it has seen within PAUSE_MEMORY_DAYS (delay.c) */
-    uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (standing.c) */
+    uint64_t unreachable; /* the voters with which it has no connection, or whose replies do not arrive (replies.c) */
     uint64_t claimed_number;  /* the terms of a pair that it may have claimed at the arbiter, or 0 (pair.c) */
     uint64_t takeover_number; /* the terms under which it took over, if that was the last takeover, or 0 */
     /* Since format 7: */

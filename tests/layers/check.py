@@ -61,7 +61,7 @@ LAYERS = tuple(MAY_INCLUDE)
 SUBFOLDERS = {
     "api": ("request", "vip", "cluster", "service", "document", "problems", "events", "status", "notify", "dispatch"),
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools", "bgp", "programs", "checks", "connections"),
-    "ownership": ("lease", "holder", "leader", "pair", "view"),
+    "ownership": ("lease", "holder", "leader", "pair", "view", "standing", "beat"),
     "table": ("apply", "attribute"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),

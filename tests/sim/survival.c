@@ -11,7 +11,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
+#include "ownership/view/lost_vips.h"
 #include "sim.h"
 
 #define VIPS_N 8
@@ -232,7 +233,7 @@ static bool leader_predicts_survival(const struct sim_node *leader, int host)
     time_ns now = clock_own(leader);
 
     return standing_find_survivors(leader->core, 1ull << host, now).has_quorum &&
-           standing_find_lost_vips(leader->core, host, now, &scratch, moves, lost_vips) == 0;
+           lost_vips_find(leader->core, host, now, &scratch, moves, lost_vips) == 0;
 }
 
 static void cut_power_if_survival_is_predicted(const struct sim_node *leader)

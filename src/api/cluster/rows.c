@@ -18,7 +18,7 @@
 #include "api/vip/check.h"
 #include "api/vip/serving.h"
 #include "ownership/core.h"
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
 #include "table/bgp.h"
 #include "table/vip_texts.h"

@@ -7,7 +7,8 @@
 #include "api/api.h"
 #include "api/request/call.h"
 #include "ownership/core.h"
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
+#include "ownership/view/lost_vips.h"
 #include "wire/value.h"
 
 bool api_has_survey(const char *op)
@@ -41,7 +42,7 @@ static void look_at(const struct api_view *view, struct api_survey *survey, int 
     uint64_t *lost = view->scratch->taken;
 
     survey->lost_with[node] = standing_find_lost_nodes(view->core, 1ull << node, view->now);
-    uint32_t n_lost = standing_find_lost_vips(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
+    uint32_t n_lost = lost_vips_find(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
     uint32_t n_named = 0;
     for (int slot = 0; slot < view->table->vips_end && n_named < MIN(n_lost, API_SURVEY_NAMED); slot++) {
         if (bitset_test(lost, slot)) {

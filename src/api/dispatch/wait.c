@@ -20,6 +20,7 @@
 #include "api/vip/provider.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/standing/vip_conditions.h"
 #include "ownership/view/conditions.h"
 #include "table/fallback.h"
 #include "table/provider.h"

@@ -2,6 +2,7 @@
 
 #include "api/request/vip_cause.h"
 
+#include "ownership/standing/vip_conditions.h"
 #include "ownership/view/conditions.h"
 
 static const char *const UNREACHABLE_CODES[] = {

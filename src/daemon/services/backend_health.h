@@ -11,7 +11,7 @@
 
 #include "api/service/service.h"
 #include "io/check/result.h"
-#include "ownership/leader/damping.h"
+#include "ownership/holder/damping.h"
 #include "table/service.h"
 
 struct backend_health

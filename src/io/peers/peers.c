@@ -80,7 +80,7 @@ void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused)
 
 /* ---------------------------------------------------------------- peers and dialling */
 
-#define SILENCE_MS 400 /* without a hint for so long, an attempt is made blindly; a node that rests is heard each 300 ms (ownership/lease/beat.c) */
+#define SILENCE_MS 400 /* without a hint for so long, an attempt is made blindly; a node that rests is heard each 300 ms (ownership/beat/beat.c) */
 
 static void dial(struct peers *peers, struct peer *peer)
 {

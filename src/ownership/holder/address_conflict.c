@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 #define PROBE_REPEAT_NS (5000 * MS)
 #define PROBE_RETRY_NS (200 * MS) /* after a probe that could not be sent */
@@ -148,7 +148,7 @@ static bool record_claim(struct core *core, unsigned vip, const struct event *ev
     if (was_probing) {
         watch->is_probing = false;
         watch->probe_at = event->now + PROBE_REPEAT_NS;
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     if (watch->found.kind == CONFLICT_NONE && was_probing) {
         begin_conflict(core, vip, CONFLICT_TAKEN, LOG_TAKEN, event, actions);
@@ -168,11 +168,11 @@ static bool record_claim(struct core *core, unsigned vip, const struct event *ev
 /* Rule N6: the acks of a heartbeat that is sent in this very step count, but not those of an earlier one. */
 static void close_fence_until_acked(struct core *core, time_ns now)
 {
-    bool may_send_now = core->agent.beat_last < now && RULE(N6_SOON);
+    bool may_send_now = core->beat.last_at < now && RULE(N6_SOON);
 
-    core->agent.foreign = may_send_now ? now - 1 : now;
-    core->agent.beat_now = true;
-    core->agent.dirty = true;
+    lease_require_ack_after(core, may_send_now ? now - 1 : now);
+    core->due.heartbeat = true;
+    core->due.vips = true;
 }
 
 void address_conflict_handle_claim(struct core *core, const struct event *event, struct actions *actions)
@@ -196,7 +196,7 @@ void address_conflict_handle_claim(struct core *core, const struct event *event,
     }
     bit_put(core->agent.claimed, vip, true);
     core->agent.defend_at = 0;
-    if (core->agent.foreign != 0) {
+    if (core->lease.foreign != 0) {
         return;
     }
     close_fence_until_acked(core, event->now);
@@ -228,8 +228,8 @@ void address_conflict_defend(struct core *core, time_ns now, struct actions *act
             core_act(actions, ACT_DEFEND, 0)->vip = (uint16_t)vip;
         }
     }
-    core->agent.defends = next != NEVER;
-    core->agent.defend_at = core->agent.defends ? next : 0;
+    core->due.defence = next != NEVER;
+    core->agent.defend_at = core->due.defence ? next : 0;
     core_deadline(actions, next);
 }
 
@@ -256,7 +256,7 @@ void address_conflict_handle_probe_end(struct core *core, const struct event *ev
         return; /* A host has replied, or the probe is about an earlier move. */
     }
     watch->is_probing = false;
-    core->agent.dirty = true;
+    core->due.vips = true;
     if (event->probe.failed) {
         watch->probe_at = event->now + PROBE_RETRY_NS;
         return;
@@ -307,7 +307,7 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
     if (now >= watch->probe_at) {
         watch->is_probing = false;
         if (watch->found.kind == CONFLICT_NONE) {
-            core->agent.dirty |= watch->probe_at != 0;
+            core->due.vips |= watch->probe_at != 0;
             watch->probe_at = 0;
             return false;
         }
@@ -318,7 +318,7 @@ bool address_conflict_step(struct core *core, unsigned vip, time_ns now, struct 
         }
     }
     time_ns due = get_due_time(watch);
-    core->agent.dirty |= due <= now;
+    core->due.vips |= due <= now;
     tenure_set_deadline(due, now, actions);
     return true;
 }

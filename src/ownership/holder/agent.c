@@ -8,13 +8,11 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
-#include "ownership/leader/departure.h"
-#include "ownership/lease/long_lease.h"
 
 #define RETRY (200 * MS)
-#define SHUTDOWN_MAX (12000 * MS) /* for giving VIPs away; the unit's TimeoutStopSec leaves room for hooks and the rest after it */
+
 /* Anything in the kernel that N2 forbids keeps a closed gate closed (N3). */
 static bool forbidden_present(const struct core *core, time_ns now)
 {
@@ -37,7 +35,7 @@ static void update_adoption(struct core *core, time_ns now, struct actions *acti
 {
     if (core->agent.adopt_by && (core->agent.running || now >= core->agent.adopt_by)) {
         core->agent.adopt_by = 0;
-        core->agent.dirty = true;
+        core->due.vips = true;
     } else if (core->agent.adopt_by) {
         core_deadline(actions, core->agent.adopt_by);
     }
@@ -48,24 +46,24 @@ static void update_gate(struct core *core, time_ns now, struct actions *actions)
     bool running = core_is_leased(core, now);
     if (running != core->agent.running) {
         core->agent.running = running;
-        core->agent.dirty = core->agent.beat_now = core->lead.plan_dirty = true;
+        core->due.vips = core->due.heartbeat = core->due.plan = true;
         outage_record_lease_change(core, running, now);
         core_log(actions, running ? LOG_LEASE_GAINED : LOG_LEASE_LOST, core->slot, SLOT_NONE, 0);
     }
-    time_ns gate = running && !(core->agent.foreign && RULE(N6_GATE)) ? core->agent.lease_end : 0;
+    time_ns gate = running && !(core->lease.foreign && RULE(N6_GATE)) ? core->lease.end : 0;
     if (RULE(N3_GATE) && gate && core->agent.gate <= now && forbidden_present(core, now)) {
         gate = 0;
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     if (gate != core->agent.gate && (gate || core->agent.gate > now)) {
         if (!core->agent.gate) {
-            core->agent.dirty = true; /* opened: what is in the kernel already is announced again */
+            core->due.vips = true; /* opened: what is in the kernel already is announced again */
         }
         core->agent.gate = gate;
         core_act(actions, ACT_LEASE, 0)->lease_end = gate;
     }
     if (running) {
-        core_deadline(actions, core->agent.lease_end);
+        core_deadline(actions, core->lease.end);
     } else {
         core->agent.gate = 0;
     }
@@ -160,7 +158,7 @@ void agent_kernel(struct core *core, const struct event *event, struct actions *
     if (event->kernel.present == was && event->kernel.failed == had_failed && (!was_late || event->kernel.late)) {
         return; /* the echo of what is known: thousands of these must cost little */
     }
-    core->agent.dirty = core->agent.results = true;
+    core->due.vips = core->agent.results = true;
     if (event->kernel.present == was && !was_late) {
         return;
     }
@@ -216,7 +214,7 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
         core_act(actions, ACT_ADDR_DEL, 0)->addr = core->agent.where[vip];
     }
     if (asked > 0) {
-        core->agent.dirty = actions->more = true; /* this step's room is taken */
+        core->due.vips = actions->more = true; /* this step's room is taken */
     }
     return n == 0 && asked == 0;
 }
@@ -317,25 +315,9 @@ static void update_held(struct core *core, time_ns now)
     struct lacks lacks;
     uint64_t held = compute_held(core, now, &lacks);
     if (held != core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0) {
-        core->agent.beat_now = core->agent.beat_now || held < core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0;
+        core->due.heartbeat = core->due.heartbeat || held < core->agent.held || memcmp(&lacks, &core->agent.lacks, sizeof lacks) != 0;
         core->agent.held = held;
         core->agent.lacks = lacks;
-    }
-}
-
-static void own_hearing(struct core *core, time_ns now)
-{
-    if (core->slot == SLOT_NONE) {
-        return;
-    }
-    core->hearing[core->slot].heard = now;
-    core->hearing[core->slot].applied = agent_get_reported_index(core);
-    FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
-        struct runout *r = &core->runout[i][core->slot];
-        if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
-            *r = (struct runout){n->fence, long_lease_get_promise_end(core, i)};
-            core->settle_dirty = true;
-        }
     }
 }
 
@@ -348,51 +330,10 @@ static void settle_deadline(struct core *core, time_ns now, struct actions *acti
             if (at != NEVER && at > now) {
                 core_deadline(actions, at);
             } else if (at != NEVER && core->waiters[i]) {
-                core->settle_dirty = true;
+                core->due.settling = true;
             }
         }
     }
-}
-
-static void step_shutdown(struct core *core, time_ns now, struct actions *actions)
-{
-    if (!core->agent.shutdown || core->agent.exited) {
-        return;
-    }
-    bool waits_for_disk = core->release.awaits_next_owner || disk_any_voter_writes(core, now);
-    bool is_preparing = core_prepares_release(core);
-    if (is_preparing) {
-        core->agent.shutdown_since = now; /* Hooks and units have limits of their own. */
-    }
-    if (core->agent.n_present < core->agent.n_leaving || waits_for_disk || is_preparing) { /* it is getting on */
-        time_ns by = now + 4 * core_promise(core), last = core->agent.shutdown_since + SHUTDOWN_MAX;
-        core->agent.n_leaving = core->agent.n_present;
-        core->agent.shutdown_by = MIN(by, last);
-    }
-    bool owns = false;
-    FOR_USED_VIPS(vip, v, core->table) {
-        owns |= core->slot != SLOT_NONE && v->owner == core->slot;
-    }
-    bool led = core->lead.role == RAFT_ROLE_LEADER;
-    bool quorum = core_is_leased(core, now);
-    if ((owns || led || core->agent.n_present > 0 || is_preparing) && quorum && now < core->agent.shutdown_by) {
-        core->agent.idle_since = now;
-        core_deadline(actions, core->agent.shutdown_by);
-        return;
-    }
-    time_ns vote_deadline = core->agent.shutdown_since + SHUTDOWN_MAX;
-    if (quorum && now < vote_deadline && departure_is_pending(core, core->slot, now)) {
-        core->agent.idle_since = now;
-        core_deadline(actions, vote_deadline);
-        return;
-    }
-    /* `released` is told twice, so that one lost datagram costs the new owner nothing */
-    if (quorum && now < core->agent.idle_since + core_interval(core) * 3 / 2) {
-        core_deadline(actions, core->agent.idle_since + core_interval(core) * 3 / 2);
-        return;
-    }
-    core->agent.exited = true;
-    core_act(actions, ACT_EXIT, 0);
 }
 
 static void hold_and_drop(struct core *core, time_ns now, struct actions *actions)
@@ -407,7 +348,7 @@ static void hold_and_drop(struct core *core, time_ns now, struct actions *action
         if (announce_kept(core, now, actions)) {
             add_permitted(core, now, actions);
         } else {
-            core->agent.dirty = actions->more = true;
+            core->due.vips = actions->more = true;
         }
     }
 }
@@ -422,7 +363,7 @@ static void take_results(struct core *core, time_ns now, struct actions *actions
         release_update_report(core);
         update_held(core, now);
     }
-    core->agent.dirty = actions->more = true;
+    core->due.vips = actions->more = true;
 }
 
 /* Looks at every VIP, when there is reason to and it is time. Address operations by the hundred take time: after the results of one
@@ -432,48 +373,55 @@ static void look_at_all(struct core *core, bool turned, time_ns now, struct acti
 {
     time_ns look_at = core->agent.breath ? now : core->agent.look_at;
     if (core->agent.breath && !turned) {
-        core->agent.dirty = actions->more = true;
+        core->due.vips = actions->more = true;
     } else if (now < look_at) {
-        core->agent.dirty = true;
+        core->due.vips = true;
         core_deadline(actions, look_at);
     } else {
         core->agent.look_at = look_again(core->table, now);
-        bool settle = core->settle_dirty;
-        core->agent.breath = core->agent.dirty = core->settle_dirty = false;
+        bool settle = core->due.settling;
+        core->agent.breath = core->due.vips = core->due.settling = false;
         hold_and_drop(core, now, actions);
         release_update_report(core);
         update_held(core, now);
-        core->settle_dirty = core->settle_dirty || settle; /* leader_step looks at it, then clears it */
+        core->due.settling = core->due.settling || settle; /* leader_step looks at it, then clears it */
     }
 }
 
 void agent_step(struct core *core, bool turned, time_ns now, struct actions *actions)
 {
-    own_hearing(core, now);
+    voter_hear_self(core, agent_get_reported_index(core), now);
     settle_deadline(core, now, actions);
     lease_update(core);
     update_gate(core, now, actions);
     update_adoption(core, now, actions);
     if (core->agent.retry_at && now >= core->agent.retry_at) {
         core->agent.retry_at = 0;
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     if (core->hook.due <= now || core->release.due <= now) {
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     tenure_step(core, now, actions);
     dry_run_step(core, now, actions);
-    if (core->agent.defends && agent_is_fence_open(core, now)) {
+    if (core->due.defence && agent_is_fence_open(core, now)) {
         address_conflict_defend(core, now, actions);
     }
     if (core->agent.results) {
         take_results(core, now, actions);
-    } else if (core->agent.dirty || core->settle_dirty || core->agent.told.applied != agent_get_reported_index(core)) {
+    } else if (core->due.vips || core->due.settling || core->beat.told.applied != agent_get_reported_index(core)) {
         look_at_all(core, turned, now, actions);
     }
     lease_return_promises(core, now);
     hook_step(core, now, actions);
     time_ns due = MIN(core->hook.due, core->release.due);
     core_deadline(actions, due > now ? due : now + MS); /* due, and put off: see look_at */
-    step_shutdown(core, now, actions);
+}
+
+void agent_announce_all_again(struct core *core)
+{
+    for (unsigned word = 0; word < core->words; word++) {
+        core->agent.silent[word] |= core->agent.present[word];
+    }
+    core->due.vips = true;
 }

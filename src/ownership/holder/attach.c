@@ -6,7 +6,7 @@
  * provider sent the VIP last, the address is added without waiting for the program.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "table/provider.h"
 
 #define FAILURES_BEFORE_REFUSAL 3
@@ -201,7 +201,7 @@ void attach_handle_result(struct core *core, const struct event *event)
         return; /* The result is about an earlier move. */
     }
     watch->is_running = false;
-    core->agent.dirty = true;
+    core->due.vips = true;
     core->agent.watch_at = 0;
     if (event->hook.result.end == PROGRAM_SUCCEEDED || event->hook.result.end == PROGRAM_REPAIRED) {
         handle_program_success(core, vip, event);
@@ -270,7 +270,7 @@ bool attach_step(struct core *core, unsigned vip, time_ns now, struct actions *a
         start_program(core, vip, now, actions);
     }
     if (now >= watch->run_at && !is_present) {
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     tenure_set_deadline(watch->run_at, now, actions);
     return true;

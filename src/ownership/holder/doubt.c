@@ -2,7 +2,7 @@
  * a VIP's owner, the cause is then probably common to both nodes, and a move would help nobody. Heartbeats
  * carry the doubts to the leader's planner. See docs/design/serving.md. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 /* Updates the doubt about a check after a run. `before` is the check's state without that run. */
 void doubt_record_run(struct core *core, int check, const struct damping *before, time_ns now)
@@ -11,7 +11,7 @@ void doubt_record_run(struct core *core, int check, const struct damping *before
     const struct damping *after = &core->health.checks[check];
 
     if (after->last != before->last) {
-        core->agent.beat_now = true;
+        core->due.heartbeat = true;
     }
     if (!after->last || after->verdict != DAMPING_PASSES) {
         return;
@@ -37,21 +37,4 @@ uint64_t doubt_get_own_checks(const struct core *core, time_ns now)
         }
     }
     return doubted;
-}
-
-/* Collects the doubts of all nodes in core->doubt.of_nodes. Returns whether they have changed. */
-bool doubt_collect_from_nodes(struct core *core, time_ns now)
-{
-    bool has_changed = false;
-
-    for (int node = 0; node < core->nodes_end; node++) {
-        uint64_t doubted = core->hearing[node].last.doubted;
-
-        if (node == core->slot) {
-            doubted = doubt_get_own_checks(core, now);
-        }
-        has_changed |= core->doubt.of_nodes[node] != doubted;
-        core->doubt.of_nodes[node] = doubted;
-    }
-    return has_changed;
 }

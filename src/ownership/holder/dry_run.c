@@ -7,7 +7,7 @@
  * docs/design/provider-addresses.md.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "table/provider.h"
 
 #define TRIES_MAX 3
@@ -15,62 +15,6 @@
 /* A result that has not arrived this long after the program's timeout counts as a failure. */
 #define RESULT_MARGIN_NS (2000 * MS)
 #define ACTIONS_PER_STEP_MAX 8
-
-/* ---------------------------------------------------------------- The leader */
-
-/* Adds a step to the next proposal. One proposal is about one node, and the next plan finds the others. */
-static void queue_step(struct core *core, int slot, int node, enum dry_run_step step)
-{
-    uint32_t n = core->dry_run.n_next_steps;
-    const struct conflict_item item = {
-        .vip = (uint16_t)slot, .moved = core->table->vips[slot].moved, .dry_run = step};
-
-    if (n == CONFLICTS_MAX || (n > 0 && core->dry_run.next_node != node)) {
-        return;
-    }
-    if (provider_is_dry_run_step_valid(core->table, node, &item)) {
-        core->dry_run.next_node = node;
-        core->dry_run.next_steps[n] = item;
-        core->dry_run.n_next_steps++;
-    }
-}
-
-uint32_t dry_run_defer_moves(struct core *core, uint32_t n)
-{
-    uint32_t n_left = plan_defer_moves_for_dry_runs(core->table, &core->lead.scratch, core->lead.moves, n);
-
-    core->dry_run.defers_moves = n_left < n;
-    core->dry_run.n_next_steps = 0;
-    FOR_VIPS(slot, vip, core->table) {
-        int8_t wanted = core->lead.scratch.target[slot];
-        int requested = provider_get_dry_run_node(vip);
-
-        if (wanted != SLOT_NONE) {
-            queue_step(core, slot, wanted, DRY_RUN_REQUESTED);
-        } else if (requested != SLOT_NONE) {
-            queue_step(core, slot, requested, DRY_RUN_CANCELLED);
-        }
-    }
-    return n_left;
-}
-
-bool dry_run_propose_steps(struct core *core, struct actions *actions)
-{
-    if (core->dry_run.n_next_steps == 0) {
-        return false;
-    }
-    struct command *command = leader_command(core, COMMAND_CONFLICT);
-    command->conflict.node = (int8_t)core->dry_run.next_node;
-    command->conflict.id = core->table->nodes[core->dry_run.next_node].id;
-    command->conflict.items = core->dry_run.next_steps;
-    command->conflict.n_items = core->dry_run.n_next_steps;
-    leader_propose(core, actions);
-    core->dry_run.n_next_steps = 0;
-    core->lead.plan_dirty = true;
-    return true;
-}
-
-/* ---------------------------------------------------------------- The target of the move */
 
 /* Returns whether the table waits for this node's result of a dry run. */
 static bool is_requested(const struct core *core, const struct vip *vip)

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 /* The checks that are about this node, or about a VIP that it may own. */
 static uint64_t wanted(const struct core *core)
@@ -107,7 +107,7 @@ static void count_fresh_run(struct core *core, const struct event *event)
     } else if (*passes < UINT8_MAX) {
         (*passes)++;
     }
-    core->agent.beat_now = true;
+    core->due.heartbeat = true;
 }
 
 void health_result(struct core *core, const struct event *event, struct actions *actions)
@@ -131,49 +131,6 @@ void health_result(struct core *core, const struct event *event, struct actions 
     bool passes = damping->verdict == DAMPING_PASSES;
     core->health.passing = (core->health.passing & ~(1ull << i)) | (uint64_t)passes << i;
     core->health.failing = (core->health.failing & ~(1ull << i)) | (uint64_t)!passes << i;
-    core->agent.beat_now = true;
+    core->due.heartbeat = true;
     core_log(actions, passes ? LOG_CHECK_PASSES : LOG_CHECK_FAILS, core->slot, SLOT_NONE, i);
-}
-
-/* Whether the table says the same of the node. */
-static bool is_known(const struct core *core, int node, uint64_t passing, uint64_t failing)
-{
-    for (int i = 0; i < CHECKS_MAX; i++) {
-        const struct check *check = &core->table->checks[i];
-
-        if (check->spec.name[0] != '\0' && (in_set(check->passing, node) != (passing >> i & 1) ||
-                                            in_set(check->failing, node) != (failing >> i & 1))) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool health_lead(struct core *core, time_ns now, struct actions *actions)
-{
-    if (core->table->checks_index == 0) {
-        return false;
-    }
-    for (int node = 0; node < NODES_MAX; node++) {
-        const struct hearing *h = &core->hearing[node];
-        bool self = node == core->slot;
-        uint64_t checks = self ? core->table->checks_index : h->last.checks;
-        uint64_t passing = self ? core->health.passing : h->last.passing;
-        uint64_t failing = self ? core->health.failing : h->last.failing;
-
-        if (!core->table->nodes[node].used || !h->heard || core_silent(core, node, now) ||
-            checks != core->table->checks_index || (passing & failing) != 0 ||
-            is_known(core, node, passing, failing)) {
-            continue;
-        }
-        struct command *command = leader_command(core, COMMAND_HEALTH);
-        command->health.node = (int8_t)node;
-        command->health.id = core->table->nodes[node].id;
-        command->health.checks = checks;
-        command->health.passing = passing;
-        command->health.failing = failing;
-        leader_propose(core, actions);
-        return true;
-    }
-    return false;
 }

@@ -5,7 +5,7 @@
  * waits for; when it has ended the address is added, and when it is announced after-take is asked for. Failure mode:
  * a hook that does not end in time is waited for no longer (its `until`). before-release is a stage of release.c. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
 
 #define ROOM 480 /* actions of a step beyond which hooks wait for the next one */
@@ -82,7 +82,7 @@ void hook_ended(struct core *core, const struct event *event)
         dry_run_handle_result(core, event);
         break;
     }
-    core->agent.dirty = true;
+    core->due.vips = true;
 }
 
 /* ---------------------------------------------------------------- after */

@@ -7,7 +7,7 @@
 
 #include <assert.h>
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "table/units.h"
 
 #define LONG_REFUSAL_NS (600000 * MS) /* After this time, the other nodes are tried again. */
@@ -132,7 +132,7 @@ bool refusal_step(struct core *core, unsigned vip, time_ns now, struct actions *
         tenure_mark_changed(core, vip);
     }
     if (watch->retry_at != 0 && now >= watch->retry_at) {
-        core->agent.dirty = true;
+        core->due.vips = true;
     }
     tenure_set_deadline(watch->retry_at, now, actions);
     return true;

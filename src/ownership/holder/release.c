@@ -9,7 +9,7 @@
 
 #include "ownership/holder/release.h"
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "ownership/lease/released.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
@@ -414,7 +414,7 @@ static struct progress compute_progress(const struct core *core)
         if (!RULE(N3_KERNEL) || !right_denied(core, slot)) {
             continue;
         }
-        if (!right_admitted(core) || !is_leaving_address(core, slot)) {
+        if (!lease_is_admitted(core) || !is_leaving_address(core, slot)) {
             return (struct progress){0}; /* The table does not say since when this address is forbidden. */
         }
         limit_progress(core, slot, &progress);

@@ -1,6 +1,6 @@
 /* The report: what a node says of itself, its interfaces above all, until the table has it. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 #include <string.h>
 
@@ -77,4 +77,9 @@ void report_send(struct core *core, time_ns now, struct actions *actions)
         core_act(actions, ACT_REPORT, core->lead.leader);
     }
     core_deadline(actions, core->agent.report_at);
+}
+
+void report_cancel_delay(struct core *core)
+{
+    core->agent.report_at = 0;
 }

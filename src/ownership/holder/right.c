@@ -1,18 +1,12 @@
 /* The right to hold a VIP (N2), by the table, the lease and what other hosts claim. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "ownership/holder/release.h"
-#include "ownership/lease/epoch.h"
-
-bool right_admitted(const struct core *core)
-{
-    return core->slot != SLOT_NONE && (core->table->nodes[core->slot].status == NODE_ADMITTED || !RULE(N2_ADMIT));
-}
 
 bool right_denied(const struct core *core, unsigned vip)
 {
     const struct vip *v = &core->table->vips[vip];
-    return !right_admitted(core) || !v->used || (v->owner != core->slot && RULE(N2_OWNER)) ||
+    return !lease_is_admitted(core) || !v->used || (v->owner != core->slot && RULE(N2_OWNER)) ||
            !addr_equal(&v->address.addr, &core->agent.where[vip]);
 }
 
@@ -29,21 +23,13 @@ bool right_permitted(const struct core *core, unsigned vip, time_ns now)
     if (core->roll_call.is_waiting) {
         return false;
     }
-    return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && v->used &&
+    return (core->caught_up || !RULE(N2_CATCH)) && lease_is_admitted(core) && v->used &&
            (v->owner == core->slot || !RULE(N2_OWNER)) && (adopted(core, vip) || core_previous_owner_has_released(core, (int)vip, now) || !RULE(N2_PREV));
 }
 
 bool right_allowed(const struct core *core, unsigned vip, time_ns now)
 {
     return right_permitted(core, vip, now) && !address_conflict_blocks_vip(core, vip);
-}
-
-bool core_is_leased(const struct core *core, time_ns now)
-{
-    if (core->pair.yield_at != 0 || epoch_suspends_leases(core)) {
-        return false;
-    }
-    return (core->caught_up || !RULE(N2_CATCH)) && right_admitted(core) && now < core->agent.lease_end;
 }
 
 const struct link *core_link_for(const struct core *core, int vip)

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 /* Discards what this node knew about the VIP. An owner continues with the obstacles that the table has. */
 static void start_tenure(struct core *core, unsigned vip, time_ns now)
@@ -18,7 +18,7 @@ static void start_tenure(struct core *core, unsigned vip, time_ns now)
     address_conflict_reset(core, vip, &known, now);
     refusal_reset(core, vip, &known, now);
     attach_reset(core, vip, &known);
-    core->agent.dirty = true;
+    core->due.vips = true;
     core->agent.obstacles_differ = true;
     tenure_set_watched(core, vip, obstacles_exist(&known) || attach_is_running(core, vip));
 }

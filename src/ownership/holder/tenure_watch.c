@@ -1,6 +1,6 @@
 /* Keeps the set of VIPs whose obstacles need timers or reports, for the state machines of tenure.h. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 #define OVERDUE_POLL_NS (5000 * MS)
 
@@ -33,7 +33,7 @@ void tenure_set_watched(struct core *core, unsigned vip, bool is_watched)
 
 void tenure_mark_changed(struct core *core, unsigned vip)
 {
-    core->agent.dirty = true;
+    core->due.vips = true;
     core->agent.obstacles_differ = true;
     tenure_set_watched(core, vip, true);
 }

@@ -4,8 +4,8 @@
  * starting them.
  */
 
+#include "ownership/holder/holder_private.h"
 #include "table/units.h"
-#include "ownership/core_private.h"
 
 void units_handle_event(struct core *core, const struct event *event)
 {
@@ -15,7 +15,7 @@ void units_handle_event(struct core *core, const struct event *event)
     } else {
         refusal_end(core, event->units.vip, REFUSAL_UNIT);
     }
-    core->agent.dirty = true;
+    core->due.vips = true;
 }
 
 bool units_may_be_running(const struct core *core, unsigned vip)
@@ -42,5 +42,5 @@ bool core_units_are_starting(const struct core *core, int slot)
 
 time_ns core_get_lease_end(const struct core *core, time_ns now)
 {
-    return core_is_leased(core, now) ? core->agent.lease_end : 0;
+    return core_is_leased(core, now) ? core->lease.end : 0;
 }

@@ -1,6 +1,6 @@
 /* Who may hold VIPs: the leader fences, clears and admits nodes (L1, L2, L4). */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 /* Whether a majority of the voters, this one among them, misses the node. When it died they all do, at the same time,
  * and say so at once; lost datagrams are missed by one at a time. */
@@ -75,7 +75,7 @@ static bool may_leave(const struct core *core, int i, time_ns now)
 
 bool admission_fence(struct core *core, time_ns now, struct actions *actions)
 {
-    time_ns leave_at = core->disk.leave_at; /* for all of them: who has nowhere to go does not keep the next one */
+    time_ns leave_at = core->lead.disk_leave_at; /* for all of them: who has nowhere to go does not keep the next one */
     for (int i = 0; i < core->nodes_end; i++) {
         bool must = must_fence(core, i, now);
         if (!must && !may_leave(core, i, now)) {
@@ -96,8 +96,8 @@ bool admission_fence(struct core *core, time_ns now, struct actions *actions)
         command->fence.n_moves = moves_urgent(
             core, plan_moves(&input, &core->lead.scratch, core->lead.moves, VIPS_MAX), now);
         if (!must && !all_go_elsewhere(core, i, command->fence.n_moves)) {
-            core->disk.leave_at = now + core_suspect(core);
-            core_deadline(actions, core->disk.leave_at);
+            core->lead.disk_leave_at = now + core_suspect(core);
+            core_deadline(actions, core->lead.disk_leave_at);
             continue;
         }
         if (!must) {
@@ -135,7 +135,7 @@ static bool may_admit(const struct core *core, int i, time_ns now, struct action
         (RULE(L4_RELEASED) && (h->last.applied < n->fence || h->last.released < n->fence))) {
         return false;
     }
-    if (i == core->slot && core->agent.shutdown) {
+    if (i == core->slot && core->shutdown.has_begun) {
         return false;
     }
     core_deadline(actions, admit_at(core, i) > now ? admit_at(core, i) : NEVER);

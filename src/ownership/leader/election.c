@@ -3,7 +3,7 @@
  * complete log (ties: the lowest id) starts an ordinary election at once, as if that leader had told it to.
  * Always safe, since it is an ordinary election; Raft's own randomized timers stay as the fall-back. */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 /* Whether a's log is more complete than b's; equal logs: the lower id. */
 static bool better(const struct heartbeat *a, const struct heartbeat *b)
@@ -31,12 +31,12 @@ static bool is_deaf(const struct core *core, int leader, time_ns now, struct act
 void election_reached(struct core *core, const struct event *event)
 {
     int node = table_node_by_id(core->table, event->reached.node);
-    struct hearing *h = node == SLOT_NONE ? NULL : &core->hearing[node];
+    const struct hearing *h = node == SLOT_NONE ? NULL : &core->hearing[node];
 
     if (!h || !h->last.run || h->last.run == event->reached.run || core_silent(core, node, event->now)) {
         return;
     }
-    h->since = h->since <= h->heard ? event->now : h->since; /* once: what starts again and again, and never speaks, is silent */
+    restart_note_new_process(core, node, event->now);
     core->lead.restarted |= event->reached.node == core->lead.leader;
 }
 
@@ -52,10 +52,10 @@ void election_step(struct core *core, time_ns now, struct actions *actions)
     if (!told) {
         told = is_deaf(core, leader, now, actions);
     }
-    if (!told && !in_set(core->agent.missing, leader)) {
+    if (!told && !in_set(core->beat.missing, leader)) {
         return;
     }
-    struct heartbeat self = {.from = core->self, .last_term = core->agent.last_term, .last_index = core->agent.last_index};
+    struct heartbeat self = {.from = core->self, .last_term = core->beat.last_term, .last_index = core->beat.last_index};
     int agree = 1;
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 #define SINCE_MS_MASK ((1ull << 48) - 1) /* the 48 bits of fitness.since_ms */
 

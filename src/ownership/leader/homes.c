@@ -10,7 +10,7 @@
  * of its VIPs. A node is no longer waited for once it has been usable for a while and has all of what it had but for what was given
  * elsewhere on purpose. */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 #define YOUNG (60000 * MS)   /* runs of a cluster that was just started */
 #define SETTLED (10000 * MS) /* a node that has been usable for so long is back */
@@ -66,7 +66,7 @@ void homes_step(struct core *core, time_ns now)
 {
     uint64_t missing = 0, back = 0;
 
-    if (!core->lead.awaited || (now < core->lead.homes_at && !core->lead.plan_dirty)) {
+    if (!core->lead.awaited || (now < core->lead.homes_at && !core->due.plan)) {
         return;
     }
     core->lead.homes_at = now + AGAIN;

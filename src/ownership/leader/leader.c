@@ -5,9 +5,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/lease/epoch.h"
-#include "ownership/lease/long_lease.h"
+#include "ownership/leader/leader_private.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
 static void has_led(struct core *core)
@@ -30,7 +28,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.restarted = false;
     }
     if (event->role.leader != 0 && event->role.leader != core->self) {
-        outage_defer_to_other_leader(core);
+        outage_forget_lost_majority(core);
     }
     if (won || lost) {
         homes_forget(core);
@@ -39,7 +37,7 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
     core->lead.term = event->role.term;
     core->lead.leader = event->role.leader;
     has_led(core);
-    core->agent.report_at = 0;
+    report_cancel_delay(core);
     if (won) {
         core->lead.barrier = 0;
         core->lead.own = NEVER;
@@ -47,12 +45,12 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.configuring = false;
         core->lead.no_spare_voter_since = 0;
         memset(core->lead.lost_since, 0, sizeof core->lead.lost_since);
-        core->lead.plan_dirty = core->settle_dirty = true;
+        core->due.plan = core->due.settling = true;
         fitness_reset_all(core);
         core->lead.usable = 0; /* whoever is usable has been so from now on, as far as this leader knows */
         core->lead.ripe_at = core->lead.planned_by = core->lead.awaited_by = 0;
         core->lead.n_planned = 0;
-        core->dry_run.n_next_steps = 0;
+        core->dry_run_requests.n_next_steps = 0;
         core->lead.fresh = true;
         core->lead.told = false;
         for (int i = 0; i < NODES_MAX; i++) {
@@ -79,7 +77,7 @@ void leader_proposed(struct core *core, const struct event *event)
         if (core->lead.barrier == 0) {
             core->lead.barrier = event->proposed.index;
         }
-        core->lead.plan_dirty |= event->proposed.index != core->table->applied + 1; /* what comes before it is not known yet */
+        core->due.plan |= event->proposed.index != core->table->applied + 1; /* what comes before it is not known yet */
         return;
     }
     if (core->lead.configuring) { /* it comes back to that by itself */
@@ -88,7 +86,7 @@ void leader_proposed(struct core *core, const struct event *event)
         return;
     }
     core->lead.try_at = event->now + (core_interval(core) ? core_interval(core) : 100 * MS);
-    core->lead.plan_dirty = true;
+    core->due.plan = true;
     core->lead.own = core->lead.barrier ? core->table->applied : NEVER;
 }
 
@@ -97,10 +95,10 @@ static void hand_over(struct core *core, time_ns now, struct actions *actions)
 {
     const struct node *self = core->slot == SLOT_NONE ? NULL : &core->table->nodes[core->slot];
     bool leaves = self && self->leaving && self->leaving_run == core->run; /* else an earlier run did */
-    if (!self || !(self->draining || leaves || core->agent.shutdown)) {
+    if (!self || !(self->draining || leaves || core->shutdown.has_begun)) {
         return;
     }
-    if (!core->agent.shutdown) {
+    if (!core->shutdown.has_begun) {
         for (int i = 0; i < core->table->vips_end; i++) {
             if (core->table->vips[i].used && core->table->vips[i].owner == core->slot &&
                 table_may_own(core->table, core->slot, &core->table->vips[i])) {
@@ -195,38 +193,38 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
 
 void leader_step(struct core *core, time_ns now, struct actions *actions)
 {
-    bool settle = core->settle_dirty;
-    core->settle_dirty = false;
+    bool settle = core->due.settling;
+    core->due.settling = false;
     if (core->lead.role != RAFT_ROLE_LEADER) {
         return;
     }
     if (now < core->lead.try_at) {
         core_deadline(actions, core->lead.try_at);
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     if (!core->lead.barrier) {
         core_act(actions, ACT_BARRIER, 0);
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     if (!leader_ready(core) || !core->table->cluster_id) {
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     if (core->table->epoch.awaited != 0) {
         epoch_propose_confirmation(core, actions);
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     if (!core_hears_majority(core, now) || slew_unfit(core)) {
         hand_on(core, now, actions);
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     if (now < core->lead.look_at) {
         core_deadline(actions, core->lead.look_at);
-        core->settle_dirty = settle;
+        core->due.settling = settle;
         return;
     }
     core->lead.look_at = look_again(core->table, now);
@@ -234,7 +232,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
         core->lead.fresh = false;
         homes_begin(core, now);
     }
-    if (settle || core->lead.any_unsettled || core->lead.plan_dirty) {
+    if (settle || core->lead.any_unsettled || core->due.plan) {
         overview_unsettled(core, now, actions);
     }
     overview_lacking(core, now, actions);

@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/leader/departure.h"
-#include "ownership/view/contact.h"
+#include "ownership/leader/leader_private.h"
+#include "ownership/standing/contact.h"
+#include "ownership/standing/departure.h"
 #include "table/fallback.h"
 #include "table/provider.h"
 #include "table/resting.h"
@@ -189,26 +189,11 @@ bool maintenance_refuses(struct core *core, const struct maintenance_command *be
     return false;
 }
 
-uint64_t core_node_run(const struct core *core, int node)
-{
-    return node == core->slot ? core->run : core->hearing[node].last.run;
-}
-
 static bool has_restarted(const struct core *core, int node)
 {
     uint64_t before = core->table->maintenance.node_run;
 
     return before != 0 && core_node_run(core, node) != 0 && core_node_run(core, node) != before;
-}
-
-void core_set_boot_id(struct core *core, uint64_t boot_id)
-{
-    core->boot_id = boot_id;
-}
-
-uint64_t core_get_node_boot_id(const struct core *core, int node)
-{
-    return node == core->slot ? core->boot_id : core->hearing[node].last.boot_id;
 }
 
 static bool has_rebooted(const struct core *core, int node)

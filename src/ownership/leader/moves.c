@@ -1,6 +1,6 @@
 /* Moves: when the leader asks the planner, and how a plan gets into the log (L3); deleted VIPs that nobody has any more. */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
 {
@@ -32,29 +32,29 @@ static bool update_plan_due(struct core *core, const struct plan_input *input, t
             core->lead.usable_since[i] = in_set(input->usable & ~core->lead.usable, i) ? now : core->lead.usable_since[i];
         }
         core->lead.usable = input->usable;
-        core->lead.plan_dirty = true;
+        core->due.plan = true;
     }
     if (doubt_collect_from_nodes(core, now)) {
-        core->lead.plan_dirty = true;
+        core->due.plan = true;
     }
     homes_step(core, now);
     time_ns ripe = core->lead.ripe_at ? core->lead.ripe_at : NEVER; /* failback: a preferred node will have been usable for long enough */
     time_ns calm = core->lead.uneven ? core->lead.calm_at : NEVER;
     time_ns by = core->lead.awaited_by ? core->lead.awaited_by : NEVER;
-    core->lead.plan_dirty = core->lead.plan_dirty || now >= ripe || now >= calm || now >= by;
-    if (!core->lead.plan_dirty) {
+    core->due.plan = core->due.plan || now >= ripe || now >= calm || now >= by;
+    if (!core->due.plan) {
         core_deadline(actions, MIN(ripe, calm));
         core_deadline(actions, by);
     }
-    return core->lead.plan_dirty;
+    return core->due.plan;
 }
 
 static void plan(struct core *core, struct plan_input *input, time_ns now, struct actions *actions)
 {
     input->homes = core_homes(core);
-    input->doubts = core->doubt.of_nodes;
+    input->doubts = core->lead.doubts;
     input->patient = !core->lead.awaited_by || now < core->lead.awaited_by;
-    core->lead.plan_dirty = core->lead.uneven = false;
+    core->due.plan = core->lead.uneven = false;
     uint32_t n = plan_moves(input, &core->lead.scratch, core->lead.moves, VIPS_MAX);
     if (!core->lead.scratch.awaits) {
         core->lead.awaited_by = 0;
@@ -78,7 +78,7 @@ static void plan(struct core *core, struct plan_input *input, time_ns now, struc
 static bool end_rebalance(struct core *core, struct actions *actions)
 {
     if (!core->table->rebalance || core->lead.n_planned || core->lead.any_unsettled || core->lead.awaited_by ||
-        core->dry_run.defers_moves || maintenance_is_open(&core->table->maintenance)) {
+        core->dry_run_requests.defers_moves || maintenance_is_open(&core->table->maintenance)) {
         return false;
     }
     leader_command(core, COMMAND_REBALANCE)->rebalance.done = core->table->rebalance;
@@ -179,5 +179,5 @@ bool core_change_pending(const struct core *core, int vip, uint64_t index)
     for (uint32_t i = 0; i < core->lead.n_planned && !planned; i++) {
         planned = core->lead.planned[i].vip == vip;
     }
-    return planned || core->dry_run.defers_moves || core->lead.plan_dirty || !leader_ready(core) || (owner != SLOT_NONE && core->hearing[owner].applied < index);
+    return planned || core->dry_run_requests.defers_moves || core->due.plan || !leader_ready(core) || (owner != SLOT_NONE && core->hearing[owner].applied < index);
 }

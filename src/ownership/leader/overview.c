@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
 #include "ownership/holder/release.h"
+#include "ownership/leader/leader_private.h"
 #include "ownership/lease/released.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the
@@ -78,7 +78,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
         }
     }
     if (core->lead.any_unsettled != before) {
-        core->lead.plan_dirty = core->lead.plan_dirty || !core->lead.n_planned;
+        core->due.plan = core->due.plan || !core->lead.n_planned;
     }
     for (int i = 0; i < core->nodes_end; i++) {
         struct lag *lag = &core->lead.unreleased[i];

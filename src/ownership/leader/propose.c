@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 /* Initialises the leader's single command buffer. Returns the command, which the caller fills in and
  * passes on with leader_propose(). */
@@ -24,7 +24,7 @@ void leader_propose(struct core *core, struct actions *actions)
 {
     core->lead.own = NEVER;
     if (core->lead.n_planned > 0) {
-        core->lead.plan_dirty = true;
+        core->due.plan = true;
     }
     core->lead.n_planned = 0;
     struct action *action = core_act(actions, ACT_PROPOSE, 0);
@@ -38,11 +38,4 @@ bool leader_ready(const struct core *core)
 {
     return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
            core->table->applied >= core->lead.own;
-}
-
-/* Returns whether this node leads a bootstrapped cluster and has applied its Raft barrier. */
-bool core_is_leader(const struct core *core)
-{
-    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
-           core->table->applied >= core->lead.barrier && core->table->cluster_id;
 }

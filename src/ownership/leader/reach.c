@@ -7,7 +7,7 @@
  * docs/design/reachability.md.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 #include "table/lookup.h"
 
 _Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 #include "table/provider.h"
 #include "table/role.h"
 

@@ -6,9 +6,9 @@
 
 #include <stdio.h>
 
-#include "ownership/core_private.h"
-#include "ownership/leader/departure.h"
+#include "ownership/leader/leader_private.h"
 #include "ownership/pair/pair.h"
+#include "ownership/standing/departure.h"
 
 /* How dispensable a voter is. */
 enum weakness
@@ -224,7 +224,7 @@ static bool demote(struct core *core, int node, time_ns now, struct actions *act
  * for whom it took a VIP from: with it the table forgets who that was. */
 static bool is_drained(const struct core *core, int node)
 {
-    if (core->lead.plan_dirty) {
+    if (core->due.plan) {
         return false;
     }
     for (int i = 0; i < core->table->vips_end; i++) {

@@ -1,7 +1,7 @@
 /* The leader watches whether held VIPs serve their clients, and records each lasting change in the table. The
  * history and the notifications follow from these records. See docs/design/serving.md. */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 #include "table/fallback.h"
 #include "table/refusal.h"
 #include "table/serving.h"

@@ -6,7 +6,7 @@
 
 #include "ownership/leader/tune.h"
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 /*
  * If the leader has not checked the delays for this long, it may have missed some, and restarts its

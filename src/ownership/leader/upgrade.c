@@ -7,7 +7,7 @@
  * and needs an upgrade.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/leader/leader_private.h"
 
 /* Returns whether every other admitted node is sending heartbeats which report that it reads `format`. */
 static bool heartbeats_confirm_format(const struct core *core, uint32_t format, time_ns now)

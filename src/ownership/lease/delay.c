@@ -12,8 +12,7 @@
  * With `timing: auto`, a long pause after which the same process continued is remembered for days, because
  * it is likely to happen again. */
 
-#include "ownership/core_private.h"
-#include "ownership/pair/pair.h"
+#include "ownership/lease/lease_private.h"
 
 /* The longest delays are kept for two measuring windows of this length: the current one and the
  * previous one. */
@@ -156,7 +155,7 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
  * of that heartbeat, and `before` the send time of the one that a majority had acked previously. */
 void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
 {
-    bool was_idle = core->agent.rested || core->agent.told.rests;
+    bool was_idle = core->beat.rested || core->beat.told.rests;
     time_ns interval = core_interval(core) * (was_idle ? REST_INTERVALS : 1);
 
     if (!core->agent.running || core->slot == SLOT_NONE || before <= core->delays.awake || acked <= before) {
@@ -166,7 +165,7 @@ void delay_record_majority_ack(struct core *core, time_ns before, time_ns acked)
         return; /* A node that is the only voter gets no acks over the network. */
     }
     time_ns round_trip = core->last_now - acked;
-    round_trip -= MIN(core->agent.kept, round_trip);
+    round_trip -= MIN(core->lease.kept, round_trip);
     /* The gap is measured between send times, so that a long round trip does not look like a loss. */
     time_ns gap = acked - before;
     bool is_burst = gap > BURST_MIN_INTERVALS * interval && gap - interval > round_trip;

@@ -2,7 +2,7 @@
 
 #include "ownership/lease/epoch.h"
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 
 /* A report of a higher epoch counts for this many heartbeat timeouts, so a false one does no lasting harm. */
 #define OUTDATED_TIMEOUTS 8
@@ -29,20 +29,6 @@ bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now)
         core->epoch.outdated_until = now + OUTDATED_TIMEOUTS * core_suspect(core);
     }
     return (epoch == core->table->epoch.number && !epoch_is_table_behind(core)) || !RULE(T2_DATAGRAM);
-}
-
-void epoch_handle_event(struct core *core, const struct event *event)
-{
-    if (!event->epoch.must_yield) {
-        core->epoch.begun_alone = event->epoch.number;
-        return;
-    }
-    core->epoch.winner = MAX(core->epoch.winner, event->epoch.number);
-    if (core->pair.yield_at == 0) {
-        /* The heartbeats of this time let the winner record a split brain. */
-        core->pair.yield_at = event->now + core_suspect(core);
-        core->agent.beat_now = true;
-    }
 }
 
 /* From `index` on, the log indexes that `node` has reported belong to another log. */
@@ -75,25 +61,14 @@ void epoch_table_changed(struct core *core)
     core->epoch.outdated_until = 0;
     for (int node = 0; node < core->nodes_end; node++) {
         if (node != core->slot) {
-            core->agent.acked[node] = 0;
+            core->lease.acked[node] = 0;
             core->voter.owed[node] = (struct ack){0};
             discard_reports_of_node(core, node, core->table->epoch.index);
         }
     }
 }
 
-void epoch_propose_confirmation(struct core *core, struct actions *actions)
+void epoch_record_begun_alone(struct core *core, uint32_t epoch)
 {
-    const struct epoch *epoch = &core->table->epoch;
-
-    FOR_MEMBERS_OF(node, member, core) {
-        const struct heartbeat *last = &core->hearing[node].last;
-        bool has_entered = last->applied >= epoch->index && last->lease_ms == 0 && last->n_held == 0;
-        if ((node == core->slot || in_set(epoch->awaited, node)) && !has_entered && RULE(T1)) {
-            return;
-        }
-    }
-    leader_command(core, COMMAND_PAIR)->pair =
-        (struct pair_command){.action = PAIR_CONFIRM_EPOCH, .epoch = epoch->number};
-    leader_propose(core, actions);
+    core->epoch.begun_alone = epoch;
 }

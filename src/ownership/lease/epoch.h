@@ -14,13 +14,10 @@ bool epoch_suspends_leases(const struct core *core);
 /* Records the epoch of a heartbeat or an answer. Returns whether the rest of the datagram may be used. */
 bool epoch_accept_datagram(struct core *core, uint32_t epoch, time_ns now);
 
-/* Handles EV_EPOCH. */
-void epoch_handle_event(struct core *core, const struct event *event);
-
 /* Discards the acks and reports of the previous epoch if the table has entered a new one. */
 void epoch_table_changed(struct core *core);
 
-/* On the leader, proposes to confirm the epoch once no awaited member has a lease or a VIP. */
-void epoch_propose_confirmation(struct core *core, struct actions *actions);
+/* Records that this process has begun `epoch` while all other members were off. */
+void epoch_record_begun_alone(struct core *core, uint32_t epoch);
 
 #endif

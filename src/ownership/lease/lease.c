@@ -4,11 +4,10 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/lease/released.h"
 #include "ownership/lease/epoch.h"
+#include "ownership/lease/lease_private.h"
 #include "ownership/lease/long_lease.h"
-#include "ownership/pair/pair.h"
+#include "ownership/lease/released.h"
 
 /* How long a lease the ack is good for: what the voter has promised, not what this node's own table would have it promise, but no longer than
  * any timing of that table allows: a faulty voter says anything. Versions that do not say so know of one timing only. */
@@ -24,12 +23,12 @@ static time_ns granted_by(const struct core *core, uint32_t lease_us)
 /* An ack of this run's heartbeat `seq`, which is good for `lease` from when that was sent. Returns whether it counts. */
 static bool take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, time_ns now)
 {
-    bool counts = (seq > core->agent.returned_seq && !core->agent.returned) || !RULE(V4_VOID);
-    if (counts && seq != 0 && seq <= core->agent.seq && core->agent.seq - seq < SEND_RING) {
-        time_ns sent = RULE(N1_SEND) ? core->agent.sent[seq % SEND_RING] : now;
-        if (sent > core->agent.acked[voter] && lease > 0) {
-            core->agent.acked[voter] = sent;
-            core->agent.granted[voter] = lease;
+    bool counts = (seq > core->lease.returned_seq && !core->lease.returned) || !RULE(V4_VOID);
+    if (counts && seq != 0 && seq <= core->beat.seq && core->beat.seq - seq < SEND_RING) {
+        time_ns sent = RULE(N1_SEND) ? core->lease.sent[seq % SEND_RING] : now;
+        if (sent > core->lease.acked[voter] && lease > 0) {
+            core->lease.acked[voter] = sent;
+            core->lease.granted[voter] = lease;
             return true;
         }
     }
@@ -40,7 +39,7 @@ void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
 {
     if (ack->run == core->run || !RULE(N1_RUN)) {
         time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
-        core->agent.kept = MIN(kept, interval);
+        core->lease.kept = MIN(kept, interval);
         (void)take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
     }
 }
@@ -54,14 +53,14 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     if (!epoch_accept_datagram(core, answer->epoch, now)) {
         return;
     }
-    core->standing.replied_at[voter] = now;
-    if (answer->run == core->run && answer->seq > core->agent.returned_seq) {
-        core->agent.answered |= 1ull << voter;
+    core->replies.replied_at[voter] = now;
+    if (answer->run == core->run && answer->seq > core->lease.returned_seq) {
+        core->lease.answered |= 1ull << voter;
     }
     if (answer->acked && (answer->run == core->run || !RULE(N1_RUN))) {
-        core->agent.kept = 0;
+        core->lease.kept = 0;
         if (take_ack(core, voter, answer->seq, granted_by(core, answer->lease_us), now)) {
-            long_lease_record_ack(core, voter, answer, core->agent.acked[voter]);
+            long_lease_record_ack(core, voter, answer, core->lease.acked[voter]);
         }
     }
     FOR_FIRST(p, answer->promises, answer->n_promises) {
@@ -76,7 +75,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
                 continue; /* late: about an earlier fence */
             }
             *r = (struct runout){p->fence, at};
-            core->settle_dirty = true;
+            core->due.settling = true;
         }
     }
     if (!RULE(V3_NAMED)) {
@@ -110,15 +109,15 @@ time_ns lease_get_time_of_majority(const struct core *core, const time_ns at[NOD
 void lease_update(struct core *core)
 {
     if (epoch_suspends_leases(core)) {
-        memset(core->agent.acked, 0, sizeof core->agent.acked);
-        core->agent.lease_end = MIN(core->agent.lease_end, core->last_now);
-        core->agent.supported_until = 0;
+        memset(core->lease.acked, 0, sizeof core->lease.acked);
+        core->lease.end = MIN(core->lease.end, core->last_now);
+        core->lease.supported_until = 0;
         return;
     }
-    time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->agent.acked);
-    time_ns before = core->agent.lease_end;
+    time_ns ends[NODES_MAX], full[NODES_MAX], acked = lease_get_time_of_majority(core, core->lease.acked);
+    time_ns before = core->lease.end;
     for (int v = 0; v < core->nodes_end; v++) {
-        time_ns sent = core->agent.acked[v], lease = RULE(N1_GRANTED) ? core->agent.granted[v] : core_lease(core);
+        time_ns sent = core->lease.acked[v], lease = RULE(N1_GRANTED) ? core->lease.granted[v] : core_lease(core);
         ends[v] = sent ? sent + slew_shorten(core, lease) : 0;
         full[v] = sent ? sent + lease : 0;
     }
@@ -129,16 +128,16 @@ void lease_update(struct core *core)
             ends[v] = MAX(ends[v], long_end);
         }
     }
-    core->agent.lease_end = MAX(lease_get_time_of_majority(core, ends), pair_get_continued_lease_end(core, before));
-    if (!RULE(N1_NOW) && before > core->agent.lease_end) {
-        core->agent.lease_end = before;
+    core->lease.end = MAX(lease_get_time_of_majority(core, ends), pair_get_continued_lease_end(core, before));
+    if (!RULE(N1_NOW) && before > core->lease.end) {
+        core->lease.end = before;
     }
-    delay_record_majority_ack(core, core->agent.supported, acked);
-    core->agent.supported = acked;
-    core->agent.supported_until = lease_get_time_of_majority(core, full);
-    if (core->agent.foreign && (acked > core->agent.foreign || !RULE(N6_LATER))) {
-        core->agent.foreign = 0;
-        core->agent.dirty = core->agent.defends = true;
+    delay_record_majority_ack(core, core->lease.supported, acked);
+    core->lease.supported = acked;
+    core->lease.supported_until = lease_get_time_of_majority(core, full);
+    if (core->lease.foreign && (acked > core->lease.foreign || !RULE(N6_LATER))) {
+        core->lease.foreign = 0;
+        core->due.vips = core->due.defence = true;
     }
 }
 
@@ -146,24 +145,55 @@ void lease_update(struct core *core)
  * nothing of them any more; one that hears nobody would otherwise be promised support for ever. */
 void lease_return_promises(struct core *core, time_ns now)
 {
-    core->agent.leased = core->agent.leased || core->agent.running;
-    bool ended = core->agent.leased && now >= core->agent.lease_end && now >= core->started + pace_get_longest_lease(core);
+    core->lease.leased = core->lease.leased || core->agent.running;
+    bool ended = core->lease.leased && now >= core->lease.end && now >= core->started + pace_get_longest_lease(core);
     if (core->slot == SLOT_NONE) {
         return;
     }
-    if (!core->agent.returned && ended && core->agent.n_present == 0) {
-        core->agent.leased = false;
-        core->agent.returned = core->agent.beat_now = true;
-        core->agent.returned_seq = core->agent.seq;
-        core->agent.answered = core->agent.lease_end = 0;
+    if (!core->lease.returned && ended && core->agent.n_present == 0) {
+        core->lease.leased = false;
+        core->lease.returned = core->due.heartbeat = true;
+        core->lease.returned_seq = core->beat.seq;
+        core->lease.answered = core->lease.end = 0;
         core->voter.promised[core->slot] = 0;
-        memset(core->agent.acked, 0, sizeof core->agent.acked);
+        memset(core->lease.acked, 0, sizeof core->lease.acked);
         memset(core->long_lease.acked, 0, sizeof core->long_lease.acked);
     }
-    uint64_t hears = (core->agent.answered | 1ull << core->slot) & core->table->voters;
-    if (core->agent.returned && __builtin_popcountll(hears) >= majority_of(core->table->voters)) {
-        core->agent.returned = false;
-        core->agent.returned_seq = core->agent.seq;
-        core->agent.beat_now = true;
+    uint64_t hears = (core->lease.answered | 1ull << core->slot) & core->table->voters;
+    if (core->lease.returned && __builtin_popcountll(hears) >= majority_of(core->table->voters)) {
+        core->lease.returned = false;
+        core->lease.returned_seq = core->beat.seq;
+        core->due.heartbeat = true;
     }
+}
+
+bool lease_is_admitted(const struct core *core)
+{
+    return core->slot != SLOT_NONE && (core->table->nodes[core->slot].status == NODE_ADMITTED || !RULE(N2_ADMIT));
+}
+
+bool core_is_leased(const struct core *core, time_ns now)
+{
+    if (core->pair.yield_at != 0 || epoch_suspends_leases(core)) {
+        return false;
+    }
+    return (core->caught_up || !RULE(N2_CATCH)) && lease_is_admitted(core) && now < core->lease.end;
+}
+
+void lease_record_sent_heartbeat(struct core *core, time_ns now)
+{
+    core->lease.sent[core->beat.seq % SEND_RING] = now;
+    if (core->slot == SLOT_NONE || core->lease.returned) {
+        return;
+    }
+    time_ns lease = voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
+    if (lease > 0) {
+        core->lease.acked[core->slot] = now;
+        core->lease.granted[core->slot] = lease;
+    }
+}
+
+void lease_require_ack_after(struct core *core, time_ns at)
+{
+    core->lease.foreign = at;
 }

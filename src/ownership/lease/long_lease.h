@@ -29,8 +29,4 @@ time_ns long_lease_get_end(const struct core *core, int voter);
  * heartbeats. It must be called in every step of the state machine, before the lease is updated. */
 void long_lease_update(struct core *core, time_ns now);
 
-/* On the leader: proposes to grant long leases, to withdraw them, or to complete their withdrawal, when that
- * is due. Returns whether it proposed a command. */
-bool long_lease_propose_next_phase(struct core *core, time_ns now, struct actions *actions);
-
 #endif

@@ -14,15 +14,7 @@
  * and the longer of the two promises. Heartbeats keep the shorter interval for the length of two promises.
  */
 
-#include "ownership/core_private.h"
-
-/*
- * After all members have applied a change of the timing, the change stays open for this many times the
- * longest promise. A voter goes on making the longer promises for one such period, and the last of them
- * expires after a second period. These two periods are doubled, because one clock may be a quarter too slow
- * and another a quarter too fast (SLEW_MAX_PPM).
- */
-#define CHANGE_OPEN_PROMISES 4
+#include "ownership/lease/lease_private.h"
 
 static const struct timing_change *get_timing_change(const struct core *core)
 {
@@ -166,27 +158,4 @@ uint64_t core_get_nodes_on_old_timing(const struct core *core)
         }
     }
     return awaited;
-}
-
-/* Proposes the end of a change of the timing, once every member has applied it and all longer promises
- * have expired (rule L7). Runs on the leader. Returns whether it proposed a command. */
-bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions)
-{
-    const struct timing_change *change = get_timing_change(core);
-    if (!change->open || (core_get_nodes_on_old_timing(core) && RULE(L7))) {
-        return false;
-    }
-    if (core->pace.learned != change->index) {
-        core->pace.learned = change->index;
-        core->pace.learned_at = now;
-    }
-    time_ns at =
-        core->pace.learned_at + (RULE(L7) ? CHANGE_OPEN_PROMISES * change->lenient.promise_ms * MS : 0);
-    if (now < at) {
-        core_deadline(actions, at);
-        return false;
-    }
-    leader_command(core, COMMAND_TIMING_DONE)->timing_done.index = change->index;
-    leader_propose(core, actions);
-    return true;
 }

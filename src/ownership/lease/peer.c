@@ -3,7 +3,7 @@
  * receive heartbeats from a majority of the voters, and whether the previous owner of a VIP has released it.
  */
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 #include "ownership/lease/released.h"
 
 /*
@@ -113,4 +113,24 @@ bool core_previous_owner_has_released(const struct core *core, int vip, time_ns 
         return true;
     }
     return prev->status == NODE_FENCED && core_get_promise_expiry(core, v->prev) <= now;
+}
+
+uint64_t core_node_run(const struct core *core, int node)
+{
+    return node == core->slot ? core->run : core->hearing[node].last.run;
+}
+
+uint64_t core_get_node_boot_id(const struct core *core, int node)
+{
+    return node == core->slot ? core->boot_id : core->hearing[node].last.boot_id;
+}
+
+bool core_holds(uint64_t held, const struct lacks *lacks, int vip, uint64_t moved)
+{
+    for (unsigned i = 0; i < lacks->n; i++) {
+        if (lacks->vips[i] == vip) {
+            return false;
+        }
+    }
+    return held >= moved;
 }

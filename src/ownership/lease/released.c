@@ -3,7 +3,7 @@
 
 #include "ownership/lease/released.h"
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 
 /* Returns the position of `slot` among the report's exceptions, or -1. */
 static int find_exception(const struct release_set *report, unsigned slot)
@@ -78,7 +78,7 @@ void released_record(struct core *core, int node, const struct release_set *repo
     if (!has_news(hearing, report)) {
         return;
     }
-    core->settle_dirty = true;
+    core->due.settling = true;
     if (report->n_exceptions == 0) {
         hearing->released = report->index;
         if (hearing->released >= hearing->partial.index) {

@@ -7,7 +7,7 @@
  * entry is handled as a change of the cluster's timing, whose rules make the longer promises safe (pace.c).
  */
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 
 #include "table/timing.h"
 
@@ -22,13 +22,13 @@
 void core_announce_restart(struct core *core, time_ns now)
 {
     core->restart_announced = now;
-    core->agent.beat_now = true;
+    core->due.heartbeat = true;
 }
 
 void core_cancel_restart(struct core *core)
 {
     core->restart_announced = 0;
-    core->agent.beat_now = true;
+    core->due.heartbeat = true;
 }
 
 bool restart_is_announced(const struct core *core, int node)
@@ -49,7 +49,7 @@ static bool has_slow_disk(const struct core *core, uint64_t nodes, time_ns now)
     return false;
 }
 
-static bool should_extend_lease_for_restart(const struct core *core, int node, time_ns now)
+bool restart_needs_longer_lease(const struct core *core, int node, time_ns now)
 {
     if (core->table->format < format_since(COMMAND_RESTART) || core_promise(core) >= RESTART_GRACE_NS) {
         return false;
@@ -57,33 +57,12 @@ static bool should_extend_lease_for_restart(const struct core *core, int node, t
     return in_set(core->owners, node) && !has_slow_disk(core, core->table->voters | 1ull << node, now);
 }
 
-bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions)
-{
-    FOR_MEMBERS_OF(node, member, core) {
-        struct hearing *hearing = &core->hearing[node];
-        if (!restart_is_announced(core, node) || hearing->extended_run == core_node_run(core, node)) {
-            continue;
-        }
-        /* A leader that restarts transfers its leadership first, and its successor proposes the longer
-         * lease. */
-        bool hands_over = node == core->slot && majority_of(core->table->voters) > 1;
-        if (hands_over || core_silent(core, node, now) || !should_extend_lease_for_restart(core, node, now)) {
-            continue;
-        }
-        hearing->extended_run = core_node_run(core, node);
-        leader_command(core, COMMAND_RESTART)->restart.promise_ms = TIMING_RESTART_MS;
-        leader_propose(core, actions);
-        return true;
-    }
-    return false;
-}
-
 bool core_restart_has_longer_lease(const struct core *core, time_ns now)
 {
-    if (!core_is_leased(core, now) || !should_extend_lease_for_restart(core, core->slot, now)) {
+    if (!core_is_leased(core, now) || !restart_needs_longer_lease(core, core->slot, now)) {
         return true;
     }
-    return core->agent.lease_end > now + core_promise(core);
+    return core->lease.end > now + core_promise(core);
 }
 
 bool core_restart_is_known(const struct core *core, time_ns now)
@@ -92,10 +71,10 @@ bool core_restart_is_known(const struct core *core, time_ns now)
         return true; /* A node without a lease cannot expect an ack of its restart announcement. */
     }
     int leader = table_node_by_id(core->table, core->lead.leader);
-    if (leader != SLOT_NONE && core->agent.acked[leader] < core->restart_announced) {
+    if (leader != SLOT_NONE && core->lease.acked[leader] < core->restart_announced) {
         return false;
     }
-    return core->agent.supported >= core->restart_announced;
+    return core->lease.supported >= core->restart_announced;
 }
 
 void restart_note_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
@@ -114,4 +93,15 @@ time_ns restart_get_grace_period(const struct core *core, int node)
     const struct hearing *hearing = &core->hearing[node];
 
     return hearing->restart_until > hearing->heard ? hearing->restart_until - hearing->heard : 0;
+}
+
+void restart_note_new_process(struct core *core, int node, time_ns now)
+{
+    struct hearing *hearing = &core->hearing[node];
+
+    /* This happens only once, so that a daemon which keeps restarting without a heartbeat counts as silent.
+     */
+    if (hearing->since <= hearing->heard) {
+        hearing->since = now;
+    }
 }

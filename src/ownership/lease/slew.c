@@ -8,7 +8,7 @@
  * Up to SLEW_MAX_PPM a lease is longer than an interval, whatever timing a table may have, so that it can be renewed; and
  * by no known means does a kernel slew by more. */
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 
 #define PPM 1000000u
 

@@ -2,13 +2,10 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/lease/released.h"
-#include "ownership/leader/departure.h"
 #include "ownership/lease/epoch.h"
+#include "ownership/lease/lease_private.h"
 #include "ownership/lease/long_lease.h"
-#include "ownership/lease/roll_call.h"
-#include "ownership/pair/pair.h"
+#include "ownership/lease/released.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
@@ -24,7 +21,7 @@ static bool armed(const struct core *core)
 
 static bool acks_heartbeats(const struct core *core)
 {
-    return in_set(core->table->voters | departure_get_acking_standbys(core), core->slot);
+    return in_set(core->table->voters | voter_get_acking_standbys(core), core->slot);
 }
 
 time_ns voter_ack(struct core *core, int node, uint64_t gen, time_ns now)
@@ -77,7 +74,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
 }
 
 /* What the newer heartbeat says is kept; whatever can settle a move or end a wait is noticed. */
-static void hear(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
+void voter_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
 {
     struct hearing *h = &core->hearing[node];
     delay_record_heartbeat(core, node, heartbeat);
@@ -98,7 +95,7 @@ static void hear(struct core *core, int node, const struct heartbeat *heartbeat,
     released_record(core, node, &heartbeat->partial);
     if (heartbeat->applied > h->applied) {
         h->applied = heartbeat->applied;
-        core->agent.dirty |= core->release.awaits_next_owner;
+        core->due.vips |= core->release.awaits_next_owner;
     }
 }
 
@@ -128,7 +125,7 @@ static void take_back(struct core *core, int node, const struct heartbeat *heart
     if (n->status == NODE_FENCED) {
         struct runout *own = &core->runout[node][core->slot];
         own->at = own->fence == n->fence ? long_lease_get_promise_end(core, node) : own->at;
-        core->settle_dirty = true;
+        core->due.settling = true;
         tell(core, core->waiters[node] | leader_of(core), now, actions);
     }
 }
@@ -146,30 +143,8 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
            answer->partial_node == 0 && !heartbeat->restarts && core_suspect(core) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
-void voter_heartbeat(struct core *core, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
+void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now, struct actions *actions)
 {
-    int node = table_node_by_id(core->table, heartbeat->from);
-    if (node == SLOT_NONE || node == core->slot || !heartbeat->run) {
-        return;
-    }
-    bool is_split_brain = pair_handle_split_brain(core, heartbeat, now, actions);
-    if (!epoch_accept_datagram(core, heartbeat->epoch, now)) {
-        if (heartbeat->epoch < core->table->epoch.number) { /* The answer only reports the higher epoch (T2). */
-            core->answer = (struct answer){.from = core->self, .to = heartbeat->from, .epoch = core->table->epoch.number};
-            core_act(actions, ACT_ANSWER, heartbeat->from)->answer = &core->answer;
-        }
-        return;
-    }
-    roll_call_record_heartbeat(core, node, heartbeat, is_split_brain);
-    if (is_split_brain) {
-        return;
-    }
-    const struct hearing *h = &core->hearing[node];
-    if (RULE(V1_SEQ) && h->heard && heartbeat->run == h->last.run && heartbeat->seq <= h->last.seq) {
-        return; /* V1: only a newer seq of the run counts */
-    }
-    hear(core, node, heartbeat, now);
-    reach_record_heartbeat(core, node, heartbeat);
     if (heartbeat->ack.seq != 0 && in_set(core->table->voters, node)) {
         lease_ack(core, node, &heartbeat->ack, now);
     }
@@ -224,4 +199,55 @@ void voter_table_changed(struct core *core, time_ns now, struct actions *actions
         }
     }
     tell(core, whom, now, actions);
+}
+
+void voter_hear_self(struct core *core, uint64_t applied, time_ns now)
+{
+    if (core->slot == SLOT_NONE) {
+        return;
+    }
+    core->hearing[core->slot].heard = now;
+    core->hearing[core->slot].applied = applied;
+    FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
+        struct runout *r = &core->runout[i][core->slot];
+        if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
+            *r = (struct runout){n->fence, long_lease_get_promise_end(core, i)};
+            core->due.settling = true;
+        }
+    }
+}
+
+void voter_record_own_heartbeat(struct core *core, const struct heartbeat *beat)
+{
+    core->hearing[core->slot].last = *beat;
+}
+
+void voter_attach_owed_ack(struct core *core, int node, struct heartbeat *beat, time_ns now)
+{
+    beat->ack = core->voter.owed[node];
+    beat->ack.kept_us = beat->ack.seq ? (uint32_t)((now - core->voter.owed_since[node]) / 1000) : 0;
+    core->voter.owed[node] = (struct ack){0};
+}
+
+void voter_answer_other_epoch(struct core *core, const struct heartbeat *heartbeat, struct actions *actions)
+{
+    if (heartbeat->epoch < core->table->epoch.number) { /* The answer only reports the higher epoch (T2). */
+        core->answer = (struct answer){.from = core->self, .to = heartbeat->from, .epoch = core->table->epoch.number};
+        core_act(actions, ACT_ANSWER, heartbeat->from)->answer = &core->answer;
+    }
+}
+
+uint64_t voter_get_acking_standbys(const struct core *core)
+{
+    uint64_t standbys = 0;
+
+    if (core->table->format < DEPARTURE_FORMAT || __builtin_popcountll(core->table->voters) != 1) {
+        return 0;
+    }
+    FOR_MEMBERS_OF(slot, member, core) {
+        if (!in_set(core->table->voters, slot) && member->listed && member->wish != WISH_SPARE) {
+            standbys |= 1ull << slot;
+        }
+    }
+    return standbys;
 }

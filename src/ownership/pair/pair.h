@@ -6,38 +6,18 @@
  * consent. The pair's takeover terms (table/pair.h) are the conditions for that, and are unrelated to Raft's
  * terms.
  *
- * In pair_terms.c the leader sets and withdraws the takeover terms. pair_takeover.c has what each node does
- * when the other node's heartbeats stop. */
+ * pair_takeover.c has what each node does when the other node's heartbeats stop. leader/pair_terms.c sets and
+ * withdraws the takeover terms, and lease/pair_lease.c has the rules for leases and acks. */
 
 #include "ownership/core.h"
 
-/* ---------------------------------------------- Setting and withdrawing the takeover terms (pair_terms.c) */
+/* Returns the slots of the cluster's two members as a set. Returns 0 if the cluster does not have exactly two
+ * members, if one is being removed, or if the data format has no pairs. */
+uint64_t pair_find_two_members(const struct core *core);
 
 /* Returns whether the cluster has exactly two members, both of which can hold VIPs, so that both should
  * vote. */
 bool pair_needs_two_voters(const struct core *core);
-
-/* Proposes to withdraw the pair's takeover terms, if any are set. Returns whether it proposed a command. */
-bool pair_propose_withdrawal(struct core *core, struct actions *actions);
-
-/* Proposes to set the pair's takeover terms, to withdraw outdated ones, or to record a split brain.
- * `is_settled` says that every node has applied the last change of the voters and of the takeover terms.
- * Returns whether it proposed a command. */
-bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct actions *actions);
-
-/* ---------------------------------------------------- Continuing without the other node (pair_takeover.c) */
-
-/* Returns the slot of the pair's other voter. Returns SLOT_NONE if no takeover terms are set, or if this node
- * does not vote. */
-int pair_get_peer(const struct core *core);
-
-/* Returns the time until which a node of a pair may extend its lease without the other node's acks, or 0 if
- * it may not (rule P1). `lease_end` is the current end of the lease. */
-time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end);
-
-/* Returns whether this node may ack the heartbeat. A node of a pair that has taken over sends no acks until
- * the other node has applied the takeover (rule P4). */
-bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat);
 
 /* Handles a heartbeat which shows that its sender and this node have both taken over. Returns whether the
  * heartbeat is of that kind; nothing else in it may be used then, because it refers to another log. */
@@ -54,5 +34,8 @@ void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat);
 /* Does what is due when the other node of a pair stops responding: queries the arbiter program, probes the
  * gateway and the other node, or takes over. */
 void pair_step(struct core *core, time_ns now, struct actions *actions);
+
+/* Handles EV_EPOCH: this node has begun an epoch by a takeover, or must yield to another one. */
+void pair_handle_epoch_event(struct core *core, const struct event *event);
 
 #endif

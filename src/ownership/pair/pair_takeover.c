@@ -1,7 +1,7 @@
-/* What a node of a pair does when the other node stops responding: it extends its own lease, queries the
- * arbiter, and takes over, that is, becomes the only voter. See pair.h. */
+/* What a node of a pair does when the other node stops responding: it queries the arbiter, and
+ * takes over, that is, becomes the only voter. See pair.h. */
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/pair/pair.h"
 
@@ -12,67 +12,7 @@
 #define ARBITER_RETRY_NS (1000 * MS)
 #define SPLIT_BRAIN_ANNOUNCE_NS (1000 * MS)
 
-int pair_get_peer(const struct core *core)
-{
-    if (core->table->pair.number == 0 || !in_set(core->table->voters, core->slot)) {
-        return SLOT_NONE;
-    }
-    uint64_t others = core->table->voters & ~(1ull << core->slot);
-    return __builtin_popcountll(others) == 1 ? __builtin_ctzll(others) : SLOT_NONE;
-}
-
-/* ------------------------------------------------------ Extending the lease without the other node's acks */
-
-time_ns pair_get_continued_lease_end(const struct core *core, time_ns lease_end)
-{
-    const struct pair_terms *terms = &core->table->pair;
-    time_ns from = 0;
-    time_ns length = 0;
-
-    if (pair_get_peer(core) == SLOT_NONE) {
-        return 0;
-    }
-    switch (pair_get_arbiter_kind(terms)) {
-    case ARBITER_NONE:
-        from = core->agent.acked[core->slot];
-        length = core->agent.granted[core->slot];
-        break;
-    case ARBITER_GATEWAY:
-        from = core->pair.gateway_replied_to;
-        length = pace_lease_for_promise(core, MIN(terms->promise_ms * MS, core_promise(core)));
-        break;
-    case ARBITER_PROGRAM:
-        if (!RULE(P1_PROGRAM)) {
-            from = core->agent.acked[core->slot];
-            length = core->agent.granted[core->slot];
-        }
-        break;
-    }
-    if (from == 0 || (from >= lease_end && RULE(P1_CONTINUE))) {
-        return 0;
-    }
-    return from + slew_shorten(core, length);
-}
-
-/* ----------------------------------------- After a takeover: withholding acks and resolving a split brain */
-
-/* Returns the number of the pair's takeover terms under which the last takeover happened, if this node made
- * that takeover. Returns 0 otherwise. */
-static uint64_t get_own_takeover_number(const struct core *core)
-{
-    return core->table->takeover.node == core->self ? core->table->takeover.number : 0;
-}
-
-bool pair_may_ack(const struct core *core, const struct heartbeat *heartbeat)
-{
-    if (!RULE(P4)) {
-        return true;
-    }
-    if (core->pair.taken_number != 0 && core->pair.taken_number == core->table->pair.number) {
-        return false; /* This node has taken over, but has not applied that log entry yet. */
-    }
-    return get_own_takeover_number(core) == 0 || heartbeat->applied >= core->table->takeover.index;
-}
+/* -------------------------------------------------------------- After a takeover: resolving a split brain */
 
 /* Announces this node's VIPs again during a split brain, because clients may have learnt the other node's MAC
  * address for them. */
@@ -82,16 +22,13 @@ static void announce_vips_again(struct core *core, time_ns now)
         return;
     }
     core->pair.announce_at = now + SPLIT_BRAIN_ANNOUNCE_NS;
-    for (unsigned word = 0; word < core->words; word++) {
-        core->agent.silent[word] |= core->agent.present[word];
-    }
-    core->agent.dirty = true;
+    agent_announce_all_again(core);
 }
 
 bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbeat, time_ns now,
                              struct actions *actions)
 {
-    uint64_t number = get_own_takeover_number(core);
+    uint64_t number = pair_get_own_takeover_number(core);
 
     if (number == 0 || heartbeat->takeover_number != number) {
         return false;
@@ -99,11 +36,11 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     uint32_t epoch = core->table->epoch.number;
     bool is_winner = epoch != heartbeat->epoch ? epoch > heartbeat->epoch : core->self < heartbeat->from;
     if (heartbeat->epoch > epoch) {
-        core->epoch.winner = MAX(core->epoch.winner, heartbeat->epoch);
+        core->pair.winning_epoch = MAX(core->pair.winning_epoch, heartbeat->epoch);
     }
     if (core->pair.split_brain_number != number) {
         core->pair.split_brain_number = number;
-        core->agent.beat_now = true;
+        core->due.heartbeat = true;
         core_log(actions, LOG_SPLIT_BRAIN, table_node_by_id(core->table, heartbeat->from), SLOT_NONE, 0);
         /* The loser releases its VIPs at once, and sends a few
          * more heartbeats to inform the winner. */
@@ -117,6 +54,20 @@ bool pair_handle_split_brain(struct core *core, const struct heartbeat *heartbea
     return true;
 }
 
+void pair_handle_epoch_event(struct core *core, const struct event *event)
+{
+    if (!event->epoch.must_yield) {
+        epoch_record_begun_alone(core, event->epoch.number);
+        return;
+    }
+    core->pair.winning_epoch = MAX(core->pair.winning_epoch, event->epoch.number);
+    if (core->pair.yield_at == 0) {
+        /* The heartbeats of this time let the winner record a split brain. */
+        core->pair.yield_at = event->now + core_suspect(core);
+        core->due.heartbeat = true;
+    }
+}
+
 /* Returns whether this node may report its claim, upon which the leader withdraws the takeover terms (P2). If
  * the other node has failed, that entry can never commit, and leaves the leader without terms to take over
  * under. So the other node must first ack a heartbeat that was sent after the query. */
@@ -124,16 +75,16 @@ static bool may_report_claim(const struct core *core)
 {
     int peer = pair_get_peer(core);
 
-    if (peer == SLOT_NONE || !right_admitted(core)) {
+    if (peer == SLOT_NONE || !lease_is_admitted(core)) {
         return true; /* No ack can be expected. */
     }
-    return core->agent.acked[peer] > core->pair.claimed_at || !RULE(P2_ACKED);
+    return core->lease.acked[peer] > core->pair.claimed_at || !RULE(P2_ACKED);
 }
 
 void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
 {
     heartbeat->claimed_number = may_report_claim(core) ? core->pair.claimed_number : 0;
-    heartbeat->takeover_number = get_own_takeover_number(core);
+    heartbeat->takeover_number = pair_get_own_takeover_number(core);
 }
 
 /* ---------------------------------------------------------------- Helpers for deciding when to take over */
@@ -142,7 +93,7 @@ void pair_fill_heartbeat(const struct core *core, struct heartbeat *heartbeat)
  * event loop. */
 static time_ns get_last_ack_time(const struct core *core, int peer)
 {
-    return MAX(core->agent.supported, core->hearing[peer].since);
+    return MAX(core->lease.supported, core->hearing[peer].since);
 }
 
 /* Returns whether the time `at` has come. If not, requests a timer event for that time. */
@@ -159,7 +110,7 @@ static bool is_due_or_set_timer(time_ns at, time_ns now, struct actions *actions
  * that would keep the other node from taking over. */
 static bool is_fit_to_take_over(const struct core *core, time_ns now)
 {
-    if (core->agent.shutdown || core->restart_announced != 0 || slew_unfit(core) ||
+    if (core->shutdown.has_begun || core->restart_announced != 0 || slew_unfit(core) ||
         epoch_suspends_leases(core)) {
         return false;
     }
@@ -262,7 +213,7 @@ static void probe_gateway_and_take_over_if_due(struct core *core, int peer, time
     time_ns interval = core_interval(core);
     bool is_leased = core_is_leased(core, now) || !RULE(P5_LEASE);
 
-    if (!is_leased || !is_due_or_set_timer(core->agent.supported + 3 * interval / 2, now, actions)) {
+    if (!is_leased || !is_due_or_set_timer(core->lease.supported + 3 * interval / 2, now, actions)) {
         core->pair.solicited_at = 0;
         core->pair.absent_since = 0;
         return;
@@ -313,7 +264,7 @@ void pair_step(struct core *core, time_ns now, struct actions *actions)
     if (core->pair.yield_at != 0) {
         if (is_due_or_set_timer(core->pair.yield_at, now, actions)) {
             core->pair.yield_at = NEVER;
-            core_act(actions, ACT_YIELD, 0)->number = core->epoch.winner;
+            core_act(actions, ACT_YIELD, 0)->number = core->pair.winning_epoch;
         }
         return;
     }

@@ -5,7 +5,7 @@
  * heartbeats, so each measures for itself, from when it applied the entry, and another leader knows as much. What was applied
  * while this run was catching up happened before, and is not known; nor is what a later move overtook. */
 
-#include "ownership/core_private.h"
+#include "ownership/view/view_private.h"
 
 #define LOOK_EACH (1 * MS)
 #define LOOK_AT_ONCE 64 /* open entries are looked at in every step; more of them less often */

@@ -26,7 +26,7 @@ static int teardown(void **state)
 
 static time_ns lease_end(const struct bed *bed)
 {
-    return bed->core->agent.lease_end;
+    return bed->core->lease.end;
 }
 
 /* ---------------------------------------------------------------- N1 */
@@ -37,7 +37,7 @@ static void test_a_majority_makes_a_lease(void **state)
 
     assert_int_equal(lease_end(bed), 0); /* its own ack is one of three */
     bed_at(bed, 7);
-    time_ns sent = bed->core->agent.sent[bed->core->agent.seq % SEND_RING];
+    time_ns sent = bed->core->lease.sent[bed->core->beat.seq % SEND_RING];
     struct answer answer = bed_answer_of(bed, 1);
     bed_answer(bed, &answer);
     assert_int_equal(lease_end(bed), sent + LEASE);
@@ -66,32 +66,32 @@ static void test_answers_that_count_nothing(void **state)
         {2, 1, BED_RUN, -SEND_RING, true},
     };
 
-    for (uint64_t ms = 0; bed->core->agent.seq <= SEND_RING + 2; ms += 100) {
+    for (uint64_t ms = 0; bed->core->beat.seq <= SEND_RING + 2; ms += 100) {
         bed_at(bed, ms);
     }
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         answer.from = CASES[i].from;
         answer.to = CASES[i].to;
         answer.run = CASES[i].run;
-        answer.seq = bed->core->agent.seq + (uint64_t)CASES[i].seq;
+        answer.seq = bed->core->beat.seq + (uint64_t)CASES[i].seq;
         answer.acked = CASES[i].acked;
         bed_answer(bed, &answer);
         assert_int_equal(lease_end(bed), 0);
-        assert_int_equal(bed->core->agent.acked[1], 0);
+        assert_int_equal(bed->core->lease.acked[1], 0);
     }
     answer = bed_answer_of(bed, 1);
     answer.seq = 0;
     bed_answer(bed, &answer);
-    assert_int_equal(bed->core->agent.acked[1], 0);
-    answer.seq = bed->core->agent.seq - SEND_RING + 1; /* the oldest that is remembered: too old for a lease by far */
+    assert_int_equal(bed->core->lease.acked[1], 0);
+    answer.seq = bed->core->beat.seq - SEND_RING + 1; /* the oldest that is remembered: too old for a lease by far */
     bed_answer(bed, &answer);
-    assert_true(bed->core->agent.acked[1] > 0);
+    assert_true(bed->core->lease.acked[1] > 0);
     assert_true(lease_end(bed) < bed->now);
     /* an older one after a newer one takes nothing back */
     bed_acked(bed, 1);
-    time_ns acked = bed->core->agent.acked[1];
+    time_ns acked = bed->core->lease.acked[1];
     bed_answer(bed, &answer);
-    assert_int_equal(bed->core->agent.acked[1], acked);
+    assert_int_equal(bed->core->lease.acked[1], acked);
 }
 
 /* ---------------------------------------------------------------- what others' promises leave (V3, N2) */
@@ -170,7 +170,7 @@ static void test_heartbeats_in_turn(void **state)
     (void)state;
 
     bed_caught_up(bed);
-    uint64_t seq = bed->core->agent.seq;
+    uint64_t seq = bed->core->beat.seq;
     assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 4); /* all voters but itself */
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.seq, seq);
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.from, 1);
@@ -179,7 +179,7 @@ static void test_heartbeats_in_turn(void **state)
     assert_true(bed->actions->deadline <= bed->start + 100 * MS);
     bed_at(bed, 100);
     assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 4);
-    assert_int_equal(bed->core->agent.seq, seq + 1);
+    assert_int_equal(bed->core->beat.seq, seq + 1);
     /* to voters only, and not to itself */
     bed->table->voters = 1 | 2 | 4;
     bed_at(bed, 200);
@@ -216,7 +216,7 @@ static void test_a_node_rests_when_that_is_known(void **state)
     assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 3);
     acked_by_all(bed);
     bed_at(bed, 600);
-    assert_int_equal(bed->core->agent.beat_last, bed->start + 400 * MS);
+    assert_int_equal(bed->core->beat.last_at, bed->start + 400 * MS);
     bed_at(bed, 700);
     assert_int_equal(bed_count(bed, ACT_HEARTBEAT), 3);
     bed_close(bed);

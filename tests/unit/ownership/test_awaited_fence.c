@@ -41,7 +41,7 @@ static void post_report(struct bed *bed, bool is_link_up)
 static struct heartbeat wait_for_heartbeat(struct bed *bed)
 {
     bed_at(bed, (bed->now - bed->start) / MS + bed->table->timing.interval_ms);
-    return bed->core->agent.told;
+    return bed->core->beat.told;
 }
 
 /* Makes the node catch up and get a lease. With `adopts_vip`, the previous process has left the address. */

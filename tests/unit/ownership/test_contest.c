@@ -181,7 +181,7 @@ static void test_somebody_asks_at_the_same_time(void **state)
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
     asked_for(bed, 0, STRANGER); /* what is held: the kernel answers */
     assert_int_equal(kind(bed, 0), CONFLICT_NONE);
-    assert_int_equal(bed->core->agent.foreign, 0);
+    assert_int_equal(bed->core->lease.foreign, 0);
 }
 
 static void test_told_to_take_it_nevertheless(void **state)

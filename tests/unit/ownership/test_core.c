@@ -38,11 +38,11 @@ static void test_time_goes_on(void **state)
     struct bed *bed = *state;
 
     bed_at(bed, 100);
-    uint64_t seq = bed->core->agent.seq;
+    uint64_t seq = bed->core->beat.seq;
     bed->now = bed->start + 50 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(bed->core->last_now, bed->start + 100 * MS);
-    assert_int_equal(bed->core->agent.seq, seq);
+    assert_int_equal(bed->core->beat.seq, seq);
     assert_true(bed->actions->deadline > bed->start + 100 * MS);
 }
 
@@ -75,11 +75,11 @@ static void test_silence(void **state)
     assert_true(core_silent(bed->core, 2, bed->now)); /* never heard: from the start on */
     assert_false(core_silent(bed->core, 0, bed->now));
     assert_false(core_hears_majority(bed->core, bed->now));
-    assert_int_equal(bed->core->agent.missing, 6);
+    assert_int_equal(bed->core->beat.missing, 6);
     assert_int_equal(bed_find(bed, ACT_HEARTBEAT)->heartbeat.missing, 6); /* told at once */
     assert_true(bed_said(bed, LOG_MISSING));
     bed_heard(bed, 1);
-    assert_int_equal(bed->core->agent.missing, 4);
+    assert_int_equal(bed->core->beat.missing, 4);
     assert_true(bed_said(bed, LOG_HEARD));
     assert_true(core_hears_majority(bed->core, bed->now));
 }
@@ -93,14 +93,14 @@ static void test_a_stall_is_nobodys_silence(void **state)
     bed->now = bed->start + 3000 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_false(core_silent(bed->core, 1, bed->now));
-    assert_int_equal(bed->core->agent.missing, 0);
+    assert_int_equal(bed->core->beat.missing, 0);
     bed_at(bed, 3400);
-    assert_int_equal(bed->core->agent.missing, 0);
+    assert_int_equal(bed->core->beat.missing, 0);
     bed_at(bed, 3401);
-    assert_int_equal(bed->core->agent.missing, 6);
+    assert_int_equal(bed->core->beat.missing, 6);
     bed->now += 200 * MS; /* two intervals are no stall */
     bed_step(bed, (struct event){.type = EV_TIMER});
-    assert_int_equal(bed->core->agent.missing, 6);
+    assert_int_equal(bed->core->beat.missing, 6);
 }
 
 /* Results come by the hundred: until the last one nothing is decided, and the timer is due at once. */
@@ -137,13 +137,13 @@ static void test_a_reused_slot(void **state)
 
     bed_heard(bed, 1);
     bed_acked(bed, 1);
-    assert_true(bed->core->agent.acked[1] != 0);
+    assert_true(bed->core->lease.acked[1] != 0);
     bed->core->runout[1][2] = bed->core->runout[2][1] = (struct runout){5, bed->now};
     bed->now += 300 * MS;
     bed->table->nodes[1].id = 44;
     bed->table->changed++;
     bed_applied(bed);
-    assert_int_equal(bed->core->agent.acked[1], 0);
+    assert_int_equal(bed->core->lease.acked[1], 0);
     assert_int_equal(bed->core->hearing[1].heard, 0);
     assert_int_equal(bed->core->hearing[1].released, 0);
     assert_int_equal(bed->core->runout[1][2].fence, 0);
@@ -232,7 +232,7 @@ static void test_heartbeats_in_phase(void **state)
         bed->now += 100 * MS;
         bed_step(bed, (struct event){.type = EV_TIMER, .phase = CASES[i].phase * 1000});
         assert_true(bed_count(bed, ACT_HEARTBEAT) > 0);
-        assert_int_equal(bed->core->agent.beat_at - bed->now, CASES[i].next * 1000);
+        assert_int_equal(bed->core->beat.next_at - bed->now, CASES[i].next * 1000);
     }
 }
 

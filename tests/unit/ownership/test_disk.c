@@ -1,6 +1,6 @@
 /*
- * Tests ownership/disk.c. When the leader predicts whether a majority would remain after the loss of a node,
- * it must not count voters that cannot write to their disks.
+ * Tests ownership/lease/disk.c. When the leader predicts whether a majority would remain after the loss of a
+ * node, it must not count voters that cannot write to their disks.
  */
 
 #include <setjmp.h>

@@ -39,7 +39,7 @@ static void misses(struct bed *bed, int node, uint64_t term, uint64_t index)
 
 static uint64_t last(const struct bed *bed)
 {
-    return bed->core->agent.last_index;
+    return bed->core->beat.last_index;
 }
 
 /* e is silent for so long that a misses it. */
@@ -53,7 +53,7 @@ static void silence(struct bed *bed)
     bed_heard(bed, 2);
     bed_heard(bed, 3);
     bed_at(bed, 401);
-    assert_true(bed->core->agent.missing >> 4 & 1);
+    assert_true(bed->core->beat.missing >> 4 & 1);
 }
 
 static void test_a_majority_is_needed(void **state)
@@ -208,7 +208,7 @@ static void test_a_leader_that_starts_again(void **state)
     reached(bed, 4, 6);
     assert_null(bed_find(bed, ACT_ELECT)); /* it did not lead */
     reached(bed, 5, 6);
-    assert_int_equal(bed->core->agent.missing, 0);
+    assert_int_equal(bed->core->beat.missing, 0);
     assert_int_equal(bed_find(bed, ACT_ELECT)->to, 5); /* though its log may be the best: it asks for no votes yet */
     bed_role(bed, RAFT_ROLE_FOLLOWER, 3, 2);
     bed_at(bed, 1000);

@@ -82,8 +82,8 @@ static void test_vip_stays_until_next_owner_has_applied_the_move(void **state)
     move_first_vip_to_node_c(bed);
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL) + run_cluster_for_ms(bed, 5000), 0);
     assert_true(core_may_hold(bed->core, 0, bed->now));
-    assert_true(bed->core->agent.told.hands_over);
-    assert_true(bed->core->agent.told.released < bed->table->vips[0].moved);
+    assert_true(bed->core->beat.told.hands_over);
+    assert_true(bed->core->beat.told.released < bed->table->vips[0].moved);
 
     c_applied = bed->table->applied;
     assert_true(run_cluster_for_ms(bed, 50) > 0);
@@ -124,7 +124,7 @@ static void test_waiting_vip_is_removed_when_the_lease_ends(void **state)
     struct bed *bed = *state;
 
     move_first_vip_to_node_c(bed);
-    bed->now = bed->core->agent.lease_end;
+    bed->now = bed->core->lease.end;
     assert_false(core_may_hold(bed->core, 0, bed->now));
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(bed_count(bed, ACT_ADDR_DEL), VIPS_N);
@@ -167,7 +167,7 @@ static void test_vip_stays_until_its_units_have_stopped(void **state)
     assert_int_equal(run_cluster_for_ms(bed, 60000), 0);
     assert_false(core_may_run_units(bed->core, 0, bed->now));
     assert_true(core_may_hold(bed->core, 0, bed->now));
-    assert_true(bed->core->agent.told.hands_over);
+    assert_true(bed->core->beat.told.hands_over);
 
     report_units_stopped(bed);
     assert_true(bed_count(bed, ACT_ADDR_DEL) + run_cluster_for_ms(bed, 300) > 0);
@@ -183,13 +183,13 @@ static void test_release_is_not_reported_while_units_run_without_the_address(voi
     bed_kernel(bed, 0, false);
     bed_rest(bed);
     run_cluster_for_ms(bed, 5000);
-    assert_true(bed->core->agent.told.released < bed->table->vips[0].moved);
-    assert_true(bed->core->agent.told.hands_over);
+    assert_true(bed->core->beat.told.released < bed->table->vips[0].moved);
+    assert_true(bed->core->beat.told.hands_over);
 
     report_units_stopped(bed);
     run_cluster_for_ms(bed, 200);
-    assert_true(bed->core->agent.told.released >= bed->table->vips[0].moved);
-    assert_false(bed->core->agent.told.hands_over);
+    assert_true(bed->core->beat.told.released >= bed->table->vips[0].moved);
+    assert_false(bed->core->beat.told.hands_over);
 }
 
 static void test_units_may_not_run_after_the_lease(void **state)

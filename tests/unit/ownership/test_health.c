@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "ownership/leader/damping.h"
+#include "ownership/holder/damping.h"
 #include "placement/plan.h"
 #include "table/target.h"
 #include "core_bed.h"

@@ -185,7 +185,7 @@ static void test_the_leader_does_it(void **state)
         bed->table->vips[i].settings.pinned = SLOT_NONE;
     }
     taken(bed, 1, 0, REASON_CRASH);
-    bed->core->lead.plan_dirty = true;
+    bed->core->due.plan = true;
     bed->core->lead.calm_at = NEVER;
     bed->proposals = 0;
     for (int i = 0; i < 5 && bed->proposals == 0; i++) {

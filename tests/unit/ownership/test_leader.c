@@ -376,7 +376,7 @@ static void test_a_drain_follows_one_plan(void **state)
     drain_many(bed);
     released(bed, bed->table->applied);
     assert_int_equal(bed->command.move.n_moves, PORTION_MIN);
-    assert_false(bed->core->lead.plan_dirty); /* it was not planned again */
+    assert_false(bed->core->due.plan); /* it was not planned again */
     commit(bed);
     bed_applied(bed);
     bed_heard(bed, 1);

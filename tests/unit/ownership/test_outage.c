@@ -1,6 +1,6 @@
 /*
- * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/leader/outage.c). The
- * cluster has the nodes a, b and c, and the ownership state machine under test runs on node a.
+ * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/holder/outage.c).
+ * The cluster has the nodes a, b and c, and the ownership state machine under test runs on node a.
  */
 
 #include <setjmp.h>

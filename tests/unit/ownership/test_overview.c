@@ -43,12 +43,12 @@ static void test_unsettled(void **state)
     uint64_t moved = bed->table->applied;
     bed_move(bed, second, 2);
     bed_applied(bed);
-    core->lead.plan_dirty = false;
+    core->due.plan = false;
     bed->actions->deadline = NEVER;
     overview_unsettled(core, bed->now, bed->actions);
     assert_int_equal(core->lead.any_unsettled, 2);
     assert_true(bit_get(core->lead.unsettled, (unsigned)first));
-    assert_true(core->lead.plan_dirty);
+    assert_true(core->due.plan);
     assert_int_equal(core->lead.unreleased[1].index, moved); /* the least that b has not released */
     assert_int_equal(core->lead.unreleased[1].since, bed->now);
     assert_int_equal(bed->actions->deadline, bed->now + core_lease(core) + 1);

@@ -1,6 +1,6 @@
 /*
- * Tests ownership/lease/pace.c and table/timing.c: a change of the timing, which is the profile of heartbeat and
- * lease times. During the change, some nodes use the new timing and others the previous one.
+ * Tests ownership/lease/pace.c and table/timing.c: a change of the timing, which is the profile of heartbeat
+ * and lease times. During the change, some nodes use the new timing and others the previous one.
  */
 
 #include <setjmp.h>
@@ -80,17 +80,17 @@ static void test_lease_lasts_as_long_as_the_acks_grant(void **state)
     bed_step(bed, (struct event){.type = EV_TIMER});
     change_timing_profile(bed, "wan");
     struct answer answer = bed_answer_of(bed, 1);
-    time_ns sent = bed->core->agent.sent[answer.seq % SEND_RING];
-    time_ns before = bed->core->agent.lease_end;
+    time_ns sent = bed->core->lease.sent[answer.seq % SEND_RING];
+    time_ns before = bed->core->lease.end;
     /*
      * Older versions send acks without a lease length. Once the timing has changed, such an ack does not
      * extend the lease.
      */
     bed_answer(bed, &answer);
-    assert_int_equal(bed->core->agent.lease_end, before);
+    assert_int_equal(bed->core->lease.end, before);
     answer.lease_us = 119000;
     bed_answer(bed, &answer);
-    assert_int_equal(bed->core->agent.lease_end, sent + 119 * MS);
+    assert_int_equal(bed->core->lease.end, sent + 119 * MS);
 }
 
 static void test_heartbeats_keep_the_short_interval_just_after_a_timing_change(void **state)

@@ -1,4 +1,5 @@
-/* Tests ownership/lease/restart.c: a node that has announced its restart gets a grace period and a longer lease. */
+/* Tests ownership/lease/restart.c: a node that has announced its restart gets a grace period and a longer
+ * lease. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -75,7 +76,7 @@ static void test_restart_announcement_counts_as_delivered_once_the_leader_has_ac
     bed_at(bed, 10);
     core_announce_restart(bed->core, bed->now);
     bed_at(bed, 20);
-    assert_true(bed->core->agent.told.restarts);
+    assert_true(bed->core->beat.told.restarts);
     assert_false(core_restart_is_known(bed->core, bed->now));
 
     bed_acked(bed, NODE_B);

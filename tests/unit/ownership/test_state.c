@@ -1,4 +1,4 @@
-/* ownership/view/state.c: what `status`, `list` and `--wait` say. */
+/* ownership/standing/state.c: what `status`, `list` and `--wait` say. */
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -112,17 +112,17 @@ static void test_a_kept_ack_counts_from_when_its_heartbeat_was_sent(void **state
 {
     struct bed *bed = *state;
     struct heartbeat beat = bed_beat(bed, 1);
-    time_ns sent = bed->core->agent.sent[bed->core->agent.seq % SEND_RING];
+    time_ns sent = bed->core->lease.sent[bed->core->beat.seq % SEND_RING];
 
-    beat.ack = (struct ack){.run = BED_RUN, .seq = bed->core->agent.seq, .lease_us = 499000, .kept_us = 20000};
+    beat.ack = (struct ack){.run = BED_RUN, .seq = bed->core->beat.seq, .lease_us = 499000, .kept_us = 20000};
     bed_at(bed, 20);
     bed_hear(bed, &beat);
-    assert_int_equal(bed->core->agent.acked[1], sent);
-    assert_int_equal(bed->core->agent.granted[1], 499 * MS);
+    assert_int_equal(bed->core->lease.acked[1], sent);
+    assert_int_equal(bed->core->lease.granted[1], 499 * MS);
     beat = bed_beat(bed, 2);
-    beat.ack = (struct ack){.run = BED_RUN + 1, .seq = bed->core->agent.seq, .lease_us = 499000};
+    beat.ack = (struct ack){.run = BED_RUN + 1, .seq = bed->core->beat.seq, .lease_us = 499000};
     bed_hear(bed, &beat);
-    assert_int_equal(bed->core->agent.acked[2], 0); /* of another run */
+    assert_int_equal(bed->core->lease.acked[2], 0); /* of another run */
 }
 
 static void test_strangers(void **state)

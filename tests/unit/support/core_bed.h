@@ -297,7 +297,7 @@ static inline struct answer bed_answer_of(const struct bed *bed, int node)
 {
     return (struct answer){
         .from = (uint64_t)node + 1, .to = 1, .run = BED_RUN, .gen = bed->table->nodes[0].gen,
-        .seq = bed->core->agent.seq, .acked = true, .applied = bed->table->applied,
+        .seq = bed->core->beat.seq, .acked = true, .applied = bed->table->applied,
     };
 }
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_DEPARTURE_H
-#define VIPD_OWNERSHIP_DEPARTURE_H
+#ifndef VIPD_OWNERSHIP_STANDING_DEPARTURE_H
+#define VIPD_OWNERSHIP_STANDING_DEPARTURE_H
 
 /* Promotes or demotes nodes before a planned stop of a voter that would leave the cluster without a majority,
  * so that the remaining nodes keep their VIPs (docs/design/membership.md, "Planned stops").
@@ -34,15 +34,9 @@ bool departure_is_pending(const struct core *core, int node, time_ns now);
  * stop. */
 bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now);
 
-/* Returns the standbys that receive and acknowledge heartbeats as voters do. There are such standbys only in
- * a cluster with one voter, and their acks count only once they are promoted (rule N1). Without these early
- * acks, the step from one voter to two would end every lease, because the new majority needs the second
- * voter's ack at once. */
-uint64_t departure_get_acking_standbys(const struct core *core);
-
 /* Returns whether promoting the standby `node` now would end a lease, because `node` does not ack this node's
  * heartbeats yet or has no lease itself. Returns false for a node that is not in
- * departure_get_acking_standbys(). */
+ * voter_get_acking_standbys(). */
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now);
 
 /* Returns whether the cluster is a pair to which the setting `pair-voters: one` applies. Its vote does not

@@ -1,24 +1,10 @@
 /* Heartbeats: when the next one goes out, to whom, and what it says. */
 
-#include "ownership/core_private.h"
+#include "ownership/beat/beat_private.h"
 #include "ownership/holder/release.h"
-#include "ownership/lease/released.h"
-#include "ownership/leader/departure.h"
 #include "ownership/lease/epoch.h"
+#include "ownership/lease/released.h"
 #include "ownership/pair/pair.h"
-
-static void send_time_noted(struct core *core, time_ns now)
-{
-    core->agent.sent[core->agent.seq % SEND_RING] = now;
-    if (core->slot == SLOT_NONE || core->agent.returned) {
-        return;
-    }
-    time_ns lease = voter_ack(core, core->slot, core->table->nodes[core->slot].gen, now);
-    if (lease > 0) {
-        core->agent.acked[core->slot] = now;
-        core->agent.granted[core->slot] = lease;
-    }
-}
 
 /* A node that does not vote, has nothing of a VIP and is to have nothing is missed by nobody, and needs its lease only to be there when it
  * gets something: an entry that gives it a VIP has it speak at once. Returns by how much later than others it may speak; 0: it may not rest. */
@@ -26,7 +12,7 @@ static time_ns rest_of(const struct core *core)
 {
     const struct table *table = core->table;
     time_ns interval = core_interval(core), rest = (REST_INTERVALS - 1) * interval;
-    bool idle = !core->voted && !core->agent.n_present && !in_set(core->owners, core->slot) && !core->reach.n && !core->agent.shutdown;
+    bool idle = !core->voted && !core->agent.n_present && !in_set(core->owners, core->slot) && !core->reach.n && !core->shutdown.has_begun;
     bool lasts = slew_lease(core) >= rest + 11 * interval / 4; /* so that a lost one can be made good: next_beat() */
     return idle && lasts && core->agent.running && table->format >= 2 && !table->timing_change.open ? rest : 0;
 }
@@ -35,9 +21,9 @@ static time_ns rest_of(const struct core *core)
  * lost on all ways would leave them with less patience than it takes. */
 static time_ns known_rest(const struct core *core)
 {
-    time_ns since = core->agent.rests_since;
+    time_ns since = core->beat.rests_since;
     int leader = table_node_by_id(core->table, core->lead.leader);
-    bool known = since && core->agent.supported >= since && (leader == SLOT_NONE || core->agent.acked[leader] >= since);
+    bool known = since && core->lease.supported >= since && (leader == SLOT_NONE || core->lease.acked[leader] >= since);
     return known ? rest_of(core) : 0;
 }
 
@@ -45,17 +31,17 @@ static time_ns known_rest(const struct core *core)
  * until the lease ends, and a leader that has not until it would fence for it (L1). */
 static time_ns next_beat(const struct core *core, time_ns now)
 {
-    time_ns interval = core_interval(core), acked = core->agent.supported, at = core->agent.beat_at;
+    time_ns interval = core_interval(core), acked = core->lease.supported, at = core->beat.next_at;
     time_ns rest = known_rest(core);
     int leader = table_node_by_id(core->table, core->lead.leader);
-    at = !rest && at > core->agent.beat_last + interval ? core->agent.beat_last + interval : at;
-    if (!core->agent.running || now >= core->agent.supported_until) { /* A node of a pair may go on without acks for days. */
+    at = !rest && at > core->beat.last_at + interval ? core->beat.last_at + interval : at;
+    if (!core->agent.running || now >= core->lease.supported_until) { /* A node of a pair may go on without acks for days. */
         return at;
     }
-    if (leader != SLOT_NONE && core->agent.acked[leader] < acked && now < core->agent.acked[leader] + 3 * core_suspect(core)) {
-        acked = core->agent.acked[leader];
+    if (leader != SLOT_NONE && core->lease.acked[leader] < acked && now < core->lease.acked[leader] + 3 * core_suspect(core)) {
+        acked = core->lease.acked[leader];
     }
-    time_ns pressing = acked + core->agent.kept + rest + 9 * interval / 4, soon = core->agent.beat_last + interval / 4;
+    time_ns pressing = acked + core->lease.kept + rest + 9 * interval / 4, soon = core->beat.last_at + interval / 4;
     soon = MAX(soon, pressing);
     return MIN(soon, at);
 }
@@ -85,9 +71,9 @@ static uint64_t awaited(const struct core *core)
  * for those that no other node waits for would take a fifth of the time of each change. */
 static time_ns news_gap(const struct core *core, const struct heartbeat *beat)
 {
-    const struct heartbeat *told = &core->agent.told;
+    const struct heartbeat *told = &core->beat.told;
     time_ns seldom = core_interval(core) / HEARTBEATS_NEWS;
-    if (core->agent.beat_now || beat->gen != told->gen) {
+    if (core->due.heartbeat || beat->gen != told->gen) {
         return HEARTBEAT_GAP;
     }
     if (beat->applied == told->applied && beat->released == told->released && beat->held == told->held) {
@@ -124,10 +110,10 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .lacks = core->agent.lacks,
         .n_held = core->agent.n_present,
         .lease_ms = agent_get_kernel_lease_ms(core, now),
-        .returns = core->agent.returned,
+        .returns = core->lease.returned,
         .waits = needs_time_for_kernel(core),
         .leader = core->lead.leader,
-        .missing = core->agent.missing,
+        .missing = core->beat.missing,
         .checks = core->table->checks_index,
         .passing = core->health.passing,
         .failing = core->health.failing,
@@ -137,8 +123,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .writing_ms = disk_writing_ms(core, now),
         .slow_ppm = slew_slow_ppm(core),
         .fast_ppm = slew_fast_ppm(core),
-        .last_term = core->agent.last_term,
-        .last_index = core->agent.last_index,
+        .last_term = core->beat.last_term,
+        .last_index = core->beat.last_index,
         .format = FORMAT_LAST,
         .sync_ms = core->disk.sync_ms,
         .disk_error = core->disk.error,
@@ -146,43 +132,43 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .starts_units = core->units.are_starting,
         .restarts = core->restart_announced != 0,
         .has_unreported_errors = core->agent.has_unreported_errors,
-        .unreachable = core->standing.unreachable,
+        .unreachable = core->replies.unreachable,
     };
     time_ns gap = news_gap(core, &beat);
-    bool freed = beat.released != core->agent.told.released && core->agent.told.released < core->wanted[core->slot];
-    const struct release_set *sent = &core->agent.told.partial;
+    bool freed = beat.released != core->beat.told.released && core->beat.told.released < core->wanted[core->slot];
+    const struct release_set *sent = &core->beat.told.partial;
     freed |= beat.partial.index != sent->index || beat.partial.n_exceptions != sent->n_exceptions;
     time_ns at = next_beat(core, now);
-    if (gap && core->agent.beat_last + gap < at) {
-        at = core->agent.beat_last + gap;
+    if (gap && core->beat.last_at + gap < at) {
+        at = core->beat.last_at + gap;
     }
     if (now < at && !freed) {
         core_deadline(actions, at);
         return;
     }
     time_ns rest = rest_of(core);
-    beat.rests = rest && now < core->agent.supported + rest + 9 * core_interval(core) / 4;
-    beat.seq = ++core->agent.seq;
+    beat.rests = rest && now < core->lease.supported + rest + 9 * core_interval(core) / 4;
+    beat.seq = ++core->beat.seq;
     reach_fill_heartbeat(core, &beat);
     delay_fill_heartbeat(core, &beat);
     pair_fill_heartbeat(core, &beat);
-    send_time_noted(core, now);
+    lease_record_sent_heartbeat(core, now);
     if (!beat.rests) {
-        core->agent.rests_since = 0;
-    } else if (core->agent.rests_since == 0) {
-        core->agent.rests_since = now;
+        core->beat.rests_since = 0;
+    } else if (core->beat.rests_since == 0) {
+        core->beat.rests_since = now;
     }
-    core->agent.rested = core->agent.told.rests;
-    core->agent.told = beat;
-    core->agent.beat_now = false;
-    core->agent.beat_last = now;
-    core->agent.beat_at = in_phase(core, now + core_interval(core) + known_rest(core));
-    core->hearing[core->slot].last = beat;
+    core->beat.rested = core->beat.told.rests;
+    core->beat.told = beat;
+    core->due.heartbeat = false;
+    core->beat.last_at = now;
+    core->beat.next_at = in_phase(core, now + core_interval(core) + known_rest(core));
+    voter_record_own_heartbeat(core, &beat);
     uint64_t to = core->table->voters | (freed ? core->waiters[core->slot] : 0);
     if (core->table->format >= HANDOVER_FORMAT) {
         to |= released_get_awaited_nodes(core); /* They may be waiting for this node to apply the move. */
     }
-    to |= departure_get_acking_standbys(core);
+    to |= voter_get_acking_standbys(core);
     if (epoch_is_table_behind(core)) {
         to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */
     }
@@ -190,9 +176,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;
             *told = beat;
-            told->ack = core->voter.owed[i];
-            told->ack.kept_us = told->ack.seq ? (uint32_t)((now - core->voter.owed_since[i]) / 1000) : 0;
-            core->voter.owed[i] = (struct ack){0};
+            voter_attach_owed_ack(core, i, told, now);
         }
     }
     core_deadline(actions, next_beat(core, now));

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_VIEW_CONTACT_H
-#define VIPD_OWNERSHIP_VIEW_CONTACT_H
+#ifndef VIPD_OWNERSHIP_STANDING_CONTACT_H
+#define VIPD_OWNERSHIP_STANDING_CONTACT_H
 
 /* Determines from the nodes' heartbeats which of them can exchange messages. */
 

@@ -1,7 +1,7 @@
 /* A disk that hangs: no error, and no end of the write either (docs/design/raft.md). A leader whose disk is late is replaced
  * (election.c), a node whose disk is late is given no VIP (overview.c), and one whose disk is dead is fenced (leader.c). */
 
-#include "ownership/core_private.h"
+#include "ownership/lease/lease_private.h"
 
 #define LATE_LEAST (500 * MS)
 #define DEAD_LEAST (10000 * MS)
@@ -128,7 +128,7 @@ void disk_note(struct core *core, time_ns writing_since, time_ns now, struct act
     bool late = disk_late(core, core->slot, now);
     if (late != core->disk.late) {
         core->disk.late = late;
-        core->agent.beat_now = core->lead.plan_dirty = true; /* the others are to know at once */
+        core->due.heartbeat = core->due.plan = true; /* the others are to know at once */
         core_log(actions, late ? LOG_DISK_LATE : LOG_DISK_WELL, core->slot, SLOT_NONE, 0);
     }
     if (writing_since && !late) {

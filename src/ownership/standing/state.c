@@ -1,10 +1,10 @@
-/* What is, for people and programs: read only, from the table and from what this node heard. */
+/* The states of nodes and VIPs, for the leader and for clients: read only, from the table and from what this node heard. */
 
-#include "ownership/core_private.h"
-#include "ownership/leader/departure.h"
+#include "ownership/standing/departure.h"
+#include "ownership/standing/standing_private.h"
 
 #include "ownership/lease/epoch.h"
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
 #include "table/fallback.h"
 #include "table/provider.h"
 
@@ -31,13 +31,13 @@ uint64_t core_leader_of_others(const struct core *core, time_ns now)
 bool core_has_quorum(const struct core *core, time_ns now)
 {
     bool leads = core->lead.role == RAFT_ROLE_LEADER && core_hears_majority(core, now);
-    return core->caught_up && !epoch_suspends_leases(core) && (now < core->agent.supported_until || leads);
+    return core->caught_up && !epoch_suspends_leases(core) && (now < core->lease.supported_until || leads);
 }
 
 bool core_speaks(const struct core *core, time_ns now)
 {
     bool admitted = core->slot != SLOT_NONE && core->table->nodes[core->slot].status == NODE_ADMITTED;
-    return core_is_leader(core) && core_hears_majority(core, now) && (!admitted || now < core->agent.lease_end);
+    return core_is_leader(core) && core_hears_majority(core, now) && (!admitted || now < core->lease.end);
 }
 
 bool core_caught_up(const struct core *core)
@@ -53,16 +53,6 @@ uint64_t core_owners(const struct core *core)
 bool core_vip_settled(const struct core *core, int vip, time_ns now)
 {
     return core_previous_owner_has_released(core, vip, now);
-}
-
-bool core_holds(uint64_t held, const struct lacks *lacks, int vip, uint64_t moved)
-{
-    for (unsigned i = 0; i < lacks->n; i++) {
-        if (lacks->vips[i] == vip) {
-            return false;
-        }
-    }
-    return held >= moved;
 }
 
 static bool owner_holds(const struct core *core, int vip, time_ns now)
@@ -234,4 +224,11 @@ void core_node_slew(const struct core *core, int node, time_ns now, struct core_
         ret->fast_ppm = last->fast_ppm;
     }
     ret->unfit = slew_is_unfit(ret->slow_ppm, ret->fast_ppm);
+}
+
+/* Returns whether this node leads a bootstrapped cluster and has applied its Raft barrier. */
+bool core_is_leader(const struct core *core)
+{
+    return core->lead.role == RAFT_ROLE_LEADER && core->lead.barrier &&
+           core->table->applied >= core->lead.barrier && core->table->cluster_id;
 }

@@ -1,5 +1,5 @@
-#ifndef VIPD_CORE_DAMPING_H
-#define VIPD_CORE_DAMPING_H
+#ifndef VIPD_OWNERSHIP_HOLDER_DAMPING_H
+#define VIPD_OWNERSHIP_HOLDER_DAMPING_H
 
 /* One health check on one node, from results to a verdict: `fall` failures in a row make it fail, `rise` passes in a row
  * make it pass, and one that fails again and again has to pass for longer each time. */

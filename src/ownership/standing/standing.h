@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_STANDING_H
-#define VIPD_OWNERSHIP_STANDING_H
+#ifndef VIPD_OWNERSHIP_STANDING_STANDING_H
+#define VIPD_OWNERSHIP_STANDING_STANDING_H
 
 /*
  * Decides whether a node counts as a voter and as a holder of VIPs, and which nodes would still count after
@@ -45,14 +45,6 @@ struct survivors standing_find_survivors(const struct core *core, uint64_t lost,
  * nodes, and all nodes that could hold no VIP without them.
  */
 uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_ns now);
-
-/*
- * Finds the VIPs that no node would hold after the failure of `node`, assuming that a majority is left. A
- * VIP that `node` does not own and that already has no holder is left out. `scratch` and `moves`, with
- * VIPS_MAX entries, are the caller's working memory. Returns the number of VIPs in the bit set `ret_vips`.
- */
-uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
-                                 struct move *moves, uint64_t ret_vips[VIPS_MAX / 64]);
 
 /* Returns whether a VIP's new owner waits for a fenced node, which may still have a long lease. */
 bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now);

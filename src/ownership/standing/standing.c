@@ -3,54 +3,11 @@
  * the failure of some others. See standing.h and docs/design/survival.md.
  */
 
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
 
-#include <string.h>
-
-#include "ownership/core_private.h"
-#include "ownership/pair/pair.h"
-#include "ownership/view/conditions.h"
-#include "ownership/view/contact.h"
-
-#define STATE_MESSAGE_SIZE 192 /* bytes of the message that core_vip_state() writes */
-
-/*
- * Returns the voters whose replies to this node's heartbeats are overdue. A node that does not vote receives
- * no heartbeats, so only these replies show it that a voter is alive.
- */
-static uint64_t find_voters_without_reply(const struct core *core, time_ns now)
-{
-    time_ns timeout = 2 * core_suspect(core) + REST_INTERVALS * core_interval(core);
-    uint64_t voters = 0;
-
-    FOR_BITS(voter, core->table->voters) {
-        time_ns last_reply = MAX(core->standing.replied_at[voter], core->hearing[voter].since);
-        if (now > last_reply + timeout) {
-            voters |= 1ull << voter;
-        }
-    }
-    return voters;
-}
-
-/* Updates the set of voters that this node's next heartbeat reports as unreachable. `unconnected` is the
- * set of nodes with which this node has no TCP connection. */
-void standing_update(struct core *core, uint64_t unconnected, time_ns now)
-{
-    if (core->standing.voters != core->table->voters) {
-        FOR_BITS(voter, core->table->voters) {
-            /*
-             * The set of voters has changed. All timeouts start anew, because a new voter has not been sent
-             * a heartbeat yet.
-             */
-            core->standing.replied_at[voter] = now;
-        }
-        core->standing.voters = core->table->voters;
-    }
-    core->standing.unreachable = unconnected & core->table->voters;
-    if (!core->voted) {
-        core->standing.unreachable |= find_voters_without_reply(core, now);
-    }
-}
+#include "ownership/standing/contact.h"
+#include "ownership/standing/impairments.h"
+#include "ownership/standing/standing_private.h"
 
 static bool is_majority(const struct core *core, uint64_t voters)
 {
@@ -138,39 +95,6 @@ uint64_t standing_find_lost_nodes(const struct core *core, uint64_t lost, time_n
      * shows where the VIPs would be placed.
      */
     return survivors.has_quorum ? ~survivors.holders : lost;
-}
-
-uint32_t standing_find_lost_vips(const struct core *core, int node, time_ns now, struct plan_scratch *scratch,
-                                 struct move *moves, uint64_t ret_vips[VIPS_MAX / 64])
-{
-    struct plan_input input;
-    uint32_t n_lost = 0;
-
-    overview_plan_input(core, now, &input);
-    input.unsettled = NULL;
-    input.excluded = standing_find_lost_nodes(core, 1ull << node, now);
-    if ((input.excluded & core->owners) == 0) {
-        memset(ret_vips, 0, VIPS_MAX / 8);
-        return 0;
-    }
-    uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
-    /*
-     * The count that plan_stranded() returns is not used, because the loop below removes some VIPs from the
-     * set.
-     */
-    (void)plan_stranded(&input, moves, n_moves, ret_vips);
-    for (int slot = 0; slot < core->table->vips_end; slot++) {
-        if (!bit_get(ret_vips, (unsigned)slot)) {
-            continue;
-        }
-        char why[STATE_MESSAGE_SIZE];
-        if (core->table->vips[slot].owner == node || core_vip_state(core, slot, now, why) == VIP_HELD) {
-            n_lost++;
-        } else {
-            bit_put(ret_vips, (unsigned)slot, false);
-        }
-    }
-    return n_lost;
 }
 
 bool standing_awaits_long_lease(const struct core *core, int vip, time_ns now)

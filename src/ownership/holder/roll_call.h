@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_ROLL_CALL_H
-#define VIPD_OWNERSHIP_ROLL_CALL_H
+#ifndef VIPD_OWNERSHIP_HOLDER_ROLL_CALL_H
+#define VIPD_OWNERSHIP_HOLDER_ROLL_CALL_H
 
 /* A node that starts as the only voter waits for the other members before it takes VIPs (rule N8 in
  * docs/reference/safety.md). It needs no ack for its lease, so nothing else would stop it if the cluster has

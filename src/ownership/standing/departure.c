@@ -1,11 +1,7 @@
-#include "ownership/leader/departure.h"
+#include "ownership/standing/departure.h"
 
-#include "ownership/core_private.h"
 #include "ownership/pair/pair.h"
-
-/* From this data format on, every version of the daemon delays a planned stop until the voters have been
- * changed so that the remaining nodes keep a majority. */
-#define DEPARTURE_FORMAT 6
+#include "ownership/standing/standing_private.h"
 
 /* A drain changes the voters only in a cluster with at most this many voters. A drained node still votes, and
  * may stay drained for days. In a larger cluster, fewer voters would mean that no failure is tolerated for
@@ -26,7 +22,7 @@ static bool is_node_shutting_down(const struct core *core, int node)
     const struct node *member = &core->table->nodes[node];
 
     if (node == core->slot) {
-        return core->agent.shutdown;
+        return core->shutdown.has_begun;
     }
     return member->leaving && member->leaving_run == core->hearing[node].last.run;
 }
@@ -190,27 +186,12 @@ bool departure_can_hand_over_vote(const struct core *core, int node, time_ns now
            plan_next_voter_change(core, node, now).change != DEPARTURE_NO_CHANGE;
 }
 
-uint64_t departure_get_acking_standbys(const struct core *core)
-{
-    uint64_t standbys = 0;
-
-    if (core->table->format < DEPARTURE_FORMAT || count_voters(core) != 1) {
-        return 0;
-    }
-    FOR_MEMBERS_OF(slot, member, core) {
-        if (!in_set(core->table->voters, slot) && member->listed && member->wish != WISH_SPARE) {
-            standbys |= 1ull << slot;
-        }
-    }
-    return standbys;
-}
-
 bool departure_awaits_acks_of(const struct core *core, int node, time_ns now)
 {
-    if (!in_set(departure_get_acking_standbys(core), node)) {
+    if (!in_set(voter_get_acking_standbys(core), node)) {
         return false;
     }
-    bool acks_this_node = core->agent.acked[node] != 0 && now - core->agent.acked[node] < core_suspect(core);
+    bool acks_this_node = core->lease.acked[node] != 0 && now - core->lease.acked[node] < core_suspect(core);
     bool has_own_lease = core->hearing[node].last.lease_ms > 0;
     return !acks_this_node || !has_own_lease;
 }

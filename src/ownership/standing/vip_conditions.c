@@ -1,10 +1,10 @@
-/* Detects the conditions of a VIP on its owner, and derives the VIP's state from them. See conditions.h. */
+/* Detects the conditions of a VIP on its owner, and derives the VIP's state from them. */
 
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/view/conditions.h"
-#include "ownership/view/standing.h"
+#include "ownership/standing/standing.h"
+#include "ownership/standing/standing_private.h"
+#include "ownership/standing/vip_conditions.h"
 #include "table/provider.h"
 #include "table/refusal.h"
 #include "table/track.h"

@@ -1,4 +1,4 @@
-#include "ownership/leader/damping.h"
+#include "ownership/holder/damping.h"
 
 #include "base/backoff.h"
 

@@ -1,8 +1,8 @@
 /* Determines from the nodes' heartbeats which of them can exchange messages. */
 
-#include "ownership/view/contact.h"
+#include "ownership/standing/contact.h"
 
-#include "ownership/core_private.h"
+#include "ownership/standing/standing_private.h"
 
 /*
  * Returns the nodes that `node` reports as unreachable: it receives nothing from them, or has no connection
@@ -11,7 +11,7 @@
 static uint64_t get_unreachable_nodes(const struct core *core, int node)
 {
     if (node == core->slot) {
-        return core->agent.missing | core->standing.unreachable;
+        return core->beat.missing | core->replies.unreachable;
     }
     return core->hearing[node].last.missing | core->hearing[node].last.unreachable;
 }

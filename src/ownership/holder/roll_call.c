@@ -1,8 +1,8 @@
 /* The only voter's wait for the other members after its start. See roll_call.h. */
 
-#include "ownership/lease/roll_call.h"
+#include "ownership/holder/roll_call.h"
 
-#include "ownership/core_private.h"
+#include "ownership/holder/holder_private.h"
 
 #define ROLL_CALL_NS (2000 * MS)
 
@@ -50,8 +50,8 @@ static uint64_t find_missing_members(const struct core *core)
 static bool has_timed_out(struct core *core, time_ns now, struct actions *actions)
 {
     if (core->roll_call.ends_at == 0) {
-        /* Each change of the interfaces or of the table sets `dirty`. */
-        if (!core->agent.dirty || core_lacks_all_links(core)) {
+        /* Each change of the interfaces or of the table sets `due.vips`. */
+        if (!core->due.vips || core_lacks_all_links(core)) {
             return false;
         }
         core->roll_call.ends_at = now + ROLL_CALL_NS;
@@ -76,5 +76,5 @@ void roll_call_step(struct core *core, time_ns now, struct actions *actions)
         return;
     }
     core->roll_call.is_waiting = false;
-    core->agent.dirty = true;
+    core->due.vips = true;
 }

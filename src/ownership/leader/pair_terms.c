@@ -3,39 +3,9 @@
 
 #include <string.h>
 
-#include "ownership/core_private.h"
-#include "ownership/leader/departure.h"
+#include "ownership/leader/leader_private.h"
 #include "ownership/pair/pair.h"
-
-/* Returns the slots of the cluster's two members as a set. Returns 0 if the cluster does not have exactly two
- * members, if one is being removed, or if the data format has no pairs. */
-static uint64_t find_two_members(const struct core *core)
-{
-    uint64_t members = 0;
-
-    if (core->table->format < PAIR_FORMAT) {
-        return 0;
-    }
-    FOR_MEMBERS_OF(slot, member, core) {
-        if (member->removing) {
-            return 0;
-        }
-        members |= 1ull << slot;
-    }
-    return __builtin_popcountll(members) == 2 ? members : 0;
-}
-
-bool pair_needs_two_voters(const struct core *core)
-{
-    uint64_t members = find_two_members(core);
-
-    FOR_BITS(slot, members) {
-        if (core->table->nodes[slot].witness) {
-            return false;
-        }
-    }
-    return members != 0;
-}
+#include "ownership/standing/departure.h"
 
 static bool links_share_subnet(const struct link *a, const struct link *b)
 {
@@ -149,7 +119,7 @@ bool pair_propose_withdrawal(struct core *core, struct actions *actions)
 bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct actions *actions)
 {
     const struct table *table = core->table;
-    bool is_pair = table->voters == find_two_members(core);
+    bool is_pair = table->voters == pair_find_two_members(core);
 
     if (core->pair.split_brain_number != 0 && core->pair.split_brain_number == table->takeover.number &&
         !table->takeover.had_split_brain) {

@@ -1,0 +1,150 @@
+#ifndef VIPD_OWNERSHIP_LEADER_LEADER_PRIVATE_H
+#define VIPD_OWNERSHIP_LEADER_LEADER_PRIVATE_H
+
+/* The leader's decisions. Only ownership/ uses these functions. */
+
+#include "ownership/standing/standing_private.h"
+
+/* ---------------------------------------------------------------- admission.c */
+
+/* L1, L2, L4; whether something was proposed */
+bool admission_fence(struct core *core, time_ns now, struct actions *actions);
+bool admission_clear_or_admit(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- dry_run_requests.c */
+
+/* Removes the moves that wait for a dry run from the first `n` of core->lead.moves. Returns how many are left. */
+uint32_t dry_run_defer_moves(struct core *core, uint32_t n);
+/* Proposes to request or cancel dry runs, as the last plan needs. Returns whether there was a proposal. */
+bool dry_run_propose_steps(struct core *core, struct actions *actions);
+
+/* ---------------------------------------------------------------- election.c */
+
+void election_step(struct core *core, time_ns now, struct actions *actions);
+void election_reached(struct core *core, const struct event *event); /* a new connection to a node */
+
+/* ---------------------------------------------------------------- fitness.c */
+
+/* Looks who could hold VIPs now; a leader begins */
+void fitness_update_all(struct core *core, const struct plan_input *input, time_ns now);
+void fitness_reset_all(struct core *core);
+
+/* ---------------------------------------------------------------- homes.c */
+
+/* A leader begins; it goes on; it is about to propose the first n of its moves; it leads no more */
+void homes_begin(struct core *core, time_ns now);
+void homes_forget(struct core *core);
+void homes_step(struct core *core, time_ns now);
+void homes_moves(struct core *core, uint32_t n);
+
+/* ---------------------------------------------------------------- leader.c */
+
+void leader_role(struct core *core, const struct event *event, struct actions *actions);
+void leader_proposed(struct core *core, const struct event *event);
+void leader_step(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- lease_changes.c */
+
+bool pace_propose_end_of_change(struct core *core, time_ns now, struct actions *actions); /* the leader ends a change; whether something was proposed */
+/* Proposes a longer lease for a node that has announced its restart. Returns whether something was proposed. */
+bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions *actions);
+/* On the leader, proposes to confirm the epoch once no awaited member has a lease or a VIP. */
+void epoch_propose_confirmation(struct core *core, struct actions *actions);
+
+/* ---------------------------------------------------------------- long_lease_phases.c */
+
+/* On the leader: proposes to grant long leases, to withdraw them, or to complete their withdrawal, when that
+ * is due. Returns whether it proposed a command. */
+bool long_lease_propose_next_phase(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- maintenance.c */
+
+/* Whether something was proposed; whether a beginning is refused as unsafe. */
+bool maintenance_lead(struct core *core, time_ns now, struct actions *actions);
+bool maintenance_refuses(struct core *core, const struct maintenance_command *begin, time_ns now, char ret_why[192]);
+
+/* ---------------------------------------------------------------- moves.c */
+
+/* Whether something was proposed */
+bool moves_step(struct core *core, time_ns now, struct actions *actions);
+bool moves_purge(struct core *core, struct actions *actions); /* deleted VIPs that nobody has any more */
+/* Evening out can wait until nothing has changed for a while; without that, a row of changes, or a node that comes and goes,
+ * would move VIPs to and fro. Removes those of the first n moves while it is too early; returns how many are left. */
+uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
+
+/* ---------------------------------------------------------------- outage_record.c */
+
+/* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
+bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- overview.c */
+
+void overview_unsettled(struct core *core, time_ns now, struct actions *actions);
+void overview_lacking(struct core *core, time_ns now, struct actions *actions);
+/* Whether the next portion of planned moves had better wait: a node is still letting go of VIPs, or, as long as one is patient, the new
+ * owners have more to take than one portion. */
+bool overview_moving(const struct core *core, bool patient);
+time_ns overview_patience(const struct core *core, int node); /* with a node that does not hold what it could */
+void overview_plan_input(const struct core *core, time_ns now, struct plan_input *ret);
+/* The first VIP that draining `node` would leave nowhere, or SLOT_NONE; scratch and VIPS_MAX moves to work in. */
+int overview_left_nowhere(const struct core *core, int node, time_ns now, struct plan_scratch *scratch, struct move *moves);
+
+/* ---------------------------------------------------------------- pair_terms.c */
+
+/* Proposes to withdraw the pair's takeover terms, if any are set. Returns whether it proposed a command. */
+bool pair_propose_withdrawal(struct core *core, struct actions *actions);
+/* Proposes to set the pair's takeover terms, to withdraw outdated ones, or to record a split brain.
+ * `is_settled` says that every node has applied the last change of the voters and of the takeover terms.
+ * Returns whether it proposed a command. */
+bool pair_propose_terms(struct core *core, bool is_settled, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- propose.c */
+
+/* A fresh command, and its way into the log as the leader's own decision. */
+struct command *leader_command(struct core *core, enum command_type type);
+void leader_propose(struct core *core, struct actions *actions);
+bool leader_ready(const struct core *core); /* L6: its barrier, and its own last decision, stand in the table */
+
+/* ---------------------------------------------------------------- reach.c */
+
+/* What this node found out; what it says of that in a heartbeat; what one says */
+void reach_queue_probe_results(struct core *core, const struct event *event);
+void reach_fill_heartbeat(struct core *core, struct heartbeat *beat);
+void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat);
+/* The leader: brings into the table what is and is not reached; whether something was proposed. */
+bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- request.c */
+
+void request_report(struct core *core, const struct report *report, struct actions *actions);
+void request_change(struct core *core, const struct event *event, struct actions *actions);
+
+/* ---------------------------------------------------------------- roster.c */
+
+/* Whether it decided something */
+bool roster_step(struct core *core, time_ns now, struct actions *actions);
+/* What speaks against a change of a node; OUTCOME_DONE: nothing. */
+enum outcome_code roster_refuses(const struct core *core, const struct command *command, bool force, time_ns now,
+                                 char ret_why[192]);
+
+/* ---------------------------------------------------------------- serving_watch.c */
+
+bool serving_watch_scan_vips(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- tune.c */
+
+/* The leader chooses the timing; whether something was proposed */
+bool tune_propose_timing(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- upgrade.c */
+
+/* Whether it decided something */
+bool upgrade_propose_format(struct core *core, time_ns now, struct actions *actions);
+
+/* ---------------------------------------------------------------- verdicts.c */
+
+/* The leader: brings what a node says of its checks into the table; whether something was proposed. */
+bool health_lead(struct core *core, time_ns now, struct actions *actions);
+bool doubt_collect_from_nodes(struct core *core, time_ns now);
+
+#endif
