@@ -6,6 +6,8 @@ Red when
 - the archive of a pure layer needs a symbol that it has no business with (nm -u against an allow-list);
 - the header of a third-party library, or of the system's side of I/O in a pure layer, is included where it may not be;
 - a module of daemon/ includes one above it or beside it, or is part of a cycle (DAEMON_LEVELS);
+- a folder of ownership/ or api/ includes a header, or uses a function, of a folder above it (FOLDER_ORDER);
+- a folder of ownership/ writes a member of struct core that is not its own;
 - a file has a name that says nothing (util, common, misc, helpers);
 - a RULE() has no switch in tests/sim/rules.h, or is neither broken alone in tests/sim/broken.txt nor in tests/sim/README.md's table of
   those that are not noticed, with the reason.
@@ -21,6 +23,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 
 PURE = ("table", "placement", "ownership", "wire")
 
@@ -57,11 +60,14 @@ for folder, others in {
 MAY_INCLUDE["daemon"] = set(MAY_INCLUDE) - {"daemon", "client", "cli", "notify", "https", "units", "web"}
 MAY_INCLUDE["packages/portable"] = set()  # It is linked to an archive of Debian, and nothing includes it.
 LAYERS = tuple(MAY_INCLUDE)
+# A folder of these layers may use those before it. The files in the layer's own folder may use all of them.
+FOLDER_ORDER = {
+    "api": ("request", "events", "problems", "service", "vip", "cluster", "document", "status", "notify", "dispatch"),
+    "ownership": ("lease", "holder", "pair", "standing", "leader", "beat", "view"),
+}
 # The layers whose sources are sorted into subfolders.
-SUBFOLDERS = {
-    "api": ("request", "vip", "cluster", "service", "document", "problems", "events", "status", "notify", "dispatch"),
+SUBFOLDERS = FOLDER_ORDER | {
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "control", "tools", "bgp", "programs", "checks", "connections"),
-    "ownership": ("lease", "holder", "leader", "pair", "view", "standing", "beat"),
     "table": ("apply", "attribute"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
@@ -224,6 +230,67 @@ def daemon_problems(top):
             yield f"src/{name}: struct daemon is private to daemon.c"
 
 
+COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL)
+EXPORTED_FUNCTION = re.compile(r"^(?!static)\w[^(;{=\n]*?(\w+)\([^;{]*\)\s*\{", re.MULTILINE)
+
+
+def direction_problems(top, layer):
+    """Includes alone do not show all calls, because api.h and core.h declare functions of every folder."""
+    order = FOLDER_ORDER[layer]
+    texts = {name: text for found, name, text in sources(top) if found == layer}
+    code = {name: COMMENT_OR_LITERAL.sub(" ", text) for name, text in texts.items() if name.endswith(".c")}
+    homes = {function: name for name, text in code.items() for function in EXPORTED_FUNCTION.findall(text)}
+    uses = {name: homes.keys() & re.findall(r"\w+", text) for name, text in code.items()}
+
+    def get_level(name):
+        """A file in no subfolder is above all of them if it calls another file of the layer, and otherwise below."""
+        folder = name.split("/")[1]
+        if folder in order:
+            return order.index(folder)
+        return len(order) if any(homes[function] != name for function in uses.get(name, ())) else -1
+
+    for name, text in texts.items():
+        if name.split("/")[1] not in order:
+            continue
+        targets = {target: target for _, target in INCLUDE.findall(text) if target.startswith(f"{layer}/")}
+        targets |= {f"{function}() of {homes[function]}": homes[function] for function in uses.get(name, ())}
+        for what, target in sorted(targets.items()):
+            if get_level(target) > get_level(name):
+                yield f"src/{name} uses {what}: calls in {layer}/ go down only"
+
+
+def make_foreign_members_const(header, folder):
+    """Returns the text of core_state.h in which only the members of struct core that `folder` may write are not const."""
+    before, start, rest = header.partition("\nstruct core\n{\n")
+    members, end, after = rest.partition("\n};")
+    assert start and end, "core_state.h does not define struct core"
+    lines, is_writable = [], False
+    for line in members.split("\n"):
+        if heading := re.search(r"Written by (.*) \*/", line):
+            is_writable = heading[1] in (f"{folder}/", "every folder")
+        elif not is_writable and re.match(r"    \w", line):
+            line = re.sub(r" \*(?=\w)", " *const ", line) if line.startswith("    const ") else "const" + line
+        lines.append(line)
+    return before + start + "\n".join(lines) + end + after
+
+
+def state_problems(top):
+    """The compiler finds the writes, including those through a pointer or by memset()."""
+    header = top / "src/ownership/core_state.h"
+    for folder in FOLDER_ORDER["ownership"]:
+        files = sorted(path.relative_to(top) for path in (top / "src/ownership" / folder).glob("*.c"))
+        if not files:
+            continue
+        with tempfile.TemporaryDirectory() as overlay:
+            copy = pathlib.Path(overlay, "ownership", header.name)
+            copy.parent.mkdir()
+            copy.write_text(make_foreign_members_const(header.read_text(), folder))
+            command = ["cc", "-fsyntax-only", "-std=gnu11", "-Werror", "-D_GNU_SOURCE", "-DVIPD_PRETEND_FORMAT=0", f"-I{overlay}", "-Isrc"]
+            result = subprocess.run([*command, *files], cwd=top, capture_output=True, text=True)
+        if result.returncode != 0:
+            yield f"src/ownership/{folder} may write only its own state, but does not compile if the rest is const:\n{result.stderr}"
+
+
 def name_problems(top):
     for folder in ("src", "include", "tests", "cluster-examples"):
         for path in sorted((top / folder).rglob("*")):
@@ -331,6 +398,8 @@ def is_constant(archive, member, symbol):
 def problems(top, build=None):
     found = list(folder_problems(top)) + list(include_problems(top)) + list(name_problems(top)) + list(rule_problems(top))
     found += list(daemon_problems(top))
+    for layer in FOLDER_ORDER:
+        found += list(direction_problems(top, layer))
     if build is not None:
         found += list(symbol_problems(build))
         if (build / "CMakeCache.txt").exists() and "VIPD_SANITIZE:BOOL=ON" not in (build / "CMakeCache.txt").read_text():
@@ -345,7 +414,7 @@ def main():
     args = parser.parse_args()
     for line in long_files(args.top):
         print(f"layers: warning: {line}; is it still one noun?")
-    found = problems(args.top, args.build)
+    found = problems(args.top, args.build) + list(state_problems(args.top))
     for line in found:
         print(f"layers: {line}", file=sys.stderr)
     count = sum(1 for _ in sources(args.top))

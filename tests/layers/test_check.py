@@ -55,6 +55,8 @@ def test_a_tree_in_order_is_green(tree, tmp_path):
         ("src/daemon/vip/a.c", '#include "daemon/cluster/fsm.h"\n', "go down only"),
         ("src/daemon/timer.c", '#include "daemon/modules.h"\n', "go down only"),
         ("src/daemon/vip/a.c", "struct daemon *d;\n", "private to daemon.c"),
+        ("src/ownership/leader/a.c", '#include "ownership/view/conditions.h"\n', "go down only"),
+        ("src/api/request/a.h", '#include "api/vip/check.h"\n', "go down only"),
         ("tests/unit/helpers.c", "\n", "says nothing"),
     ],
 )
@@ -162,3 +164,49 @@ def test_cycle_within_a_folder_of_the_daemon_is_reported(tree, tmp_path):
     assert check.problems(tmp_path) == []
     tree("src/daemon/vip/routes.c", '#include "daemon/vip/links.h"\n')
     assert ["in a cycle" in problem for problem in check.problems(tmp_path)] == [True]
+
+
+@pytest.mark.parametrize(
+    "lower, upper",
+    [
+        ("ownership/lease", "ownership/holder"),
+        ("ownership/leader", "ownership/view"),
+        ("ownership/view", "ownership"),
+        ("api/problems", "api/status"),
+    ],
+)
+def test_upward_call_without_an_include_is_reported(tree, tmp_path, lower, upper):
+    tree(f"src/{upper}/a.c", "int above(void)\n{\n    return below();\n}\n")
+    tree(f"src/{lower}/b.c", "int below(void)\n{\n    return 0; /* for above() */\n}\n")
+    assert check.problems(tmp_path) == []
+    tree(f"src/{lower}/b.c", "int below(void)\n{\n    return above();\n}\n")
+    assert ["uses above()" in problem for problem in check.problems(tmp_path)] == [True]
+
+
+CORE_STATE = """#include <string.h>
+struct core
+{
+    /* ---- Written by every folder */
+    int due;
+    /* ---- Written by holder/ */
+    const char *name;
+    struct /* agent.c */
+    {
+        int held, present[2];
+    } agent;
+};
+"""
+
+
+@pytest.mark.parametrize(
+    "statement",
+    ["core->agent.held++", "int *held = &core->agent.held; *held = 1", "memset(core->agent.present, 0, 4)", "core->name = 0"],
+)
+def test_write_to_the_state_of_another_folder_is_reported(tree, tmp_path, statement):
+    source = '#include "ownership/core_state.h"\nvoid step(struct core *core) { %s; }\n'
+    tree("src/ownership/core_state.h", CORE_STATE)
+    tree("src/ownership/holder/agent.c", source % statement)
+    tree("src/ownership/lease/lease.c", source % "core->due = core->agent.held")
+    assert list(check.state_problems(tmp_path)) == []
+    tree("src/ownership/lease/lease.c", source % statement)
+    assert ["ownership/lease may write only" in problem for problem in check.state_problems(tmp_path)] == [True]
