@@ -93,6 +93,7 @@ def test_packages_depend_on_nothing_else(packages):
     (rpm,) = packages.glob("*.rpm")
     requires = {re.match(r"[^(.]+", line)[0] for line in run("rpm", "-qp", "--requires", rpm).stdout.splitlines()}
     libraries = {"libc", "libm", "libssl", "libcrypto", "libsystemd", "libsmartcols", "libcurl", "libgnutls"}
+    requires.discard("config")  # A package with a configuration file provides config(vipd) itself.
     assert {name for name in requires if not name.startswith("ld-linux")} == libraries | {"systemd", "/bin/sh", "rpmlib", "rtld"}
 
 
