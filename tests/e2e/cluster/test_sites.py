@@ -21,10 +21,12 @@ FIXED_SEEDS = [
     44466,  # Two nodes and a witness: a unit is broken on the passive node, and the active one is drained.
     4940,  # A pair: a node is replaced, a UPS shuts both down, and only the first one boots.
 ]
+# These cost too much for CI. Each tells the story of a fault that vipd has had, except 63, which has mode dnat and a wide range of ports.
+RELEASE_SEEDS = {63, 1767, 10149, 10649, 16330, 104381, 134425}
 PLANTED_SEED = 104381  # Its site has two nodes and a witness, and both VIPs are on a.
 NEW_SEEDS_N = 12
 KNOWN = read_known()
-OTHER_KNOWN_SEEDS = sorted({entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
+OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
 
 pytestmark = pytest.mark.limit(TIMEOUT_S + 60)
 needs_hosts = pytest.mark.skipif(not all(map(shutil.which, ["systemd-nspawn", "nginx"])), reason="packages are missing: tests/install all")
@@ -39,7 +41,7 @@ def run_story(seed, say, *options):
 
 @needs_hosts
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_KNOWN_SEEDS)])
+@pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_SEEDS)])
 def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
     text = run_story(seed, say, "--profile", "wan")
     missed = [name for name, entry in KNOWN.items() if entry["seed"] == seed and f"  known as {name}:" not in text]
