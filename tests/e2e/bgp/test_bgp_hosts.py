@@ -257,6 +257,7 @@ def test_search_for_the_bfd_port_does_not_read_all_udp_sockets(network):
             assert count_read_bytes() - before < n_sockets * line_bytes
         finally:
             a.vipctl("settings", "set", "bgp.bfd=off")
+    wait_until(lambda: "protocol bfd" not in (a.data / "bgp" / "bird.conf").read_text(), 30, "the file changes no more")
 
 
 def test_routes_that_bird_does_not_announce_are_reported(network):
@@ -265,9 +266,13 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
     birdc = ("birdc", "-s", network["a"].data / "bgp" / "bird.ctl")
     wait_until(lambda: 'vipd_bgp_routes{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, 30, "one route")
     assert 'vipd_bgp_session_up{neighbor="fd77::c",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout
-    run(*birdc, "disable", "vips4")
+
+    def is_reported():
+        run(*birdc, "disable", "vips4")  # A reload for the settings of an earlier test enables it again.
+        return "BIRD announces only 0 of 1 routes" in run_vipctl_unwrapped(network, "doctor")
+
     try:
-        wait_until(lambda: "BIRD announces only 0 of 1 routes" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names it")
+        wait_until(is_reported, 30, "doctor names it")
         assert network.get_sessions("a")[0]["vips"] == 0 and network.get_sessions("a")[0]["cause"] == "bird-routes-missing"
         wait_until(lambda: 'faulty{neighbor="10.77.0.250",dev="eth0"} 1' in network["a"].vipctl_raw("metrics").stdout, 30, "the metric")
     finally:
