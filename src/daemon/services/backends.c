@@ -63,6 +63,8 @@ struct backends
      * `is_fresh`.
      */
     uint64_t caught_up_index;
+    uint64_t own_gen;    /* this node's generation as of the last poll */
+    unsigned n_links_up; /* its working interfaces as of the last poll */
     bool checks_any;
     int services_end; /* one past the highest slot in use; the memory after it stays untouched */
     struct checked_service services[SERVICES_MAX];
@@ -488,6 +490,44 @@ static void update_service_checks(struct backends *backends, int slot, const str
     datapath_mark_stale(backends->datapath);
 }
 
+/* Returns whether this node has been admitted again, or has gained an interface, since the last call. */
+static bool has_network_returned(struct backends *backends)
+{
+    int self = context_own_slot(backends->context);
+    if (self == SLOT_NONE) {
+        return false;
+    }
+    const struct node *node = &backends->context->table->nodes[self];
+    unsigned n_links_up = 0;
+    FOR_FIRST(link, node->links, node->n_links) {
+        n_links_up += link->up;
+    }
+    bool has_returned = node->gen != backends->own_gen || n_links_up > backends->n_links_up;
+    backends->own_gen = node->gen;
+    backends->n_links_up = n_links_up;
+    return has_returned;
+}
+
+/*
+ * Checks anew the backends that only this node has seen failing. The cause was probably its own network. If
+ * a VIP returned now, these verdicts would end the open connections to healthy backends.
+ */
+static void forget_unconfirmed_failures(struct backends *backends, int slot, const struct service *service)
+{
+    FOR_FIRST(in_table, service->backends, service->n_backends) {
+        struct checked_backend *backend = find_backend(&backends->services[slot], &in_table->at);
+        if (!backend || in_table->has_failed || backend->status.health.damping.verdict != DAMPING_FAILS) {
+            continue;
+        }
+        backend->status.health.damping = (struct damping){0};
+        backend->had_failed = false;
+        backends->services[slot].status.is_fresh = false;
+        scheduled_check_stop(backend->schedule);
+        update_check_timer(backend);
+        datapath_mark_stale(backends->datapath);
+    }
+}
+
 void backends_poll(struct backends *backends)
 {
     const struct context *context = backends->context;
@@ -500,10 +540,14 @@ void backends_poll(struct backends *backends)
     }
     backends->table_changed = context->table->changed;
     backends->checks_any = false;
+    bool has_returned = has_network_returned(backends);
     for (int slot = 0; slot < MAX(backends->services_end, context->table->services_end); slot++) {
         const struct service *service = find_service_to_check(context, slot);
         backends->checks_any |= service != NULL;
         update_service_checks(backends, slot, service);
+        if (service && has_returned) {
+            forget_unconfirmed_failures(backends, slot, service);
+        }
     }
     backends->services_end = context->table->services_end;
 }

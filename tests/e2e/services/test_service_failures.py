@@ -224,3 +224,22 @@ def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
     set_ready(cluster, 201, 203)
     node.vipctl("service", "set", "kept", "--every", "300ms")
     wait_for_answer(cluster.watcher, "201")
+
+
+def test_backends_have_not_failed_because_a_nodes_own_link_was_down():
+    with Cluster(3, profile=CALM, separate=True) as site:
+        a, b, _ = site.start().wait_formed()
+        (site.folder / "name").write_text("served")
+        serve_folder(site.watcher, "10.77.0.199:8080", site.folder)
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
+        site.move("10.77.1.1/16", a)
+        slow_to_recover = ["--every", "1s", "--fall", "3", "--rise", "100", "--all-failed", "refuse"]
+        a.vipctl("service", "add", "site", "--vip", "web", "--port", "80", "--to", "10.77.0.199:8080", *slow_to_recover, "--wait")
+        wait_for_answer(site.client, "served")
+
+        b.link("down")
+        wait_until(lambda: " backend-fails:" in b.log_text(), WAIT_S, "b does not reach the backend")
+        b.link("up")
+        wait_until(lambda: a.vipctl_raw("vip", "move", "web", "--to", "b", "--wait").returncode == 0, WAIT_S, "b takes the VIP")
+        assert request_name(site.client) != CURL_REFUSED
+        wait_for_answer(site.client, "served")
