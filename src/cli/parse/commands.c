@@ -695,8 +695,9 @@ static const struct command table[] = {
         "                   hosts and the network, or the profile fast, default or wan\n"
         "timing.fastest     the fastest timing that auto may choose (default: fast)\n"
         "timing.slowest     the slowest timing that auto may choose (default: wan)\n"
-        "timing.interval    heartbeat interval; turns auto off. docs/reference/timing.md explains\n"
-        "                   it, and timing.suspect, .promise, .margin and .election\n"
+        "timing.interval    heartbeat interval; turns auto off. For it, and for\n"
+        "                   timing.suspect, .promise, .margin and .election, see\n"
+        "                   docs/reference/timing.md\n"
         "voters.count       the number of voters: 3, 5 or 7\n"
         "voters.replace     time after which a standby replaces a lost voter, 1s..24h",
         "  vipctl settings set announce.count=5 announce.interval=200ms\n"
