@@ -2,8 +2,8 @@
 #define VIPD_API_REQUEST_ATTRIBUTE_H
 
 /*
- * Converts the configuration attributes of VIPs, health checks and other objects (table/attribute/attribute.h) into
- * values for a reply.
+ * Converts the configuration attributes of VIPs, health checks and other objects
+ * (table/attribute/attribute.h) into values for a reply.
  */
 
 #include "api/request/call.h"

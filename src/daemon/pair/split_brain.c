@@ -37,8 +37,11 @@ static int save_document(struct storage *storage, const struct table *table, con
     if (err != 0) {
         return err;
     }
-    store_sync_before_next_write(storage_store(storage), fd);
-    fd = -1;
+    int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (copy < 0) {
+        return -errno;
+    }
+    store_sync_before_next_write(storage_store(storage), copy);
     return 0;
 }
 
