@@ -97,8 +97,9 @@ int arguments_merge_wrapped_invitation(int argc, char **argv)
         return argc;
     }
 
-    /* The concatenated invitation becomes a part of argv, so it is never freed. */
-    char *invitation = calloc(1, size);
+    /* The concatenated invitation becomes a part of argv, so it lasts as long as the process. */
+    static char *invitation;
+    invitation = calloc(1, size);
     if (invitation == NULL) {
         return argc;
     }
