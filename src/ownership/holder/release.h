@@ -7,7 +7,9 @@
 
 #define HANDOVER_FORMAT 6           /* An older leader would fence a node that waits. */
 #define RELEASE_EXCEPTIONS_FORMAT 7 /* An older node could not take a VIP that is released out of order. */
-#define HANDOVER_MAX (12000 * MS)   /* two syncs of the slowest disk that is supported, and a margin */
+/* The slowest supported disk may need three syncs of 5 s: the write under way, a new term, and the move. */
+#define HANDOVER_MAX (17000 * MS)
+#define HANDOVER_EXCUSE_MAX (24000 * MS) /* The leader also allows for the previous owner's disk. */
 
 /* Decides which releases are delayed. It must be called before release_advance() in the same step. */
 void release_update_delays(struct core *core, time_ns now);

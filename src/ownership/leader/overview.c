@@ -84,7 +84,7 @@ void overview_unsettled(struct core *core, time_ns now, struct actions *actions)
         struct lag *lag = &core->lead.unreleased[i];
         follow(core, i, lag, least[i], core->hearing[i].last.n_held < lag->n_held, RELEASES_LATE, now);
         /* The node's wait began when it applied the move, which its own disk may have delayed. */
-        if (core->hearing[i].last.hands_over && now < lag->told + 2 * HANDOVER_MAX + preparation[i]) {
+        if (core->hearing[i].last.hands_over && now < lag->told + HANDOVER_EXCUSE_MAX + preparation[i]) {
             lag->since = now;
             lag->excused = true;
         }
