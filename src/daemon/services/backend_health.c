@@ -2,12 +2,23 @@
 
 #include "base/buffer.h"
 
-#define SILENT_RUNS_PER_REFUSED_PORT 10
+#define SILENT_RUNS_MIN 10
+#define SILENT_RUNS_PER_OTHER_PORT 25
+
+/* The jitter spans a whole interval, so that the order of two checks does not depend on their last order. */
+#define JITTER_PERCENT 50
+
+uint32_t backend_health_add_jitter(uint32_t interval_ms, uint64_t random)
+{
+    uint64_t percent = 100 - JITTER_PERCENT + random % (2 * JITTER_PERCENT + 1);
+
+    return (uint32_t)(interval_ms * percent / 100);
+}
 
 bool backend_health_was_refused(const struct backend_health *health)
 {
     return health->has_last_run_failed ||
-           (health->damping.verdict == DAMPING_FAILS && health->n_silent_runs < SILENT_RUNS_PER_REFUSED_PORT);
+           (health->damping.verdict == DAMPING_FAILS && health->n_silent_runs < SILENT_RUNS_MIN);
 }
 
 /* Returns how many consecutive passes a failed backend needs. */
@@ -16,7 +27,8 @@ static uint8_t count_required_passes(const struct check_spec *check, const struc
     unsigned n_passes = 1;
 
     if (result->passes_by_silence) {
-        n_passes = MIN((result->n_other_refused_ports + 1) * SILENT_RUNS_PER_REFUSED_PORT, UINT8_MAX);
+        n_passes =
+            MIN(SILENT_RUNS_MIN + result->n_other_refused_ports * SILENT_RUNS_PER_OTHER_PORT, UINT8_MAX);
     }
     return (uint8_t)MAX(check->rise, n_passes);
 }

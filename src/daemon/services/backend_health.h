@@ -50,4 +50,10 @@ bool backend_health_add_result(struct backend_health *health, const struct check
  */
 bool backend_health_was_refused(const struct backend_health *health);
 
+/*
+ * Returns the time until the next run of a UDP port check, which is `interval_ms` on average. Without jitter,
+ * the check of another port could always come first, and get all of the host's ICMP errors.
+ */
+uint32_t backend_health_add_jitter(uint32_t interval_ms, uint64_t random);
+
 #endif

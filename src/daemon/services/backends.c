@@ -11,7 +11,6 @@
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
 /* Unanswered connections are reported if they are at least 1/UNANSWERED_SHARE of the recent connections. */
 #define UNANSWERED_SHARE 3
-#define UDP_JITTER_PERCENT 25
 #define RESTING_PAUSE_MS 1000u /* the longest pause between two checks of a resting backend */
 
 struct checked_backend
@@ -316,13 +315,8 @@ static void prepare_check_job(void *ud, struct check_job *job)
         start_vip_probe(backend, own);
     }
     if (is_udp_port_check(backend)) {
-        /*
-         * The interval gets jitter because a host limits the rate of its ICMP errors. Otherwise the check of
-         * another port could always come first, and get all of them.
-         */
-        uint64_t percent = 100 - UDP_JITTER_PERCENT + daemon_random() % (2 * UDP_JITTER_PERCENT + 1);
         scheduled_check_set_interval(backend->schedule,
-                                     (uint32_t)(choose_interval_ms(backend) * percent / 100));
+                                     backend_health_add_jitter(choose_interval_ms(backend), daemon_random()));
     }
     job->spec = &service->check;
     job->name = service->name;

@@ -7,12 +7,16 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 #include "daemon/services/backend_health.h"
 
 #define N_PORTS 3
+#define INTERVAL_MS 1000
+#define ICMP_RATELIMIT_MS 1000
+#define WEEK_MS (7ULL * 24 * 3600 * 1000)
 
 static const struct check_spec CHECK = {.kind = CHECK_PORT, .fall = 3, .rise = 2};
 
@@ -67,6 +71,34 @@ static void test_dead_udp_ports_of_one_host_stay_failed(void **state)
     }
 }
 
+/* The host limits its ICMP errors as Linux does, and the checks run at their real intervals. */
+static void test_dead_udp_ports_stay_failed_for_a_week(void **state)
+{
+    struct backend_health ports[N_PORTS] = {0};
+    uint64_t due_ms[N_PORTS] = {0};
+    uint64_t next_error_ms = 0;
+    unsigned seed = 1;
+
+    for (int port = 0; port < N_PORTS; port++) {
+        ports[port].damping.verdict = DAMPING_FAILS;
+    }
+    while (next_error_ms < WEEK_MS) {
+        int port = 0;
+        for (int other = 1; other < N_PORTS; other++) {
+            if (due_ms[other] < due_ms[port]) {
+                port = other;
+            }
+        }
+        bool is_refused = due_ms[port] >= next_error_ms;
+        if (is_refused) {
+            next_error_ms += ICMP_RATELIMIT_MS;
+        }
+        add_udp_health_check_result(ports, port, is_refused);
+        assert_int_equal(ports[port].damping.verdict, DAMPING_FAILS);
+        due_ms[port] += backend_health_add_jitter(INTERVAL_MS, (uint64_t)rand_r(&seed));
+    }
+}
+
 static void test_new_backend_is_up_after_one_passed_check(void **state)
 {
     struct backend_health health = {0};
@@ -91,6 +123,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
+        cmocka_unit_test(test_dead_udp_ports_stay_failed_for_a_week),
         cmocka_unit_test(test_check_that_is_not_run_keeps_the_verdict),
         cmocka_unit_test(test_new_backend_is_up_after_one_passed_check),
     };
