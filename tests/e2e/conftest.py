@@ -12,6 +12,7 @@ import signal
 import sys
 import tempfile
 import textwrap
+import time
 
 import pytest
 
@@ -27,6 +28,7 @@ from stall_watcher import StallWatcher  # noqa: E402
 
 LIMIT_S = 300  # of a test, and of what its fixtures do before and after it, each
 SLOWEST_FILES_N = 15
+SLOT_POLL_S = 0.05
 ENDS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -85,6 +87,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "slow: takes more than a few seconds; left out by tests/run --quick")
     config.addinivalue_line("markers", "release: tests/run runs it only with --release")
     config.addinivalue_line("markers", f"limit(seconds): fails after it, instead of after {LIMIT_S} s")
+    config.addinivalue_line("markers", "weight(slots): it takes the place of that many ordinary tests in a parallel run")
     config.addinivalue_line("markers", "alone: it loads the machine, or measures what others would disturb; no other test runs beside it")
     for number in ENDS:  # SIGINT is ignored in the background of a shell, and a tour could not even trap the one that it is to survive
         signal.signal(number, end_in_order)
@@ -144,8 +147,28 @@ def pytest_runtest_protocol(item):
     alone = item.get_closest_marker("alone")
     with open(lock_of(workerinput["testrunuid"]), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
+        weight = item.get_closest_marker("weight")
+        take_slots(lock, weight.args[0] if weight else 1, workerinput["workercount"])
         with nothing_beside() if alone else contextlib.nullcontext():
             yield
+
+
+def take_slots(lock, n_wanted, n_slots):
+    """Waits for free slots, which are locked bytes of the open file `lock`. Closing the file frees them.
+
+    One process at a time collects slots, and locks the byte after them meanwhile. So light tests cannot starve a heavy one, and two
+    heavy ones cannot block each other."""
+    fcntl.lockf(lock, fcntl.LOCK_EX, 1, n_slots)
+    taken = set()
+    while True:
+        for slot in range(n_slots):
+            with contextlib.suppress(BlockingIOError):
+                fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, slot)
+                taken.add(slot)
+            if len(taken) == min(n_wanted, n_slots):
+                fcntl.lockf(lock, fcntl.LOCK_UN, 1, n_slots)
+                return
+        time.sleep(SLOT_POLL_S)
 
 
 @contextlib.contextmanager

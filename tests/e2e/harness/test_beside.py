@@ -35,6 +35,18 @@ def test_any(number):
         time.sleep(0.01)
 """
 
+HEAVY = """
+import pathlib, time, pytest
+
+@pytest.mark.parametrize("number", range(6))
+@pytest.mark.weight(2)
+def test_heavy(number):
+    running = pathlib.Path(__file__).with_name("running")
+    running.mkdir()
+    time.sleep(0.2)  # Another test that starts meanwhile fails.
+    running.rmdir()
+"""
+
 # Each of two processes has a cluster, and waits for its end; who comes after one that was killed does not.
 WAITS = """
 import os, pathlib, select, pytest
@@ -70,6 +82,12 @@ def test_who_is_to_be_alone_is(tmp_path):
     rows = [(name, float(start), float(end)) for name, start, end in map(str.split, (tmp_path / "times").read_text().splitlines())]
     beside = {(a[0], b[0]) for a in rows for b in rows if a is not b and a[1] < b[2] and b[1] < a[2]}
     assert beside == {("test_any", "test_any")}
+
+
+def test_two_heavy_tests_do_not_fit_into_two_slots(tmp_path):
+    process = begin(tmp_path, HEAVY)
+    text = process.communicate()[0]
+    assert process.returncode == 0 and "6 passed" in text.splitlines()[-1], text
 
 
 @pytest.mark.parametrize("whom", ["one of them", "their parent"])
