@@ -6,7 +6,7 @@
 
 #include "base/base.h"
 
-#define WORD_SEPARATORS " \t\n'\"`=<>()|&;"
+#define WORD_SEPARATORS " \t\n'\"`=:<>()|&;"
 
 const char *hidden_path_find(const char *text)
 {

@@ -131,7 +131,12 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
             api_warn_of_unknown_tracked_link(&call, result);
             api_put_warnings(arena, result, request->dry_run ? NULL : api_warn_of_circular_checks(view->table, arena, api_warn_of_split_groups(view->table, arena, vips)));
         } else if (of_object && noun == OBJECT_CHECK && !request->dry_run) {
-            api_put_warnings(arena, result, api_warn_of_circular_checks(view->table, arena, value_array(arena)));
+            struct value *warnings = api_warn_of_circular_checks(view->table, arena, value_array(arena));
+
+            if (outcome->index > 0) {
+                api_warn_of_hidden_files(view->table, arena, outcome->index, warnings);
+            }
+            api_put_warnings(arena, result, warnings);
         } else if (streq(request->op, "settings.set") && outcome->index > 0) {
             api_put_warnings(arena, result, api_warn_of_bgp_session_reset(&call));
         }

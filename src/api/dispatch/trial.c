@@ -189,6 +189,7 @@ struct api_effects api_trial(const struct api_view *view, const struct command *
         effects.warnings = api_warn_of_split_groups(copy, arena, NULL);
         api_warn_of_circular_checks(copy, arena, effects.warnings);
         api_warn_of_unbracketed_ports(copy, arena, copy->applied, effects.warnings);
+        api_warn_of_hidden_files(copy, arena, copy->applied, effects.warnings);
         if (view->note != NULL) {
             cluster_warn_of_lifted_restrictions(view->note->document, arena, effects.warnings);
         }

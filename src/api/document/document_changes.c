@@ -188,6 +188,7 @@ void api_put_apply_result(const struct api_call *call, const struct outcome *out
         api_warn_of_circular_checks(call->table, call->arena, warnings);
         if (outcome->index > 0) {
             api_warn_of_unbracketed_ports(call->table, call->arena, outcome->index, warnings);
+            api_warn_of_hidden_files(call->table, call->arena, outcome->index, warnings);
         }
         if (call->view->note != NULL) {
             cluster_warn_of_lifted_restrictions(call->view->note->document, call->arena, warnings);

@@ -1,9 +1,10 @@
-/* Warns of health checks whose result depends on where their own VIP is. */
+/* Warns of health checks whose result depends on where their own VIP is, or whose file is hidden. */
 
 #include "api/vip/check_warnings.h"
 
 #include "api/problems/finding.h"
 #include "base/buffer.h"
+#include "base/hidden_path.h"
 #include "table/lookup.h"
 #include "table/target.h"
 #include "table/units.h"
@@ -86,6 +87,20 @@ void api_add_circular_check_findings(const struct api_call *call)
                                             .vip = found.vip->name,
                                             .advice = found.advice};
             api_add_finding(call, api_format(call, "%s", found.message), &finding);
+        }
+    }
+}
+
+void api_warn_of_hidden_files(const struct table *table, struct value_arena *arena, uint64_t min_index,
+                              struct value *warnings)
+{
+    FOR_ALL(check, table->checks) {
+        if (check->spec.name[0] == '\0' || check->spec.kind != CHECK_FILE || check->changed < min_index) {
+            continue;
+        }
+        const char *directory = hidden_path_find(check->spec.target);
+        if (directory != NULL) {
+            value_say(arena, warnings, "check %s: " HIDDEN_PATH_WARNING, check->spec.name, directory);
         }
     }
 }

@@ -12,4 +12,9 @@ struct value *api_warn_of_circular_checks(const struct table *table, struct valu
 /* Adds a problem for each such check to call->findings. */
 void api_add_circular_check_findings(const struct api_call *call);
 
+/* Appends a sentence to `warnings` for each check of a file that vipd.service hides. Only checks that changed
+ * at log index `min_index` or later are considered. */
+void api_warn_of_hidden_files(const struct table *table, struct value_arena *arena, uint64_t min_index,
+                              struct value *warnings);
+
 #endif

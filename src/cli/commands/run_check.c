@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hidden_path.h"
 #include "cli/cli.h"
 
 #define TIME_MAX_MS 3600000u
@@ -28,17 +27,6 @@ static void tell_timeout(struct cli *cli)
     }
 }
 
-static void warn_of_hidden_file(struct cli *cli)
-{
-    const char *path = arguments_option(cli, "file");
-    const char *directory = path != NULL ? hidden_path_find(path) : NULL;
-
-    if (directory != NULL) {
-        fflush(cli->out);
-        fprintf(stderr, "vipctl: " HIDDEN_PATH_WARNING "\n", directory);
-    }
-}
-
 static int define(struct cli *cli, const char *op, const char *done)
 {
     struct vipd_args *args = args_named(cli);
@@ -47,9 +35,6 @@ static int define(struct cli *cli, const char *op, const char *done)
     attribute_options_put(cli, args, check, vipd_check_attribute);
     int r = cli_define(cli, op, "check", args, "check", check, done);
     tell_timeout(cli);
-    if (r == 0) {
-        warn_of_hidden_file(cli);
-    }
     return r;
 }
 

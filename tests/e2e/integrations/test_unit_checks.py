@@ -56,6 +56,6 @@ def test_checks_that_cannot_work_are_reported():
         assert host.vipctl("check", "set", "app", "--unit", "app")["warnings"]
 
         host.run("touch", "/tmp/ok")
-        assert "warnings" not in host.vipctl("check", "set", "app", "--file", "/tmp/ok")
+        assert ["/tmp" in text for text in host.vipctl("check", "set", "app", "--file", "/tmp/ok")["warnings"]] == [True]
         assert "check-circular" not in list_causes()
         wait_until(lambda: "sandbox" in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the sandbox is named")
