@@ -39,7 +39,8 @@ struct draft_check
 {
     const char *name;
     const char *target;
-    const char *host; /* Host header, or NULL */
+    const char *host;   /* Host header, or NULL */
+    const char *expect; /* text that the page must contain, or NULL */
     enum check_kind kind;
     uint32_t every_ms;   /* interval of the check, or 0 for the default */
     uint32_t timeout_ms; /* timeout of the check, or 0 for the default */
@@ -126,6 +127,7 @@ struct draft_service
     const char *check;        /* kind of the backends' check: "http", "https", "tcp", "exec", or NULL */
     const char *check_target; /* HTTP path or program of the check, or NULL */
     const char *check_host;   /* Host header of the check, or NULL */
+    const char *check_expect; /* text that the checked page must contain, or NULL */
     unsigned check_port;      /* port that is checked, or 0 for the backend's own port */
     uint32_t every_ms;        /* interval of the check, or 0 for the default */
     uint32_t timeout_ms;      /* timeout of the check, or 0 for the default */

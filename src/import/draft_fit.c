@@ -202,6 +202,7 @@ static void enforce_service_check_limits(struct import *import, struct draft_ser
                         "contain spaces",
                         HTTP_PATH_MAX_LEN);
         service->check_target = "/";
+        service->check_expect = NULL;
     }
     service->every_ms = MIN(service->every_ms, CHECK_TIME_MAX_MS);
     service->timeout_ms = MIN(service->timeout_ms, CHECK_TIME_MAX_MS);

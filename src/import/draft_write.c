@@ -182,6 +182,7 @@ static void write_checks_section(struct import *import)
         begin_yaml_object_line(import, &line, check->name);
         add_attribute(&line, check_kind_text(check->kind), draft_format_yaml_scalar(import, check->target));
         add_string_attribute(import, &line, "host", check->host);
+        add_string_attribute(import, &line, "expect", check->expect);
         add_duration_if_nonzero(import, &line, "every", check->every_ms);
         add_duration_if_nonzero(import, &line, "timeout", check->timeout_ms);
         add_number_if_nonzero(&line, "fall", check->fall);
@@ -340,6 +341,7 @@ static const char *format_service_check(struct import *import, const struct draf
         add_attribute(&map, "insecure", "true"); /* keepalived does not verify certificates. */
     }
     add_string_attribute(import, &map, "host", service->check_host);
+    add_string_attribute(import, &map, "expect", service->check_expect);
     add_number_if_nonzero(&map, "port", service->check_port);
     add_duration_if_nonzero(import, &map, "every", service->every_ms);
     add_duration_if_nonzero(import, &map, "timeout", service->timeout_ms);

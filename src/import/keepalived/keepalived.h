@@ -97,6 +97,9 @@ uint32_t statement_parse_duration_ms(struct import *import, const struct ka_stat
  * run it differently. Returns a line with which a shell runs the command. */
 const char *statement_parse_command(struct import *import, const struct ka_statement *statement);
 
+/* Returns the word after a statement's keyword, without quotes and escapes, or "" if there is none. */
+const char *statement_unescape_value(struct import *import, const struct ka_statement *statement);
+
 /* Returns the word after the command of such a statement, which names a user, or NULL if there is none. */
 const char *statement_parse_command_user(struct import *import, const struct ka_statement *statement);
 

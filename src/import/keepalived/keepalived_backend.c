@@ -7,6 +7,7 @@
  * from $VIPD_BACKEND.
  */
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,7 @@
 #define RETRY_DELAY_DEFAULT_MS 1000
 #define HTTP_RETRY_DELAY_DEFAULT_MS 3000
 
+#define REGEX_SPECIAL_CHARS "\\^$.[|()?*+{"
 #define RETRIES_MAX 99
 #define INTERVAL_STEP_MS 50 /* An interval of more than a second is rounded down to a multiple of this. */
 
@@ -37,34 +39,104 @@ static const struct ka_statement *find_inherited_statement(const struct ka_state
 
 /* ------------------------------------------------------------------ the check of one backend */
 
+/* Returns the only text that a regular expression matches, or NULL if it may match several. */
+static const char *convert_regex_to_text(struct import *import, const char *regex)
+{
+    struct text text = {.arena = &import->arena};
+
+    for (const char *c = regex; *c != '\0'; c++) {
+        if (*c == '\\' && ispunct((unsigned char)c[1])) {
+            c++;
+        } else if (strchr(REGEX_SPECIAL_CHARS, *c) != NULL) {
+            return NULL;
+        }
+        text_append_format(&text, "%c", *c);
+    }
+    return text_get_string(&text);
+}
+
+/* Returns the value of `expect` that is equivalent to the regex of a URL, or NULL if there is none. */
+static const char *find_expected_text(struct import *import, const struct ka_statement *url)
+{
+    const struct ka_statement *regex = statement_find_last(url, "regex");
+
+    if (regex == NULL) {
+        return NULL;
+    }
+    FOR_LINES(line, url) {
+        if (word_list_contains("regex_no_match regex_options regex_min_offset regex_max_offset",
+                               line->words[0])) {
+            return NULL;
+        }
+    }
+    const char *text = convert_regex_to_text(import, statement_unescape_value(import, regex));
+    if (text == NULL || !check_is_valid_text(text)) {
+        return NULL;
+    }
+    bool clears_option = text[0] == '\0' || streq(text, "none");
+    return clears_option ? NULL : text;
+}
+
+static void report_lost_regexes(struct import *import, const struct ka_statement *checker)
+{
+    FOR_STATEMENTS(url, checker, "url") {
+        const struct ka_statement *regex = statement_find_last(url, "regex");
+
+        if (regex != NULL && find_expected_text(import, url) == NULL) {
+            NOTE_STATEMENT(import, IMPORT_LOST, regex,
+                           "only a plain text without options is converted. Set `expect` of the check to a "
+                           "text that the page must contain, or use an `exec` check");
+        }
+    }
+}
+
+/* Returns a command that prints the page of a URL. `endpoint` may contain variables of the shell. */
+static const char *format_curl_command(struct import *import, const struct ka_statement *url,
+                                       const char *scheme, const char *endpoint)
+{
+    struct arena *arena = &import->arena;
+    const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
+    const char *header = "";
+
+    if (host[0] != '\0') {
+        header =
+            IMPORT_PRINT(import, "-H %s ", shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
+    }
+    return IMPORT_PRINT(import, "curl -fgks %s\"%s://%s\"%s", header, scheme, endpoint,
+                        shell_quote_word(arena, statement_get_value(url, "path")));
+}
+
 /* Returns shell lines that fetch each URL of an HTTP_GET or SSL_GET checker, and exit with 1 on a failure. */
 static const char *format_curl_commands(struct import *import, const struct ka_statement *checker)
 {
     struct arena *arena = &import->arena;
     struct text lines = {.arena = arena};
+    const struct ka_statement *real_server = checker->parent;
     const char *port = statement_get_value(checker, "connect_port");
     const char *scheme = streq(checker->words[0], "SSL_GET") ? "https" : "http";
     const char *endpoint = "$VIPD_BACKEND";
 
+    if (port[0] == '\0' && streq(statement_get_word(real_server->parent, 2), "0")) {
+        port = statement_get_word(real_server, 2); /* The backends of a service for all ports have no port. */
+    }
     if (port[0] != '\0') {
         endpoint = IMPORT_PRINT(import, "${VIPD_BACKEND%%:*}:%u", (unsigned)strtoul(port, NULL, 10));
     }
     FOR_STATEMENTS(url, checker, "url") {
-        const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
+        const char *curl = format_curl_command(import, url, scheme, endpoint);
+        const char *expected = find_expected_text(import, url);
         const char *digest = statement_get_value(url, "digest");
 
-        text_append_format(&lines, "curl -fgks ");
-        if (host[0] != '\0') {
-            text_append_format(&lines, "-H %s ",
-                               shell_quote_word(arena, IMPORT_PRINT(import, "Host: %s", host)));
-        }
-        text_append_format(&lines, "\"%s://%s\"%s", scheme, endpoint,
-                           shell_quote_word(arena, statement_get_value(url, "path")));
         if (digest[0] != '\0') {
-            text_append_format(&lines, " | md5sum | grep -q ^%s || exit 1\n",
+            text_append_format(&lines, "%s | md5sum | grep -q ^%s || exit 1\n", curl,
                                shell_quote_word(arena, digest));
-        } else {
-            text_append_format(&lines, " >/dev/null || exit 1\n");
+        }
+        if (expected != NULL) {
+            text_append_format(&lines, "%s | grep -qF -e %s || exit 1\n", curl,
+                               shell_quote_word(arena, expected));
+        }
+        if (digest[0] == '\0' && expected == NULL) {
+            text_append_format(&lines, "%s >/dev/null || exit 1\n", curl);
         }
     }
     return text_get_string(&lines);
@@ -141,8 +213,9 @@ static const struct ka_statement *find_first_checker(struct import *import,
     return first;
 }
 
-/* Sets the kind of a check whose first URL is `url`, and the host name if a built-in check can replace it. */
-static void choose_url_check(struct ka_backend_check *check, const struct ka_statement *url)
+/* Sets the kind of a check whose first URL is `url`, and its options if a built-in check can replace it. */
+static void choose_url_check(struct import *import, struct ka_backend_check *check,
+                             const struct ka_statement *url)
 {
     const struct ka_statement *checker = check->checker;
     const char *host = statement_get_word(find_inherited_statement(url, "virtualhost"), 1);
@@ -160,6 +233,7 @@ static void choose_url_check(struct ka_backend_check *check, const struct ka_sta
     }
     check->kind = is_https ? "https" : "http";
     check->host = host[0] != '\0' ? host : NULL;
+    check->expect = find_expected_text(import, url);
 }
 
 struct ka_backend_check backend_check_read(struct import *import, const struct ka_statement *real_server,
@@ -180,7 +254,8 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
         check.port = (uint16_t)strtoul(port, NULL, 10);
     }
     if (url != NULL) {
-        choose_url_check(&check, url);
+        choose_url_check(import, &check, url);
+        report_lost_regexes(import, checker);
         check.target = statement_get_value(url, "path");
         check.script = format_curl_commands(import, checker);
     } else if (misc_path != NULL) {
@@ -190,6 +265,7 @@ struct ka_backend_check backend_check_read(struct import *import, const struct k
         check.kind = "exec";
         check.script = IMPORT_PRINT(import, "%s%s\n", statement_parse_command(import, misc_path),
                                     is_dynamic ? "; [ $? -ne 1 ]" : "");
+        script_warn_of_hidden_path(import, check.script, misc_path->at, "misc_path");
     } else if (is_udp) {
         check.kind = "tcp";
     }
@@ -299,6 +375,7 @@ static void add_service_check_program(struct import *import, struct draft_servic
                                       checker->at.file, checker->at.line, commands);
 
     service->check_host = NULL;
+    service->check_expect = NULL;
     service->check_port = 0;
     service->every_ms = MAX(service->every_ms, interval_min_ms);
     service->check_target = draft_add_program(import, "checks.d", service->name, script);
@@ -360,6 +437,7 @@ void backend_checks_merge_into_service(struct import *import, const struct ka_st
     service->check = targets_differ && all_have_scripts ? "exec" : first->kind;
     service->check_target = first->target;
     service->check_host = first->host;
+    service->check_expect = first->expect;
     service->check_port = first->port;
     service->every_ms = first->every_ms;
     service->timeout_ms = first->timeout_ms;

@@ -131,6 +131,13 @@ static struct split_command split_with_escapes(struct import *import, const char
     return command;
 }
 
+const char *statement_unescape_value(struct import *import, const struct ka_statement *statement)
+{
+    struct split_command split = split_with_escapes(import, statement->raw);
+
+    return split.n_words > 1 && !split.has_open_quote ? split.words[1] : "";
+}
+
 static const char *join_quoted_words(struct import *import, const struct split_command *command)
 {
     struct text line = {.arena = &import->arena};

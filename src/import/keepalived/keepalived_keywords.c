@@ -210,10 +210,11 @@ static const struct keyword_row KEYWORD_ROWS[] = {
     {BLOCK_CHECKER, KEYWORD_LOST, BLOCK_NONE, "misc_dynamic", "the program's exit status determines only whether the backend passes. To change the backend's weight, use `vipctl service set`"},
     {BLOCK_CHECKER | BLOCK_URL, KEYWORD_LOST, BLOCK_NONE,
      "connect_ip http_protocol enable_sni helo_name type name payload require_reply min_reply_length max_reply_length sni_name tls_compliant host dynamic "
-     "regex regex_no_match regex_options regex_min_offset regex_max_offset regex_stack",
+     "regex_no_match regex_options regex_min_offset regex_max_offset regex_stack",
      ADVICE_CHECK_PROGRAM},
     {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "path", "`http` of the check"},
     {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "status_code", "`http`, which accepts any status from 200 to 399. For a stricter test, use an `exec` check"},
+    {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "regex", "`expect` of the check, if it is a plain text without options. For a pattern, use an `exec` check"},
     {BLOCK_URL, KEYWORD_IMPORTED, BLOCK_NONE, "digest", "a program for the `exec` check of the service, which calls curl and md5sum"},
     {BLOCK_TOP, KEYWORD_LOST, BLOCK_UNCHECKED, "SSL", "add `--cert` and `--key` to the curl command in the service's check program"},
     {BLOCK_UNCHECKED, KEYWORD_NEEDLESS, BLOCK_NONE, "password ca certificate", "see `SSL`"},

@@ -242,6 +242,7 @@ static void adapt_service_to_all_ports(struct import *import, struct draft_servi
                         "backends are only pinged");
         service->check = NULL;
         service->check_host = NULL;
+        service->check_expect = NULL;
     }
     FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->port = 0;
@@ -575,9 +576,13 @@ static const char *add_loopback_check(struct import *import, const struct ka_sta
     if (backend_check->checker == NULL) {
         return NULL;
     }
+    if (backend_check->port != 0) {
+        port = IMPORT_PRINT(import, "%u", backend_check->port);
+    }
     if (backend_check->kind != NULL && streq(backend_check->kind, "http")) {
         check.kind = CHECK_HTTP;
         check.host = backend_check->host;
+        check.expect = backend_check->expect;
         check.target = IMPORT_PRINT(import, "http://%s:%s%s", host, port, backend_check->target);
     } else if (backend_check->script == NULL) {
         check.kind = CHECK_TCP;
@@ -713,6 +718,23 @@ static void convert_scheduler(struct import *import, const struct ka_statement *
     }
 }
 
+/* Reports which access rules stop working. Only the first service and the first one with SNAT get a note. */
+static void report_lost_access_control(struct import *import, const struct draft_service *service)
+{
+    bool is_snat = !service->is_dnat && !service->is_direct;
+
+    if (is_snat && name_index_add(&import->arena, &import->seen, "note", "snat", 0)) {
+        import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
+                        "the nodes' firewall does not apply to the ports of a service, and with `mode: nat` "
+                        "the backends see the VIP instead of the client's address (SNAT). If you restrict "
+                        "clients on the nodes or on the backends, use the service's `allow` list instead");
+    } else if (import->draft.n_services == 0) {
+        import_add_note(import, IMPORT_LOST, service->at, "virtual_server",
+                        "the nodes' firewall does not apply to the ports of a service. If you restrict "
+                        "clients there, use the service's `allow` list instead");
+    }
+}
+
 static void convert_virtual_server_to_services(struct import *import, const struct ka_statement *root,
                                                const struct ka_statement *server)
 {
@@ -736,15 +758,9 @@ static void convert_virtual_server_to_services(struct import *import, const stru
                         "this virtual server has no real_server that can become a backend");
         return;
     }
-    /* This note about access control applies to all services, so only the first service gets it. */
-    if (import->draft.n_services == 0) {
-        import_add_note(import, IMPORT_LOST, server->at, "virtual_server",
-                        "the nodes' firewall does not apply to the ports of a service, and with `mode: nat` "
-                        "the backends see the VIP instead of the client's address (SNAT). If you restrict "
-                        "clients on the nodes or on the backends, use the service's `allow` list instead");
-    }
     service.name = make_service_name(import, service.vips[0], service.ports[0]);
     service.is_dnat = can_use_dnat(&import->draft, server, real_servers, &service);
+    report_lost_access_control(import, &service);
     if (service.is_dnat && name_index_add(&import->arena, &import->seen, "note", "dnat", 0)) {
         import_add_note(import, IMPORT_NOTE, server->at, "lb_kind",
                         "NAT becomes `mode: dnat`, so the backends see the client's address. Their gateway "

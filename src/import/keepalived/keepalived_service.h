@@ -13,6 +13,7 @@ struct ka_backend_check
     const char *kind;                   /* "http", "https", "tcp", "exec", or NULL for the default */
     const char *target;                 /* path of the first URL, or NULL */
     const char *host;                   /* virtualhost of a built-in check, or NULL */
+    const char *expect;                 /* text that a built-in check looks for in the page, or NULL */
     const char *script;                 /* shell lines that are equivalent to the checker, or NULL */
     unsigned port;                      /* port that is checked, or 0 for the server's own port */
     unsigned fall;

@@ -18,6 +18,7 @@
 #include "import/keepalived/keepalived_unit.h"
 
 #define OWNER_PREFERENCE 60000 /* preference for priority 255; more than all failing checks can subtract */
+#define EQUAL_PREFERENCE 1     /* preference of all nodes if their priorities are unknown */
 
 /* The VRRP priority of one node in a failover unit. */
 struct node_priority
@@ -355,10 +356,10 @@ static void convert_ineffective_weight(const struct unit_priorities *priorities,
         import_add_note(
             import, IMPORT_NOTE, tracked->at, tracked->name,
             "a failure of this script does not move the address in keepalived, because %s. The import "
-            "assumes that the script stops keepalived itself, and makes the check required: the VIP "
+            "assumes that the script stops keepalived itself, and raises its weight, so that the VIP "
             "moves when the script fails",
             reason);
-        add_required_check(priorities, object, 0, placement);
+        add_required_check(priorities, object, PRIORITY_MAX, placement);
         return;
     }
     if (is_blocked) {
@@ -383,22 +384,32 @@ static void convert_ineffective_weight(const struct unit_priorities *priorities,
 }
 
 /*
- * Converts a weighted object if only one node's file is known, and that file tracks further objects. They
- * cannot all become required, because no node may pass all of them. So all nodes get the same preference,
- * which is higher than the sum of the weights.
+ * Converts a weighted object if only one node's file is known. It cannot become required, because keepalived
+ * holds the address even if no node passes. So all nodes get the same preference. That is the lowest one, so
+ * that a failing node also ranks below a node that joins later, and has none.
  */
 static void convert_weight_for_equal_nodes(const struct unit_priorities *priorities,
                                            const struct tracked_object *object, int node,
                                            struct draft_placement *placement)
 {
-    import_add_note(priorities->unit->import, IMPORT_NOTE, object->tracked.at, object->tracked.name,
+    struct import *import = priorities->unit->import;
+    const struct ka_tracked *tracked = &object->tracked;
+    int weight = object->weight[node];
+
+    import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
                     "the import assumes that all nodes have the same priority, so the weights decide which "
                     "node holds the VIP. For an exact result, import the files of all nodes (a=FILE b=FILE)");
-    add_required_check(priorities, object, object->weight[node], placement);
-    if (placement->prefer_all == 0) {
-        placement->prefer_all = priorities->nodes[node].base;
+    if (priorities->nodes[node].nopreempt) {
+        import_add_note(
+            import, IMPORT_WARNING, tracked->at, tracked->name,
+            "if the other nodes have nopreempt too, keepalived leaves the address on a node where "
+            "this check fails. vipd moves the VIP");
     }
-    placement->prefer_all = MIN(placement->prefer_all + (uint32_t)object->weight[node], UINT16_MAX);
+    if (priorities->n_objects == 1) {
+        weight = MAX(weight, EQUAL_PREFERENCE + 1);
+    }
+    add_required_check(priorities, object, weight, placement);
+    placement->prefer_all = EQUAL_PREFERENCE;
 }
 
 /*
@@ -426,17 +437,8 @@ static void convert_tracked_object(const struct unit_priorities *priorities,
         add_required_check(priorities, object, 0, placement);
         return;
     }
-    if (!priorities->unit->has_preference && priorities->n_objects > 1) {
-        convert_weight_for_equal_nodes(priorities, object, node, placement);
-        return;
-    }
     if (!priorities->unit->has_preference) {
-        import_add_note(import, IMPORT_NOTE, tracked->at, tracked->name,
-                        "whether a weight of %d moves the address depends on the other nodes' priorities. "
-                        "The import assumes that it does, and makes the check required. For an exact result, "
-                        "import the files of all nodes (a=FILE b=FILE)",
-                        tracked->weight);
-        add_required_check(priorities, object, 0, placement);
+        convert_weight_for_equal_nodes(priorities, object, node, placement);
         return;
     }
     if (node == master) {
@@ -545,8 +547,6 @@ void failover_unit_convert_priorities(const struct failover_unit *unit, struct d
     if (unit->has_preference) {
         set_node_preferences(&priorities, ret_placement);
         report_election_differences(&priorities, master);
-    }
-    if (unit->has_preference || ret_placement->prefer_all != 0) {
         ret_placement->failback_ms = convert_preemption_to_failback(&priorities.nodes[master]);
     }
 }

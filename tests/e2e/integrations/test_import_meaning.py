@@ -53,10 +53,22 @@ def test_weights_of_one_file_choose_the_node_if_none_passes_all_checks(cluster, 
     wait_for_holder(cluster, "b")
 
 
+def test_vip_is_held_although_its_only_weighted_script_fails_everywhere(cluster, tmp_path):
+    for node in cluster:
+        node.exec("ip", "route", "add", "blackhole", "10.77.8.3")
+    instance = INSTANCE.format(tracks="track_script {\nonly weight 10\n}").replace("db", "new").replace("10.77.9.1", "10.77.9.3")
+    apply_import(cluster, tmp_path, 'vrrp_script only {\n script "ping -c 1 10.77.8.3"\n}\n' + instance)
+    cluster.wait_held("new")
+    other = "b" if cluster.vip("new")["owner"] == "a" else "a"
+    cluster[other].exec("ip", "address", "add", "10.77.8.3", "dev", "lo")
+    wait_for_holder(cluster, other)
+
+
 @pytest.mark.parametrize(("definition", "tracks"), [
     ('vrrp_script x {{\n script "/usr/bin/test -f {}"\n}}\n', "track_script {\nx\n}"),
     ('vrrp_script x {{\n script "/bin/grep -q yes {}"\n}}\n', "track_script {\nx\n}"),
     ("track_file x {{\n file {}\n}}\n", "track_file {\nx weight 0\n}"),
+    ('virtual_server 10.77.9.1 80 {{\n real_server 10.77.0.9 80 {{\n MISC_CHECK {{\n misc_path "{}"\n}}\n}}\n}}\n', ""),
 ])
 def test_import_warns_of_files_that_the_unit_hides(tmp_path, definition, tracks):
     for path, is_hidden in (("/var/tmp/ready", True), ("/root/ready", True), ("/srv/tmp/ready", False), ("/tmpfs/x", False)):
@@ -66,6 +78,14 @@ def test_import_warns_of_files_that_the_unit_hides(tmp_path, definition, tracks)
 
 def test_check_add_warns_of_a_file_that_the_unit_hides(cluster):
     assert "/var/tmp" in cluster["a"].vipctl_raw("check", "add", "ready", "--file", "/var/tmp/ready").stderr
+
+
+def test_apply_warns_of_a_file_that_the_unit_hides(cluster, tmp_path):
+    path = tmp_path / "cluster.yaml"
+    path.write_text("checks:\n  hidden: {file: /home/ready}\n  seen: {file: /run/ready}\nvips: {}\n")
+    for options in (["--dry-run"], []):
+        warnings = cluster["a"].vipctl("apply", "-f", str(path), "--force", *options)["warnings"]
+        assert ["/home" in text for text in warnings] == [True]
 
 
 def test_ipsrcaddr_makes_the_vip_the_source_in_its_subnet(cluster, tmp_path):
