@@ -17,10 +17,10 @@ VIP = "10.77.1.1"
 WAIT_S = 30
 
 
-def read_block(heading):
-    """Returns the first code block below a heading of the page, with the VIP of the tests."""
+def read_block(heading, index=0):
+    """Returns a code block below a heading of the page, with the VIP of the tests."""
     section = (TOP / "docs/recipes/servers.md").read_text().split(f"## {heading}\n")[1]
-    return re.search(r"```\w+\n(.*?)```", section, re.DOTALL)[1].replace("10.0.0.50/24", f"{VIP}/16")
+    return re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)[index].replace("10.0.0.50/24", f"{VIP}/16")
 
 
 @pytest.fixture
@@ -80,6 +80,19 @@ def test_nginx_binds_the_vip_with_ip_nonlocal_bind(cluster):
     cluster.add_vip("fd77::1:1/64", "--prefer", "a=100")
     for host in (VIP, "[fd77::1:1]"):
         wait_until(lambda h=host: run_client(cluster, "curl", "-sg", "--noproxy", "*", "-m", "3", h).stdout == "a", WAIT_S, host)
+
+
+def test_the_check_of_nginx_keeps_the_vip_where_nginx_runs(cluster):
+    a, b, _ = cluster
+    config = b.folder / "nginx.conf"
+    config.write_text(f"daemon off; master_process off; pid {b.folder}/nginx.pid; events {{}}\n"
+                      f"http {{ access_log off; {read_block('Check nginx')} }}")  # fmt: skip
+    start(cluster, b.netns, "nginx", "nginx", "-e", "stderr", "-c", config)
+    cluster.add_vip(f"{VIP}/16", "--name", "web", "--prefer", "a=100")
+    for line in read_block("Check nginx", 1).splitlines():
+        a.vipctl(*line.split()[1:])
+    wait_until(lambda: a.rows("check", "list")[0]["nodes"].get("b") == "passes", WAIT_S, "nginx passes the check")
+    wait_until(lambda: cluster.vip("web")["owner"] == "b", WAIT_S, "the VIP is where nginx runs")
 
 
 def test_dnsmasq_answers_at_a_later_vip_with_bind_dynamic(cluster):
