@@ -46,7 +46,7 @@ const struct attribute VIP_ATTRIBUTES[] = {
     {"hooks", VIP_SET_HOOKS, &ATTRIBUTE_HOOKS, .offset = offsetof(struct vip_spec, hooks), .option = "hook", .value = "WHEN=PROGRAM[,..]",
      .help = "run PROGRAM, a file in each node's hooks-dir, when the VIP moves; WHEN is before-take, after-take, before-release or after-release; \"none\" removes all hooks"},
     {"reset-connections", VIP_SET_RESET, &ATTRIBUTE_NEGATED_BOOL, SETTING_FIELD(no_reset), .value = "yes|no",
-     .help = "reset the VIP's open TCP connections in a planned move (default: yes)"},
+     .help = "when the VIP moves, send a TCP reset to the clients of servers on its old node, so that they reconnect at once (default: yes)"},
     {"failback", VIP_SET_FAILBACK, &ATTRIBUTE_FAILBACK, SETTING_FIELD(failback), .max = OWN_FAILBACK_MAX, .value = "never|auto|TIME",
      .help = "when the VIP returns to a preferred node: never, auto (as soon as possible), or after the node has been healthy for a time such as 10m; \"default\" uses the cluster's setting"},
     {"track", VIP_SET_TRACK, &ATTRIBUTE_LINKS, STRING_FIELD(track), .since = 2, .value = "IF,..",
