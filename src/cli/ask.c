@@ -302,7 +302,7 @@ int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const ch
         cli_changed(cli, reply, subject, done);
         tell_time(cli, op, vipd_reply_result(reply));
         if (!cli->options.dry_run && (streq(op, "service.add") || streq(op, "service.set"))) {
-            service_warn_about_failing_backends(cli, reply);
+            service_warn_after_change(cli, reply);
         }
     }
     return 0;

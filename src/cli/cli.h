@@ -274,8 +274,8 @@ void show_planned_moves(struct cli *cli, const struct vipd_value *rows);
 void tell_warnings(struct cli *cli, const struct vipd_value *result);
 void show_effects(struct cli *cli, const struct vipd_value *result); /* these, and what becomes of connections to services */
 void show_dry_run(struct cli *cli, const struct vipd_value *result);
-/* run_service.c: which backends do not pass their check after a change, as far as that is known by then. */
-void service_warn_about_failing_backends(struct cli *cli, const struct vipd_reply *changed);
+/* run_service.c: warns of a range without --sticky, and of the backends that are known to fail their check. */
+void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed);
 
 /* complain.c: to standard error as "vipctl: sentence" and the hint; with -o json also an object on standard output.
  * Returns the exit code of `cause`. */

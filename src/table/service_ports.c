@@ -133,6 +133,12 @@ uint16_t service_find_fixed_port(const struct service *service)
     return 0;
 }
 
+bool service_only_pings(const struct service *service, const struct endpoint *backend)
+{
+    return service->check.kind == CHECK_PORT && service->check.port == 0 && backend->port == 0 &&
+           service_find_fixed_port(service) == 0;
+}
+
 const char *service_format_port_range(const struct port_range *range, char ret[PORT_RANGE_TEXT_SIZE])
 {
     if (port_range_is_all(range)) {

@@ -34,6 +34,10 @@ uint16_t service_find_common_port(const struct service *a, const struct service 
  * to listen there all the time. */
 uint16_t service_find_fixed_port(const struct service *service);
 
+/* Returns whether the default check has no port to test at a backend, because those of a wide range are
+ * usually closed. */
+bool service_only_pings(const struct service *service, const struct endpoint *backend);
+
 /* Formats a range as "443", "8000-8099" or "all". Returns `ret`. */
 const char *service_format_port_range(const struct port_range *range, char ret[PORT_RANGE_TEXT_SIZE]);
 

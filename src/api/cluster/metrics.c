@@ -295,7 +295,7 @@ static void add_backend_samples(struct metrics_writer *writer, int slot, enum ba
         if (read_backend_counter(services, slot, &backend->at, counter, &value)) {
             add_sample(writer, value,
                        value_row(writer->call->arena, "service %s, backend %s", service->name,
-                                 ENDPOINT_TEXT(&endpoint)));
+                                 SERVICE_ENDPOINT_TEXT(&endpoint)));
         }
     }
 }

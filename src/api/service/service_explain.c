@@ -269,7 +269,7 @@ struct value *api_explain_service(const struct api_call *call, const char *name)
             &service->backends[pool_to_index[slots_find_backend(pool, n_pool, hash_slot)]];
         const struct endpoint to = {.addr = chosen->at.addr,
                                     .port = service_get_backend_port(service, chosen)};
-        value_fill(call->arena, result, "backend %s, slot %u", endpoint_format(&to, backend_string),
+        value_fill(call->arena, result, "backend %s, slot %u", service_format_endpoint(&to, backend_string),
                    hash_slot);
     } else {
         value_put_string(call->arena, result, "backend", NULL);

@@ -285,6 +285,9 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     }
     value_fill(call->arena, row, "why %s, cause %s", why, api_backend_cause_to_string(cause));
     put_nodes_with_other_check_result(call, row, slot, &backend->at, primary_node, verdict);
+    if (service_only_pings(service, &backend->at)) {
+        value_put_bool(call->arena, row, "ping_only", true);
+    }
     return row;
 }
 

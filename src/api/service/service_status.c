@@ -27,7 +27,7 @@ static void append_down_backend_to_list(const struct api_call *call, struct valu
     struct endpoint at = {.addr = backend->at.addr, .port = service_get_backend_port(service, backend)};
 
     if (down != NULL && down->n < LISTED_DOWN_BACKENDS_MAX) {
-        value_say(call->arena, down, "%s %s", service->name, ENDPOINT_TEXT(&at));
+        value_say(call->arena, down, "%s %s", service->name, SERVICE_ENDPOINT_TEXT(&at));
     }
 }
 

@@ -261,14 +261,36 @@ static const char *format_backend_cell(const struct vipd_value *row, const char 
     return NULL;
 }
 
-static void print_backend_health_check(struct cli *cli, const struct vipd_value *check)
+static const char *describe_default_check(const struct vipd_value *backends)
+{
+    uint32_t n_pinged = 0;
+
+    FOR_EACH(backend, backends) {
+        if (get_bool(backend, "ping_only")) {
+            n_pinged++;
+        }
+    }
+    if (n_pinged == 0) {
+        return "the port";
+    }
+    if (n_pinged < vipd_count(backends)) {
+        return "the backend's own port, or else only a ping,";
+    }
+    return "only a ping (to test a port, set --check-port)";
+}
+
+static void print_backend_health_check(struct cli *cli, const struct vipd_value *check,
+                                       const struct vipd_value *backends)
 {
     const char *kind = get_text(check, "kind");
     const char *target = get_text(check, "target");
     uint64_t port = get_uint(check, "port");
     bool is_port_check = streq(kind, "port");
 
-    say(cli, "check: %s%s", is_port_check && port == 0 ? "the " : "", kind);
+    if (is_port_check && port == 0) {
+        kind = describe_default_check(backends);
+    }
+    say(cli, "check: %s", kind);
     if (target[0] != '\0') {
         say(cli, " %s", target);
     }
@@ -305,7 +327,7 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
     if (vipd_get(row, "allow") != NULL) {
         say(cli, "allowed clients: %s\n", JOIN(vipd_get(row, "allow")));
     }
-    print_backend_health_check(cli, vipd_get(row, "check"));
+    print_backend_health_check(cli, vipd_get(row, "check"), backends);
     if (get_uint(row, "role_holders") > 1) {
         say(cli, "%s\n", COLOURED("several backends have the role that only one should have", COLOUR_BAD));
     } else if (vipd_get(row, "role_holders") != NULL) {
@@ -437,9 +459,35 @@ static struct vipd_reply *wait_for_first_health_check(struct cli *cli, const str
     return settled_reply;
 }
 
-void service_warn_about_failing_backends(struct cli *cli, const struct vipd_reply *changed)
+/* Suggests --sticky if the command has given a range to a service, or backends to a service with a range. */
+static void suggest_sticky_for_range(struct cli *cli, const struct vipd_value *service)
+{
+    const char *ports = arguments_option(cli, "port");
+    bool has_range =
+        vipd_get(service, "port_ranges") != NULL || (ports != NULL && strchr(ports, '-') != NULL);
+    uint32_t n_regular = 0;
+
+    if (!has_range || has_option(cli, "sticky") || has_text(service, "sticky", "client")) {
+        return;
+    }
+    if (ports == NULL && !has_option(cli, "to") && !has_option(cli, "add")) {
+        return;
+    }
+    FOR_EACH(backend, vipd_get(service, "backends")) {
+        if (!get_bool(backend, "backup")) {
+            n_regular++;
+        }
+    }
+    if (n_regular > 1) {
+        fprintf(stderr, "vipctl: a client's connections to these ports may reach different backends; if they "
+                        "belong together, as in FTP or RTP, set --sticky client\n");
+    }
+}
+
+void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed)
 {
     fflush(cli->out);
+    suggest_sticky_for_range(cli, vipd_get(vipd_reply_result(changed), "service"));
     if (cli->options.wait) {
         warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"));
     } else if (has_option(cli, "exec")) {

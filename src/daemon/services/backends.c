@@ -86,13 +86,9 @@ static struct checked_backend *find_backend(const struct checked_service *servic
 
 /* ---------------------------------------------------------------- Recording the results of health checks */
 
-/* Returns whether the default check has no port to test, because those of a wide range are usually closed. */
 static bool is_only_pinged(const struct checked_backend *backend)
 {
-    const struct service *service = get_service(backend);
-
-    return service->check.kind == CHECK_PORT && service->check.port == 0 && backend->status.at.port == 0 &&
-           service_find_fixed_port(service) == 0;
+    return service_only_pings(get_service(backend), &backend->status.at);
 }
 
 static bool is_udp_port_check(const struct checked_backend *backend)

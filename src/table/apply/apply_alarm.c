@@ -57,7 +57,7 @@ static void record_backend_result(const struct apply *apply, const struct servic
     } else {
         return; /* Only one backend should have the role, so failing a role check is no event. */
     }
-    apply_set_history_detail(apply, ENDPOINT_TEXT(&at));
+    apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&at));
 }
 
 static void apply_service_alarm(const struct apply *apply)

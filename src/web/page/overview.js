@@ -507,7 +507,9 @@ function renderServiceList(services) {
                 createElement(
                   "th",
                   { scope: "row" },
-                  `${backend.address.includes(":") ? `[${backend.address}]` : backend.address}:${backend.port}`,
+                  backend.port === 0
+                    ? backend.address
+                    : `${backend.address.includes(":") ? `[${backend.address}]` : backend.address}:${backend.port}`,
                 ),
                 createElement("td", {}, createBadge(backend.state)),
                 createElement("td", {}, backend.connections.toLocaleString("en")),
