@@ -292,13 +292,13 @@ def test_settings_of_all_kinds_at_once(ready):
 
 
 def test_a_checks_own_time_is_not_vipctls(ready):
-    a, check = ready["a"], ("mine", "--http", "http://127.0.0.1:1/", "--every", "1s")
-    done = a.vipctl_raw("check", "add", *check, "--timeout", "700ms")
-    assert done.returncode == DONE and "--time 700ms" in done.stderr, done
+    a, check = ready["a"], ("mine", "--http", "http://127.0.0.1:1/", "--every", "50s")
+    done = a.vipctl_raw("check", "add", *check, "--timeout", "40s")
+    assert done.returncode == DONE and "--time 40s" in done.stderr, done
     assert a.vipctl("check", "show", "mine")["timeout_ms"] == 1000
     done = a.vipctl_raw("check", "set", "mine", "--timeout", "700ms")
     assert done.returncode == USAGE and "--time 700ms" in done.stderr, done
-    for clear in (("--time", "700ms", "--timeout", "1s"), ("--fall", "2", "--timeout", "10s"), ("--fall", "3")):
+    for clear in (("--every", "50s", "--time", "700ms", "--timeout", "40s"), ("--fall", "2", "--timeout", "10s"), ("--fall", "3")):
         done = a.vipctl_raw("check", "set", "mine", *clear)
         assert done.returncode == DONE and not done.stderr, done
     a.vipctl("check", "del", "mine")

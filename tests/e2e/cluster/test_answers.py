@@ -122,6 +122,7 @@ def test_leader_keeps_leading_after_all_nodes_pause_together(cluster):
         wait_until(lambda: (is_waiting_for_reply(client) and has_read_all_requests(leader)) or client.poll() is not None, 10,
                    "a client that waits")
         leader.stop()
+        wait_until(lambda: is_waiting_for_reply(client) or client.poll() is not None, 10, "a client that has a reply exits")
         if client.poll() is None:
             return client
         for node in cluster:  # The test was too slow to stop the leader in time, so it tries again.
@@ -195,7 +196,7 @@ def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
     other.stop()  # This prevents the election of another leader, however slow the client is.
     try:
         client = start_vipctl(asked, "vip", "set", "web", "--prefer", f"{asked.name}=4", "-o", "json")
-        wait_until(lambda: is_waiting_for_reply(client), 10, "a client that waits")
+        wait_until(lambda: is_waiting_for_reply(client) and has_read_all_requests(asked), 10, "a client that waits")
         asked.kill()
         other.cont()
         out, err = client.communicate(timeout=60)
@@ -309,10 +310,10 @@ def test_wait_option_returns_before_the_next_heartbeat():
     many times, because the daemons of a new cluster wake up more often at first, which could hide a
     wait for the heartbeat."""
 
-    def measure_median_command_s(*words):
-        return statistics.median(timeit.repeat(lambda: node.vipctl("vip", "enable", "web", *words), number=1, repeat=41))
+    def measure_command_s(*words):
+        return timeit.timeit(lambda: node.vipctl("vip", "enable", "web", *words), number=1)
 
     with Cluster(3, profile="wan") as slow:
         node = start_cluster_with_vip(slow).leader()
         interval_s = node.vipctl("settings")["timing"]["interval_ms"] / 1000
-        assert measure_median_command_s("--wait") < measure_median_command_s() + interval_s / 5
+        assert statistics.median(measure_command_s("--wait") - measure_command_s() for _ in range(41)) < interval_s / 5

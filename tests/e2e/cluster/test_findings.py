@@ -40,7 +40,7 @@ def test_seed_7_round_16_one_transfer_is_one():
             wait_until(lambda n=leader: "this node is now the leader" in n.log_text(), 10, "its log says so")
             before = elections(cluster)
             follower = next(node for node in cluster if node is not leader)
-            follower.vipctl("leader", "transfer", "--timeout", "2s")
+            follower.vipctl("leader", "transfer")
             wait_until(lambda n=before, l=leader: elections(cluster) > n and cluster.leader() is not l, 10, "another leader")
             cluster.wait_formed()
             assert len(elections(cluster) - before) == 1
@@ -147,6 +147,8 @@ def asked_of_a_leader_that_dies(cluster, first, *doomed):
     many = [cluster.vip4(first + number) for number in range(100)]
     waiting = begin(asked, "vip", "add", *many, "--disabled", "--timeout", "20s" if len(doomed) == 1 else "5s")
     wait_until(lambda: waits_in(leader, asked) > before + 1000, 5, "the request is with the leader")
+    for who in doomed:  # none of them may help to elect a leader while another one is still exiting
+        who(leader, third).stop()
     for who in doomed:
         who(leader, third).kill()
     return asked, waiting

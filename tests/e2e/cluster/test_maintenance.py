@@ -122,6 +122,7 @@ def test_ctrl_c_pauses(scene, desk):
     node = scene.cluster.leader()
     with vipctl(node, "maintenance", "run", *SETTLE, "--", desk.command) as run:
         name = desk.asks()
+        wait_until(lambda: f"{name}: command started" in run.text, 30, "vipctl follows the maintenance")
         run.process.send_signal(signal.SIGINT)
         assert run.code() == FAILED
     assert f"the command on {name} keeps running" in run.text and "vipctl maintenance resume" in run.text
@@ -286,6 +287,7 @@ def test_in_the_background(scene, desk):
     assert begun.returncode == DONE and "in the background" in begun.stdout
     first = desk.asks()
     with vipctl(other(scene, first), "maintenance", "status", "--watch") as watch:
+        wait_until(lambda: watch.text, 30, "vipctl follows the maintenance")
         explained = node.vipctl_raw("explain", "node", first).stdout
         assert "it is under maintenance; see vipctl maintenance status" in explained
         desk.let_go(first)

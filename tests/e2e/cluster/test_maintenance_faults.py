@@ -157,6 +157,7 @@ def test_maintenance_survives_the_death_of_the_leader(scene, desk):
         name = desk.asks()
         leader.kill()
         wait_until(lambda: scene.cluster.leader(at=at) is not leader, 30, "a new leader")
+        scene.cluster.wait_fenced(leader, at)
         leader.start()
         back(scene, leader)
         assert status_of(at, name) == "drained"

@@ -318,7 +318,7 @@ def test_a_full_disk_takes_the_node_out(say):
         others = [node for node in cluster if node is not small]
         with cluster.witness(*vips) as witness:
             if not any(cluster.owner(vip) is small for vip in vips):
-                others[0].vipctl("vip", "move", vips[0].split("/")[0], "--to", small.name, "--wait")
+                cluster.move(vips[0], small)
             filler = small.fill_disk()
             many = [cluster.vip4(number) for number in range(250, 450)]
             written = []

@@ -22,5 +22,5 @@ def test_a_replaced_node_returns_to_the_lists_that_were_not_changed():
         assert cluster.vip(kept, at=a)["nodes"] == ["a"]
         a.vipctl("node", "add", "c", f"{c.ip4}:7402")
         assert cluster.vip(kept, at=a)["nodes"] == ["a", "c"]
-        difference = a.vipctl_raw("diff", "-f", document)
-        assert difference.returncode == 0, difference.stdout + difference.stderr
+        difference = a.vipctl("diff", "-f", document)
+        assert not difference["differs"], difference

@@ -91,7 +91,7 @@ def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
             assert not any("interface" in text for text in status["warnings"]), status["warnings"]
             wait_until(lambda: all(witness.answering(vip) == ["a"] for vip in vips), WAIT_S, "a answers for all VIPs")
             witness.assert_single()
-        assert not any(node.has(vip) for node in (b, c) for vip in vips)
+        wait_until(lambda: not any(node.has(vip) for node in (b, c) for vip in vips), WAIT_S, "b and c have no VIP")
         assert b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text()
         wait_unsurvivable_losses(a, ["a"])
         assert a.vipctl("explain", "node", "b")["because"] == "it cannot load the packet fence"
@@ -111,7 +111,7 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_packet_fence():
         b.kill()
         start_with_rejected_program(b, FENCE)
         wait_warning(a, "VIP web is not held by any node", "its owner b cannot load the packet fence")
-        assert not b.has(vip)
+        wait_until(lambda: not b.has(vip), WAIT_S, "the address that the killed daemon left is gone")
 
 
 def test_a_host_without_a_packet_fence_does_not_become_a_member():

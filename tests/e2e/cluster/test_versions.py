@@ -180,7 +180,7 @@ def test_a_rolling_upgrade_and_no_way_back(newer, say):
         cluster.wait_held(*vips, timeout=60)
         back.start(vipd=newer.vipd)
         cluster.wait_formed()
-        assert newer.marked(back) == "by c"
+        wait_until(lambda: newer.marked(back) == "by c", 10, "it has applied its log")
 
         late = cluster["d"]  # nor does one join that is too old; that keeps nobody back, and is told what to install
         cluster["a"].vipctl("node", "add", "d", late.endpoint)

@@ -33,6 +33,7 @@ def test_wall_clock_jumps_do_not_affect_the_cluster(cluster):
         waiting = subprocess.Popen(
             [*own.before, VIPCTL, "-s", node.control, "vip", "add", cluster.vip4(1), "--name", "late", "--nodes", node.name,
              "--dev", "eth9", "--force", "--wait", "--timeout", "7d", "-o", "json"], stdout=subprocess.PIPE)  # fmt: skip
+        follower.wait_for("vip-add", "late")
         for number, (jump, clock) in enumerate(itertools.product(JUMPS, [own, *cluster.clocks.values()]), 1):
             clock.set(jump)
             done = node.vipctl("vip", "set", "web", "--prefer", f"{was['owner']}={number}", "--wait")

@@ -25,6 +25,7 @@ class Service:
             ["ip", "netns", "exec", self.node.netns, sys.executable, "-m", "http.server", "--bind", "127.0.0.1", str(PORT)],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=self.node.folder, first=True,
         )  # fmt: skip
+        wait_until(lambda: self.node.exec("ss", "-Htln", f"sport = :{PORT}").stdout, SOON, "the server listens")
 
     def stop(self):
         if self.process is not None:
@@ -284,7 +285,7 @@ def test_weighted(clean, tmp_path):
 def test_the_first_result_is_not_the_last_word(clean):
     """Where the VIP is preferred the check's first run takes a little longer."""
     script(clean, "up", "#!/bin/sh\n[ $VIPD_NODE != a ] || sleep 0.3\n")
-    add_exec(clean, "up")
+    add_exec(clean, "up", "--every", "1m", "--time", "1m")
     clean.any().vipctl("vip", "add", clean.vip4(0), "--name", "web", "--prefer", "a=100", "--require", "up", "--wait")
     assert clean.owner("web").name == "a"
 
@@ -294,7 +295,7 @@ def test_a_group_waits_for_the_first_results(clean, tmp_path):
     script(clean, "up", "#!/bin/sh\n[ $VIPD_NODE = b ] || sleep 0.3\n")
     document = tmp_path / "cluster.yaml"
     document.write_text(f"""\
-checks: {{up: {{exec: up, every: 1s, rise: 1}}}}
+checks: {{up: {{exec: up, every: 1m, timeout: 1m, rise: 1}}}}
 groups: {{web: {{prefer: {{a: 100}}}}}}
 vips:
   db: {{address: {clean.vip4(0)}, nodes: [b], apart-from: [web-v4]}}

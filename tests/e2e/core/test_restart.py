@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from cluster import CALM, Cluster, run, wait_until
+from cluster import CALM, PATIENCE_S, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -80,8 +80,11 @@ def test_a_node_that_makes_way_and_is_then_told_to_end_gives_its_vips_away(clust
 
 
 def kill_all(cluster):
+    """A daemon's exit can take long, and the others must not notice it meanwhile."""
     for node in cluster:
-        node.kill()
+        node.signal(signal.SIGKILL)
+    for node in cluster:
+        node.process.wait(PATIENCE_S)
 
 
 def test_a_start_of_the_whole_cluster_moves_nothing(cluster, say):

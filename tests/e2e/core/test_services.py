@@ -5,6 +5,7 @@ import statistics
 import subprocess
 import time
 
+import control
 from backend_host import Host
 from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, USAGE, Cluster, ip, run, wait_until
 from witness import spawn
@@ -194,6 +195,11 @@ def test_node_that_cannot_run_services_reports_it(say):
 def test_new_leader_learns_backend_states_immediately(say):
     """The VIP's owner sends the results of backend checks to each new leader immediately, not just with
     its next periodic report a second later."""
+
+    def list_states(node):
+        """Starts no process, whose delay would be measured too."""
+        return [backend["state"] for row in control.rows(node.control, "service.list") for backend in row["backends"]]
+
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201) as pool:
         pool.start(201)
         a = cluster.start()["a"]
@@ -205,7 +211,7 @@ def test_new_leader_learns_backend_states_immediately(say):
         for name in "bcbcbcbc":
             a.vipctl("leader", "transfer", name, "--wait")
             start = time.monotonic()
-            wait_until(lambda at=cluster[name]: get_backend_states(at) == {"201": "up"}, 10, "the new leader knows it")
+            wait_until(lambda: list_states(cluster[name]) == ["up"], 10, "the new leader knows it")
             unknown.append(time.monotonic() - start)
         say(f"8 new leaders: {sum(unknown) * 1000:.0f} ms until they knew")
         assert statistics.median(unknown) < 0.25, "half a second if they had to wait for the next report; some may, on a busy machine"

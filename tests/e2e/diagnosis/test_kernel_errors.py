@@ -46,7 +46,7 @@ def test_a_refused_route_is_shown_until_the_kernel_accepts_it(cluster):
     owner, asked = pick_follower(cluster), cluster.leader()
     words = ("vip", "add", cluster.vip4(0), "--name", "web", "--nodes", owner.name, "--route", BAD_ROUTE)
     assert_wait_fails_with(asked, words, f"the kernel of {owner.name} refuses {ROUTE_ERROR}")
-    assert "Invalid prefsrc address" in owner.log_text()
+    wait_until(lambda: "Invalid prefsrc address" in owner.log_text(), WAIT_S, "the log has the kernel's text")
     assert get_kernel_errors(asked, "web") == [{"node": owner.name, "text": ROUTE_ERROR}]
     assert ROUTE_ERROR in asked.vipctl_raw("explain", "vip", "web").stdout
     assert "Invalid prefsrc" in str(asked.vipctl("status")["problems"])

@@ -230,7 +230,7 @@ def test_lost_majority_is_recorded_as_an_outage(cluster, say):
         assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000
     assert all(row["state_since_ms"] > before[row["name"]] for row in left.rows("vip", "list"))
     for node in (left, lost[-1]):
-        assert "no quorum from" in node.vipctl_raw("events").stdout
+        assert "no quorum from" in node.vipctl_raw("events", "--limit", "0").stdout
     n_outages = sum(row["kind"] == "outage" for row in left.rows("history", "--limit", "1000"))
     assert_page_shows(cluster, left, ["no quorum from", f"Outages, last day {n_outages}"])
     assert any(row["kind"] == "outage" for row in left.rows("history", "--vip", "web3"))

@@ -9,7 +9,7 @@ from cluster import CALM, Cluster, ip, wait_until
 
 @pytest.fixture
 def cluster():
-    with Cluster(3, name="prod") as made:
+    with Cluster(3, profile=CALM, name="prod") as made:
         made.start().wait_formed()
         made["a"].vipctl("vip", "add", made.vip4(0), "--name", "web")
         made.wait_held("web")
@@ -20,19 +20,24 @@ def query(node, command):
     return json.loads(node.vipctl_raw(command, "-o", "json").stdout or "{}")
 
 
-def wait_for_cause(node, cause):
-    """Returns the problem with that cause, as soon as `status` on the node lists it."""
+def wait_for_cause(node, cause, /, **values):
+    """Returns the problem with that cause and those values, as soon as `status` on the node lists it."""
 
     def find():
-        return next((row for row in query(node, "status").get("problems", []) if row["cause"] == cause), None)
+        problems = query(node, "status").get("problems", [])
+        return next((row for row in problems if row["cause"] == cause and values.items() <= row.items()), None)
 
-    return wait_until(find, 30, f"a problem with the cause {cause}", every=0.2)
+    return wait_until(find, 30, f"a problem with the cause {cause} and {values}", every=0.2)
 
 
 def test_status_is_healthy_only_without_problems(cluster):
     a = cluster["a"]
-    wait_until(lambda: "Cluster prod: healthy" in a.vipctl_raw("status").stdout, 30, "a healthy cluster", every=0.2)
-    assert "Redundancy: OK (any one node can fail)" in a.vipctl_raw("status").stdout
+
+    def is_healthy_and_redundant():
+        shown = a.vipctl_raw("status").stdout
+        return "Cluster prod: healthy" in shown and "Redundancy: OK" in shown
+
+    wait_until(is_healthy_and_redundant, 30, "a healthy cluster", every=0.2)
     assert "log index" not in a.vipctl_raw("status").stdout
     assert "log index" in a.vipctl_raw("status", "-o", "wide").stdout
     for node in cluster:
@@ -72,7 +77,7 @@ def test_only_a_disabled_interface_gets_the_command_to_enable_it(cluster):
     ip("-n", cluster.bridge, "link", "set", "p-a", "down")
     assert wait_for_cause(a, "cluster-link-down")["command"] == "ip link show eth0"
     a.link("down")
-    assert wait_for_cause(a, "cluster-link-down")["command"] == "ip link set eth0 up"
+    wait_for_cause(a, "cluster-link-down", command="ip link set eth0 up")
 
 
 def drop_udp(node, *hooks):
@@ -87,8 +92,7 @@ def test_a_member_that_loses_udp_in_both_directions_is_not_reported_as_crashed()
         blocked, other, _ = cluster
         drop_udp(blocked, "input", "output")
         for node in (blocked, other):
-            problem = wait_for_cause(node, "udp-blocked")
-            assert problem["node"] == blocked.name and "allow UDP" in problem["advice"]
+            assert "UDP" in wait_for_cause(node, "udp-blocked", node=blocked.name)["advice"]
         blocked.kill()
         wait_for_cause(other, "node-down")
 

@@ -6,11 +6,10 @@ import itertools
 import pathlib
 import re
 import resource
-import time
 
 import pytest
 
-from cluster import CALM, DONE, FAILED, USAGE, Cluster
+from cluster import CALM, DONE, FAILED, USAGE, Cluster, wait_until
 
 VIPS = 16384
 HEADROOM_BYTES = 4 << 20  # bytes by which the daemon's address space may still grow
@@ -78,30 +77,23 @@ def test_diff_refuses_what_apply_refuses(tmp_path):
         assert node.vipctl("export")["revision"] == before
 
 
-def list_child_pids(node):
-    return set(" ".join(path.read_text() for path in pathlib.Path(f"/proc/{node.pid}/task").glob("*/children")).split())
+def count_page_faults_of_children(node):
+    """Returns a number that grows whenever the daemon reaps a child process: cminflt in proc(5)."""
+    return int(pathlib.Path(f"/proc/{node.pid}/stat").read_text().rpartition(")")[2].split()[8])
 
 
 def run_during_concurrent_changes(node, *command):
     """Runs a command while other clients keep changing a setting, and returns its reply. It asserts that no change is lost, and that a
     child process validates the document, which keeps the event loop free."""
-    before, judges = list_child_pids(node), set()
+    before = count_page_faults_of_children(node)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         answer = pool.submit(node.vipctl, *command)
-
-        def record_new_children():  # A child may live for only a few milliseconds, so this polls quickly.
-            while not answer.done():
-                judges.update(list_child_pids(node) - before)
-                time.sleep(0.001)
-
-        looking = pool.submit(record_new_children)
         for count in itertools.cycle(range(1, 9)):
             node.vipctl("settings", "set", f"announce.count={count}")
             assert node.vipctl("settings")["announce"]["count"] == count
             if answer.done():
                 break
-        looking.result()
-    assert judges
+    wait_until(lambda: count_page_faults_of_children(node) > before, 30, "a child process has ended")
     return answer.result()
 
 
