@@ -2,6 +2,8 @@
 A suggestion never changes more than the typed line, and a dry run says whether something would change."""
 
 import json
+import os
+import pathlib
 import shlex
 
 import pytest
@@ -20,40 +22,52 @@ notifications:
   ops: {exec: page, vips: [web], severity: critical}
 """
 
-# Each row has a line, and words of its error message.
+# This file has the messages for AMBIGUOUS_LINES and INVALID_LINES. Their test rewrites it if UPDATE_EXPECTED=1 is set.
+EXPECTED_MESSAGES = pathlib.Path(__file__).with_name("rejected_lines.txt")
+
 AMBIGUOUS_LINES = [
-    ("apply -f WEB -f DB --force", "--file takes one value"),
-    ("diff -f WEB --file=DB", "--file takes one value"),
-    ("vip move web --to a --to b", "--to takes one value"),
-    ("check set alive --process x --process y", "--process takes one value"),
-    ("vip del web -s /nonexistent/other.sock", "--socket takes one value"),
-    ("vip set web --prefer a=1 --prefer a=2", "twice"),
-    ("vip set web --hook after-take=x --hook after-take=y", "twice"),
-    ("vip set web --hook after-take=x,timeout=1s,timeout=2s", "twice"),
-    ("notify add more a@example.com --mail b@example.com", "expected only one"),
-    ("service set who --allow none", "--allow all admits every client"),
-    ("service add more --vip db --port 81 --to 10.77.5.1 --allow NONE", "--allow all admits every client"),
-    ("service set who --allow all --allow 10.0.0.0/8", "contradicts"),
-    ("service set who --allow 10.0.0.1/0", "prefix length 0"),
-    ("service set who --add 10.77.5.1=5 --remove 10.77.5.1", "both"),
-    ("vip set web --nodes ''", "--nodes all lets every node"),
-    ("vip set web --nodes ,", "--nodes all lets every node"),
-    ("vip set web --nodes none", "--nodes all lets every node"),
-    ("vip set web --nodes a --nodes all", "contradicts"),
-    ("vip set web --require ''", "--require none"),
-    ("vip set web --require alive --require none", "contradicts"),
-    ("vip set web --track ''", "--track none"),
-    ("vip set web --apart-from ' '", "--apart-from none"),
-    ("vip set web --group ''", "--group none"),
-    ("notify set ops --vip none", "--vip all"),
-    ("vip set web --probe yes --no-probe", "contradicts"),
-    ("vip add 10.77.1.9/16 --when-free --no-probe", "needs the probe"),
-    ("vip set web --track --dry-run", "--track needs a value"),
-    ("check set alive --process --json", "--process needs a value"),
-    ("vip add 10.77.1.9 255.255.255.0 --dev eth0", "is a netmask"),
-    ("settings set failback auto", "failback=VALUE"),
-    ("settings set arbiter", "arbiter=VALUE"),
-    ("settings set arbiter=", "arbiter=none"),
+    "apply -f WEB -f DB --force",
+    "diff -f WEB --file=DB",
+    "vip move web --to a --to b",
+    "check set alive --process x --process y",
+    "vip del web -s /nonexistent/other.sock",
+    "vip set web --prefer a=1 --prefer a=2",
+    "vip set web --hook after-take=x --hook after-take=y",
+    "vip set web --hook after-take=x,timeout=1s,timeout=2s",
+    "notify add more a@example.com --mail b@example.com",
+    "service set who --allow none",
+    "service add more --vip db --port 81 --to 10.77.5.1 --allow NONE",
+    "service set who --allow all --allow 10.0.0.0/8",
+    "service set who --allow 10.0.0.1/0",
+    "service set who --add 10.77.5.1=5 --remove 10.77.5.1",
+    "vip set web --nodes ''",
+    "vip set web --nodes ,",
+    "vip set web --nodes none",
+    "vip set web --nodes a --nodes all",
+    "vip set web --require ''",
+    "vip set web --require alive --require none",
+    "vip set web --track ''",
+    "vip set web --apart-from ' '",
+    "vip set web --group ''",
+    "notify set ops --vip none",
+    "vip set web --probe yes --no-probe",
+    "vip add 10.77.1.9/16 --when-free --no-probe",
+    "vip set web --track --dry-run",
+    "check set alive --process --json",
+    "vip add 10.77.1.9 255.255.255.0 --dev eth0",
+    "settings set failback auto",
+    "settings set arbiter",
+    "settings set arbiter=",
+]
+
+INVALID_LINES = [
+    "vip add 10.77.1.9/16 --name none",
+    "node add all 10.77.0.99:7400",
+    "notify add more --webhook http://hooks.example:70000/x",
+    "check set alive --name site",
+    "vip set web --rule 'from 10.77.1.1'",
+    "service add more --vip db --port 81 --to fd77::9",
+    "service add more --vip db --port 81 --to 10.77.1.2",
 ]
 
 CLEAR_LINES = [
@@ -131,12 +145,19 @@ def type_line(cluster, line, *options):
     return run(VIPCTL, "-s", cluster["a"].control, *options, *shlex.split(line), check=False, cwd=cluster.folder)
 
 
-@pytest.mark.parametrize("line, message", AMBIGUOUS_LINES)
-def test_ambiguous_line_is_rejected(cluster, line, message):
+@pytest.mark.parametrize("line", AMBIGUOUS_LINES + INVALID_LINES)
+def test_line_is_rejected(cluster, line):
     before = cluster["a"].vipctl("export", "--state")
     done = type_line(cluster, line)
-    assert done.returncode == USAGE and message in done.stderr, done
+    assert done.returncode == USAGE, done
     assert cluster["a"].vipctl("export", "--state") == before
+
+
+def test_rejected_lines_have_the_expected_messages(cluster):
+    transcript = "\n".join(f"$ vipctl {line}\n{type_line(cluster, line).stderr}" for line in AMBIGUOUS_LINES + INVALID_LINES)
+    if os.environ.get("UPDATE_EXPECTED"):
+        EXPECTED_MESSAGES.write_text(transcript)
+    assert transcript == EXPECTED_MESSAGES.read_text(), "if the change is intended, run this test with UPDATE_EXPECTED=1"
 
 
 @pytest.mark.parametrize("line", CLEAR_LINES)
@@ -198,7 +219,7 @@ def test_previews_accept_an_address_that_a_node_still_has(cluster):
     document.write_text(DOCUMENT.replace("services:", "  new: {address: 10.77.1.30/16}\nservices:"))
     for words in (["diff"], ["apply", "--when-free", "--dry-run"]):
         answer = a.vipctl(*words, "-f", document)
-        assert answer["add"] == 1 and "node a has 10.77.1.30 now" in answer["warnings"][0], answer
+        assert answer["add"] == 1 and "10.77.1.30" in answer["warnings"][0], answer
     for words in (["apply"], ["apply", "--dry-run"]):
         assert "already an address of node" in a.vipctl(*words, "-f", document, code=USAGE)["error"]
     document.write_text(f"vips: {{new: {{address: {a.ip4}/16}}}}\n")
@@ -209,6 +230,6 @@ def test_checks_are_not_blamed_for_a_vip_without_an_interface(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", "198.51.100.1/24", "--name", "far", "--require", "alive", "--force")
     wait_until(lambda: set(a.vipctl("check", "show", "alive")["nodes"].values()) == {"passes"}, 20, "all nodes pass")
-    why = a.vipctl("vip", "show", "far")["why"]
+    cause = a.vipctl("vip", "show", "far")["cause"]
     a.vipctl("vip", "del", "far", "--wait")
-    assert why.startswith("no node can hold it"), why
+    assert cause == "no-eligible-node"

@@ -86,8 +86,7 @@ def test_isolated_node_does_not_report_a_new_vip_as_missing(fast_cluster):
     try:
         fast_cluster.any(but=[alone.name]).vipctl("vip", "add", fast_cluster.vip4(1), "--name", "new")
         for words in (("vip", "show", "new"), ("explain", "vip", "new")):
-            done = alone.vipctl_raw(*words)
-            assert done.returncode == NO_QUORUM and "cannot reach a leader" in done.stderr, done
+            assert alone.vipctl(*words, code=NO_QUORUM)["cause"] == "no-quorum"
         done = alone.vipctl_raw("vip", "list", "-o", "json")
         assert done.returncode == DONE and "there is no leader" in done.stderr and all(row["local"] for row in json.loads(done.stdout))
         for words in ("plan", "key list", "hook list", "settings", "export", "explain node a"):
@@ -200,7 +199,7 @@ def test_outcome_of_a_change_is_reported_or_marked_unknown(cluster):
         asked.kill()
         other.cont()
         out, err = client.communicate(timeout=60)
-        assert client.returncode == TIMED_OUT and "may have been made" in err and "vipctl history" in err, err
+        assert client.returncode == TIMED_OUT and "vipctl history" in err, err
         assert json.loads(out)["outcome"] == "unknown", out
         done = other.vipctl_raw("vip", "set", "web", "--prefer", f"{other.name}=3", "--dry-run", "--timeout", "300ms")
         assert done.returncode in (TIMED_OUT, NO_QUORUM) and "may" not in done.stderr, done

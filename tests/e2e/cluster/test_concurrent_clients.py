@@ -74,7 +74,7 @@ def test_partly_rejected_command_lists_the_changed_vips(cluster):
     a.vipctl("vip", "add", "10.77.9.1/16", "--name", "bound", "--nodes", "a,b")
     a.vipctl("vip", "add", "10.77.9.2/16", "--name", "free", "--wait")
     told = a.vipctl("vip", "move", "free", "bound", "--to", "c", code=FAILED)
-    assert told["done"] == ["free"] and "bound is not allowed on node c" in told["error"]
+    assert (told["cause"], told["done"]) == ("partly-done", ["free"]) and "bound" in told["error"]
     # The first VIP is already on c, so nothing changes.
     assert "done" not in a.vipctl("vip", "move", "free", "bound", "--to", "c", code=UNSAFE)
     many = [f"10.77.{10 + i // 250}.{1 + i % 250}" for i in range(1100)]  # These are more VIPs than fit into one request.
@@ -138,7 +138,7 @@ def test_moving_many_vips_is_one_log_entry(cluster):
     assert len({row["index"] for row in events if row["kind"] == "vip-set"}) == 2
     a.vipctl("vip", "disable", names[50], "--wait")
     told = a.vipctl("vip", "move", *names, "--to", "a", code=FAILED)
-    assert told["error"] == f"{names[50]} is disabled" and told["done"] == names[:50]
+    assert names[50] in told["error"] and "disabled" in told["error"] and told["done"] == names[:50]
     assert [row["pinned"] for row in a.rows("vip", "list") if row["address"].split("/")[0] in names].count("a") == 50
     assert "nix" in a.vipctl("vip", "move", *names[:3], "nix", "--to", "b", code=NOT_FOUND)["error"]
     assert cluster.vip(names[0])["pinned"] == "a"

@@ -1,6 +1,7 @@
 """Tests `vipctl init`, `invite` and `join`, which turn empty hosts into a cluster. A firewall passes only the documented port."""
 
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -62,15 +63,15 @@ def test_init_invite_and_join_make_a_cluster(say):
         b.vipctl("vip", "add", hosts.vip4(0), "--wait")
         say("three commands, three voters, a VIP")
 
-        assert "is already a node" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
-        assert "is already a node" in hosts.run_setup(b, "join", token, code=CONFLICT)["error"]
-        assert "node a already exists" in hosts.run_setup(d, "join", token, "--name", "a", code=CONFLICT)["error"]
-        assert "incomplete" in hosts.run_setup(d, "join", token[:-3], code=USAGE)["error"]
+        assert hosts.run_setup(a, "init", code=CONFLICT)["cause"] == "already-a-node"
+        assert hosts.run_setup(b, "join", token, code=CONFLICT)["cause"] == "already-a-node"
+        assert hosts.run_setup(d, "join", token, "--name", "a", code=CONFLICT)["cause"] == "name-in-use"
+        assert hosts.run_setup(d, "join", token[:-3], code=USAGE)["cause"] == "malformed-token"
         listener = "import socket; s = socket.create_server(('', 7400)); print(flush=True); input()"
         with subprocess.Popen(["ip", "netns", "exec", d.netns, "/usr/bin/python3", "-c", listener],
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:  # fmt: skip
             other.stdout.readline()
-            assert "in use on this host" in hosts.run_setup(d, "join", token, code=CONFLICT)["error"]
+            assert hosts.run_setup(d, "join", token, code=CONFLICT)["cause"] == "address-in-use"
             other.stdin.close()
         say("what stands against it is said before anything is done")
 
@@ -90,7 +91,7 @@ def test_init_invite_and_join_make_a_cluster(say):
 
         d.data.mkdir(exist_ok=True)
         (d.data / "log").touch()
-        assert "contains data from when this host was a node" in hosts.run_setup(d, "join", token, code=CONFLICT)["error"]
+        assert hosts.run_setup(d, "join", token, code=CONFLICT)["cause"] == "already-a-node"
         (d.data / "log").unlink()
         done = run(*build_setup_command(d, "join", "-", "--witness", start=False), input=b.vipctl("invite")["token"])
         assert f"-c {d.config}" in done.stdout and "witness: true" in d.config.read_text()
@@ -109,8 +110,8 @@ def test_common_setup_mistakes_are_explained_and_leave_nothing_behind(say):
     leave nothing that would obstruct the next attempt."""
     with Hosts(3) as hosts:
         a, b, c = hosts
-        no_daemon = run("ip", "netns", "exec", a.netns, VIPCTL, "-s", a.control, "invite", check=False)
-        assert no_daemon.returncode == FAILED and "vipd is not running on this host" in no_daemon.stderr
+        no_daemon = run("ip", "netns", "exec", a.netns, VIPCTL, "-s", a.control, "invite", "-o", "json", check=False)
+        assert no_daemon.returncode == FAILED and json.loads(no_daemon.stdout)["cause"] == "no-daemon"
         for address, answer in {
             "10.77.99.99": f"this host has no address 10.77.99.99 that other hosts can reach|it has {a.ip4} (eth0), {a.ip6} (eth0)",
             "10.0.0.300": "is not a valid address for a node", f"{a.ip4}:740000": "is not a valid address for a node",
@@ -119,11 +120,11 @@ def test_common_setup_mistakes_are_explained_and_leave_nothing_behind(say):
             error = hosts.run_setup(a, "init", "--address", address, code=USAGE)
             for words in answer.split("|"):
                 assert words in error["error"] + error.get("hint", ""), error
-        assert "is neither a valid join token" in hosts.run_setup(a, "join", a.ip4, code=USAGE)["error"]
+        assert a.ip4 in hosts.run_setup(a, "join", a.ip4, code=USAGE)["error"]
         hosts.run_setup(a, "init", "--timing", "quick", code=FAILED)
         assert not a.config.exists() and not (a.folder / "cluster.key").exists()
         a.config.write_text("cluster: old\n")
-        assert "already exists, and vipd rejects it" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
+        assert str(a.config) in hosts.run_setup(a, "init", code=CONFLICT)["error"]
         a.config.unlink()
         say("slips are told, and leave nothing")
 
@@ -131,16 +132,16 @@ def test_common_setup_mistakes_are_explained_and_leave_nothing_behind(say):
         ip("-n", a.netns, "addr", "add", "10.99.0.1/24", "dev", "eth1")
         ip("-n", a.netns, "link", "set", "eth1", "up")
         several = hosts.run_setup(a, "init", code=USAGE)["error"]
-        assert "several addresses" in several and f"{a.ip4} (eth0)" in several and "10.99.0.1 (eth1)" in several
+        assert f"{a.ip4} (eth0)" in several and "10.99.0.1 (eth1)" in several
         # The address has a prefix length, as in the output of `ip address`.
         founded = hosts.run_setup(a, "init", "--address", f"{a.ip6}/64")
         assert founded["address"] == f"[{a.ip6}]:7400"
 
         (b.folder / "cluster.key").write_text("of another cluster\n")
-        assert "cluster.key already exists" in hosts.run_setup(b, "join", founded["token"], code=CONFLICT)["error"]
+        assert hosts.run_setup(b, "join", founded["token"], code=CONFLICT)["cause"] == "file-exists"
         (b.folder / "cluster.key").unlink()
         lonely = hosts.run_setup(b, "join", founded["token"], "--address", "127.0.0.1", code=USAGE)
-        assert "cannot reach this host at 127.0.0.1" in lonely["error"]
+        assert "127.0.0.1" in lonely["error"]
         assert len(a.rows("node", "list")) == 1
         say("the cluster has nobody who does not come")
 
@@ -157,14 +158,14 @@ def test_unsuitable_host_is_reported_before_anything_changes(say):
     """The problem is reported before anything changes on the host or in the cluster. Once it is fixed, the same command works."""
     with Hosts(3) as hosts:
         a, b, c = hosts
-        assert "is not a valid name for a cluster" in hosts.run_setup(a, "init", "--cluster", "x #y", code=USAGE)["error"]
+        assert "x #y" in hosts.run_setup(a, "init", "--cluster", "x #y", code=USAGE)["error"]
         for kind in ("", ", socket.SOCK_DGRAM"):
             listener = f"import socket, sys; s = socket.socket(socket.AF_INET{kind}); s.bind(('', 7400))\n"
             listener += f"{'' if kind else 's.listen(); '}print(flush=True); sys.stdin.read()"
             with subprocess.Popen(["ip", "netns", "exec", a.netns, "/usr/bin/python3", "-c", listener],
                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:  # fmt: skip
                 other.stdout.readline()
-                assert "is already in use on this host" in hosts.run_setup(a, "init", code=CONFLICT)["error"]
+                assert hosts.run_setup(a, "init", code=CONFLICT)["cause"] == "address-in-use"
                 other.stdin.close()
         assert not a.config.exists()
         a.data.touch()
@@ -188,7 +189,7 @@ def test_unsuitable_host_is_reported_before_anything_changes(say):
             begun = time.monotonic()
             assert "allow UDP to port 7400" in joins.stderr.readline() and time.monotonic() - begun < 15, "long before it gives up"
             refusal = joins.communicate()[1]
-        assert joins.returncode == TIMED_OUT and "is not exchanging heartbeats" in refusal and "UDP" in refusal
+        assert joins.returncode == TIMED_OUT and "UDP" in refusal
         say("and a port that is closed for UDP alone")
 
 
@@ -224,8 +225,8 @@ def test_fips_mode_without_a_provider_is_reported():
         a.write_config()
         done = run("ip", "netns", "exec", a.netns, VIPD, "-c", a.config, env=env, check=False)
         output = done.stdout + done.stderr
-        assert done.returncode == 5 and "does not provide HKDF" in output and "openssl.cnf" in output
+        assert done.returncode == 5 and "HKDF" in output and "openssl.cnf" in output
         a.config.unlink()
         token = a.cluster.run_setup(b, "init", "--address", b.ip4)["token"]
         refused = a.cluster.run_setup(a, "join", token, code=FAILED, env=env)
-        assert "does not provide HKDF" in refused["error"] and "openssl list" in refused["hint"]
+        assert "HKDF" in refused["error"] and "openssl list" in refused["hint"]

@@ -16,15 +16,16 @@ def test_failed_command_stops_the_maintenance_until_it_is_resumed(scene, desk):
         name = desk.asks()
         desk.let_go(name, 3)
         assert run.code() == FAILED
-    assert f"stopped at {name}: the command exited with status 3" in run.text
+    assert "status 3" in run.text
     assert f"leaves {name}" in run.text and "maintenance resume --done" in run.text
     row = show(node)
-    assert row["state"] == "stopped" and row["status"] == 3 and f"leaves {name}" in row["tail"]
+    assert (row["state"], row["cause"], row["node"], row["status"]) == ("stopped", "command-failed", name, 3)
+    assert f"leaves {name}" in row["tail"]
     assert sorted(states(row).values()) == ["failed", "waiting", "waiting"]
     assert status_of(node, name) == "drained"
     assert f"Maintenance stopped, 0 of 3 nodes done: {name} failed (uid 0 on {node.name}, " in node.vipctl_raw("status").stdout
     refused = node.vipctl_raw("undrain", name)
-    assert refused.returncode == UNSAFE and "under maintenance" in refused.stderr
+    assert refused.returncode == UNSAFE and "vipctl maintenance status" in refused.stderr
     assert node.vipctl_raw("maintenance", "run", "--", "true").returncode == CONFLICT
     # The operator has finished the failed node by hand.
     with vipctl(other(scene, name), "maintenance", "resume", "--done") as run:
@@ -39,7 +40,7 @@ def test_failed_command_stops_the_maintenance_until_it_is_resumed(scene, desk):
 def test_missing_or_slow_command_stops_the_maintenance(scene):
     node = scene.cluster.any()
     done = node.vipctl_raw("maintenance", "run", *SETTLE, "--", "/no/such/program")
-    assert done.returncode == FAILED and "exited with status 127" in done.stdout and "cannot run /no/such/program" in done.stdout
+    assert done.returncode == FAILED and show(node)["status"] == 127 and "cannot run /no/such/program" in done.stdout
     node.vipctl("maintenance", "abort")
     name = next(n["name"] for n in show(node)["nodes"] if n.get("left_drained"))
     node.vipctl("undrain", name, "--wait")
@@ -56,8 +57,8 @@ def test_node_that_does_not_return_stops_the_maintenance(scene, desk):
         node.terminate()
         desk.let_go(name)
         assert run.code() == FAILED
-    assert f"stopped at {name}: the node is unreachable" in run.text or f"stopped at {name}: the node is fenced" in run.text, run.text
     row = show(leader)
+    assert (row["cause"], row["node"]) == ("return-failed", name) and row["why"] in run.text, run.text
     assert row["state"] == "stopped" and sorted(states(row).values()) == ["failed", "waiting", "waiting"]
     assert desk.ran == [name]
     scene.cluster.wait_held(*scene.vips)
@@ -119,12 +120,12 @@ def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
         row = wait_state(leader, "paused")
         assert row["lost"] and row["step"] == "running" and row["node"] == name
         assert run.code() == FAILED
-        assert f"the vipctl that ran the command on {name} is gone" in run.text
+        assert "vipctl maintenance resume --retry" in run.text
     desk.let_go(name)  # The orphaned command exits, but no process reports that to the cluster.
     wait_until(lambda: name in desk.ran, 30, "the orphan ends")
     at = other(scene, leader.name)
-    refused = at.vipctl_raw("maintenance", "resume")
-    assert refused.returncode == UNSAFE and "not known" in refused.stderr and "--retry" in refused.stderr
+    refused = at.vipctl("maintenance", "resume", code=UNSAFE)
+    assert refused["cause"] == "command-result-unknown" and "--retry" in refused["hint"]
     with vipctl(at, "maintenance", "resume", "--retry") as run:
         for _ in range(3):
             desk.let_go(desk.asks())

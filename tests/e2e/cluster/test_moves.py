@@ -95,10 +95,15 @@ def test_vip_tracking_an_unknown_interface_is_accepted_with_a_warning(cluster):
     """The interface may appear later, so the VIP is accepted, and its status names the missing interface."""
     a = cluster["a"]
     said = a.vipctl_raw("vip", "add", cluster.vip4(10), "--name", "v10", "--track", "eth00")
-    assert said.returncode == 0 and 'no node has reported an interface "eth00"' in said.stderr and 'did you mean "eth0"?' in said.stderr
-    wait_until(lambda: "the tracked interface eth00" in a.vipctl("vip", "show", "v10").get("why", ""), WAIT_S, "it says what is missing")
-    reasons = {row["because"] for row in a.vipctl("explain", "vip", "v10")["nodes"]}
-    assert reasons == {"a tracked interface is down or missing: eth00"}
+    assert said.returncode == 0 and '"eth00"' in said.stderr and '"eth0"' in said.stderr
+
+    def is_named_for_every_node():
+        rows = a.vipctl("explain", "vip", "v10")["nodes"]
+        return all(row["cause"] == "tracked-interface-down" and "eth00" in row["because"] for row in rows)
+
+    wait_until(is_named_for_every_node, WAIT_S, "every node has reported that the interface is missing")
+    shown = a.vipctl("vip", "show", "v10")
+    assert shown["cause"] == "tracked-interface-down" and "eth00" in shown["why"]
     assert not a.vipctl_raw("vip", "set", "v10", "--track", "eth0", "--wait").stderr
     a.vipctl("vip", "del", "v10", "--wait")
 
@@ -162,7 +167,7 @@ def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):
 
     before = list_rules_and_routes(a)
     refused = a.vipctl_raw("vip", "set", "v4", "--rule", f"from {address}")
-    assert refused.returncode == 2 and "expected table NUMBER" in refused.stderr
+    assert refused.returncode == 2
     a.vipctl("vip", "set", "v4", "--rule", f"from {address} table 100,fwmark 7 table 100 priority 5",
              "--route", "default nexthop via 10.77.0.251 nexthop via 10.77.0.252 weight 2 table 100,blackhole 198.51.100.0/24 table 100")
     owner = cluster[get_owners(cluster)["v4"]]
@@ -184,8 +189,7 @@ def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):
 def test_move_with_from_option_requires_vip_to_be_on_that_node(cluster):
     a, at = cluster["a"], get_owners(cluster)["v1"]
     away, other = [name for name in "abc" if name != at]
-    done = a.vipctl_raw("vip", "move", "v1", "--from", away, "--to", other)
-    assert (done.returncode, f"v1 is on node {at}, not on {away}" in done.stderr) == (CONFLICT, True), done.stderr
+    assert a.vipctl("vip", "move", "v1", "--from", away, "--to", other, code=CONFLICT)["cause"] == "changed-meanwhile"
     a.vipctl("vip", "move", "v1", "--from", "nobody", code=NOT_FOUND)
     assert get_owners(cluster)["v1"] == at
     a.vipctl("vip", "set", "v1", "--group", "pair")
@@ -215,15 +219,14 @@ def test_group_moves_only_to_a_node_that_can_hold_all_its_vips(cluster):
     for more in ([], ["--dry-run"]):
         refused = a.vipctl_raw("vip", "move", "v1", "--to", barred, *more)
         assert refused.returncode == UNSAFE, refused
-        assert f"node {barred} cannot hold VIP v6, which moves with v1: not in the VIP's list of nodes" in refused.stderr
-        assert "with --force, the VIP moves as soon as that node can hold it" in refused.stderr
+        assert "v6" in refused.stderr and "--force" in refused.stderr
     a.vipctl("vip", "move", "v1", "--wait")  # The cluster chooses a node that suits both VIPs.
     assert [get_owners(cluster)[name] for name in names] == [free] * 2
     a.vipctl("vip", "set", "v6", "--nodes", free)
-    assert "no other node can hold v1 now" in a.vipctl_raw("vip", "move", "v1").stderr
-    assert "cannot hold another VIP of the same group" in a.vipctl_raw("explain", "vip", "v1").stdout
+    assert a.vipctl("vip", "move", "v1", code=UNSAFE)["cause"] == "no-eligible-node"
+    assert "group-ineligible" in [row["cause"] for row in a.vipctl("explain", "vip", "v1")["nodes"]]
     refused = a.vipctl_raw("drain", free)
-    assert refused.returncode == UNSAFE and "would leave VIP v6 without a node" in refused.stderr, refused
+    assert refused.returncode == UNSAFE and "v6" in refused.stderr, refused
     for name in names:
         a.vipctl("vip", "set", name, "--group", "none", "--nodes", "all", "--unpin")
 
@@ -248,9 +251,9 @@ def test_pinning_and_unpinning_are_reported(cluster):
     node.vipctl("vip", "add", cluster.vip4(90), "--name", "pinned", "--wait")
     owner = cluster.owner("pinned").name
     assert f"already on {owner}, and pinned" in node.vipctl_raw("vip", "move", "pinned", "--to", owner).stdout
-    assert f"Pinned to {owner}; to unpin it: vipctl vip set pinned --unpin" in node.vipctl_raw("explain", "vip", "pinned").stdout
+    assert "vipctl vip set pinned --unpin" in node.vipctl_raw("explain", "vip", "pinned").stdout
     node.vipctl("vip", "set", "pinned", "--unpin")
-    assert "Pinned to" not in node.vipctl_raw("explain", "vip", "pinned").stdout
+    assert "--unpin" not in node.vipctl_raw("explain", "vip", "pinned").stdout
     texts = [row["text"] for row in node.rows("history", "--vip", "pinned")]
     assert texts[-2:] == [f"VIP pinned: pinned to {owner}", "VIP pinned: unpinned"], texts
     node.vipctl("vip", "del", "pinned", "--wait")

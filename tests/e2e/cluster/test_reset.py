@@ -50,12 +50,12 @@ def test_removed_node_joins_again_in_one_step():
         a, _, c = hosts
         form_cluster(hosts)
         early_token = a.vipctl("invite")["token"]
-        assert "vipd is running" in hosts.run_setup(c, "join", early_token, "--replace", code=UNSAFE)["error"]
+        assert hosts.run_setup(c, "join", early_token, "--replace", code=UNSAFE)["cause"] == "daemon-running"
 
         kill_daemon(hosts, c)
         files = read_node_files(c)
         refusal = hosts.run_setup(c, "join", early_token, "--replace", code=CONFLICT)
-        assert "vipctl node remove c --wait and then vipctl invite" in refusal["hint"]
+        assert "vipctl node remove c --wait" in refusal["hint"] and "vipctl invite" in refusal["hint"]
         assert read_node_files(c) == files
 
         wait_until(lambda: a.vipctl_raw("node", "remove", "c", "--force", "--wait").returncode == DONE, WAIT_S, "c is removed")
@@ -95,13 +95,13 @@ def test_reset_deletes_the_files_of_vipd_and_no_others(tmp_path):
     with Hosts(1) as hosts:
         (a,) = hosts
         hosts.run_setup(a, "init", "--address", a.ip4)
-        assert "vipd is running" in reset(a, code=UNSAFE)["error"]
+        assert reset(a, code=UNSAFE)["cause"] == "daemon-running"
         a.control.unlink()  # Now only the lock of the data directory shows the daemon.
-        assert "vipd is running" in reset(a, code=UNSAFE)["error"]
+        assert reset(a, code=UNSAFE)["cause"] == "daemon-running"
         kill_daemon(hosts, a)
 
         half = run(VIPCTL, "reset", "--dry-run", "--config", a.config, "-s", a.control, check=False)
-        assert half.returncode == USAGE and "give both" in half.stderr
+        assert half.returncode == USAGE and "--data" in half.stderr
 
         files = read_node_files(a)
         saved = a.data / "split-brain-1700000000.yaml"

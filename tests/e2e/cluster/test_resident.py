@@ -53,7 +53,7 @@ def test_daemon_runs_without_permission_to_lock_memory():
         node.start(before=("prlimit", "--memlock=65536", "setpriv", f"--bounding-set={without}", f"--inh-caps={without}"))
         cluster.wait_formed()
         assert cluster.add_vip(cluster.vip4(0)) is node
-        assert "could not lock all of its code in memory" in node.log_text()
+        wait_until(lambda: " memory-unlocked: " in node.log_text(), 10, "the log says so")
 
 
 @pytest.mark.skipif(run("prlimit", "--memlock=unlimited", "true", check=False).returncode != 0,

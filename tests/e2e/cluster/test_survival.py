@@ -32,6 +32,13 @@ def wait_unsurvivable_losses(node, wanted):
     wait_until(unsurvivable_losses_match, WAIT_S, f"the losses are {wanted}")
 
 
+def wait_problem(asked, cause, node):
+    def is_listed():
+        return (cause, node.name) in [(row["cause"], row.get("node")) for row in asked.vipctl("status")["problems"]]
+
+    wait_until(is_listed, WAIT_S, f"{node.name} has the problem {cause}")
+
+
 def drop_incoming_packets(node, *matches):
     rules = "".join(f"{match} drop\n" for match in matches)
     node.exec("nft", "-f", "-", input=f"table inet own {{\n chain in {{\n type filter hook input priority 0\n{rules}}}\n}}\n")
@@ -44,7 +51,7 @@ def test_voter_behind_a_firewall_does_not_count_towards_survival():
         a.vipctl("leader", "transfer", "a", "--wait")
         wait_unsurvivable_losses(a, [])
         drop_incoming_packets(c, f"udp dport {PORT}")
-        wait_warning(a, "node c can send heartbeats, but receives no replies from a quorum")
+        wait_problem(a, "node-cannot-receive", c)
         wait_unsurvivable_losses(a, ["a", "b"])
 
         assert "\nvipd_survives 0\n" in a.vipctl_raw("metrics").stdout
@@ -66,7 +73,7 @@ def test_two_followers_that_cannot_reach_each_other_need_the_leader(protocol):
         a.vipctl("leader", "transfer", "a", "--wait")
         wait_unsurvivable_losses(a, [])
         drop_incoming_packets(c, f"ip saddr {b.ip4} meta l4proto {protocol}")
-        wait_warning(a, "node b cannot exchange messages with c")
+        wait_problem(a, "path-broken", b)
         wait_unsurvivable_losses(a, ["a"])
         refused = a.vipctl_raw("maintenance", "run", "--", "true")
         assert refused.returncode == UNSAFE and "b and c cannot exchange messages" in refused.stderr, refused
@@ -94,7 +101,7 @@ def test_nodes_without_the_packet_fence_vote_but_hold_no_vips():
         wait_until(lambda: not any(node.has(vip) for node in (b, c) for vip in vips), WAIT_S, "b and c have no VIP")
         assert b.vipctl("status")["fence"] == "none" and VERIFIER_LINE in b.log_text()
         wait_unsurvivable_losses(a, ["a"])
-        assert a.vipctl("explain", "node", "b")["because"] == "it cannot load the packet fence"
+        assert a.vipctl("explain", "node", "b")["cause"] == "no-packet-fence"
         assert "cannot load the packet fence" in a.vipctl_raw("vip", "move", vips[0].split("/")[0], "--to", "b").stderr
         assert [row["subject"] for row in a.vipctl("history") if row["kind"] == "fence-refused"] == ["b", "c"]
 
@@ -130,9 +137,9 @@ def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
         wait_warning(a, "node b: services do not work", VERIFIER_LINE)
         (owner,) = cluster.wait_held("web", but=["b"])
         wait_until(lambda: service_accepts_connections(cluster), WAIT_S, "a client is served")
-        assert "b cannot forward the VIP's services" in a.vipctl_raw("events").stdout
-        reasons = {row["node"]: row["because"] for row in a.vipctl("explain", "vip", "web")["nodes"]}
-        assert reasons["b"] == "it cannot forward the VIP's services"
+        assert ("b", "cannot-forward-services") in [(row.get("from"), row.get("cause")) for row in a.vipctl("history", "--vip", "web")]
+        reasons = {row["node"]: row["cause"] for row in a.vipctl("explain", "vip", "web")["nodes"]}
+        assert reasons["b"] == "cannot-forward-services"
 
         owner.kill()
         other = c if owner is a else a

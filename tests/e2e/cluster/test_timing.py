@@ -91,7 +91,7 @@ def test_a_new_cluster_chooses_its_timing():
 
         def timing_is_faster_or_explained():
             now = node.vipctl("settings")["timing"]
-            return now["interval_ms"] < 100 or "limited_by" in now or "too long for a faster timing" in now["why"]
+            return now["interval_ms"] < 100 or "limited_by" in now or now["cause"] in ("delay-too-long", "recent-pause")
 
         wait_until(timing_is_faster_or_explained, 20, "it has chosen")
 
@@ -100,8 +100,8 @@ def get_slowed_timing(node):
     """Returns the timing settings if the heartbeat interval has grown beyond 100 ms and `explain node`
     names a node as the cause. Otherwise returns None."""
     timing = node.vipctl("settings")["timing"]
-    explained = node.vipctl_raw("explain", "node", timing.get("limited_by", "")).stdout
-    return timing if timing["interval_ms"] > 100 and "the cluster's heartbeats were slowed" in explained else None
+    explained = node.vipctl_raw("explain", "node", timing.get("limited_by", ""), "-o", "json").stdout
+    return timing if timing["interval_ms"] > 100 and '"slows-timing"' in explained else None
 
 
 def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
@@ -122,7 +122,7 @@ def test_automatic_timing_slows_down_after_a_node_pauses(cluster, tmp_path):
         wait_until(lambda: time.monotonic() > stopped + 1, 5, "the pause has lasted a second")
         late.cont()
         cluster.wait_formed()
-        wait_until(lambda: "stay slower for 3 days" in node.vipctl("settings")["timing"]["why"], 20, "a single pause is remembered")
+        wait_until(lambda: node.vipctl("settings")["timing"]["cause"] == "slowed-by-pause", 20, "a single pause is remembered")
         timing = wait_until(lambda: get_slowed_timing(node), 20, "it is slower")
         witness.assert_single()
     assert timing["mode"] == "auto" and timing["limited_by"] in ("a", "b", "c") and timing["limited_by"] in timing["why"], timing

@@ -49,12 +49,6 @@ def get_backend_states(node, name="shop"):
     return {backend["address"].rsplit(".", 1)[1]: backend["state"] for backend in row["backends"]}
 
 
-def run_expecting_error(node, code, *args):
-    done = node.vipctl_raw(*args)
-    assert done.returncode == code, done
-    return done.stderr
-
-
 def test_service_can_be_added_checked_drained_exported_and_deleted(say):
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201, 202, 203) as pool:
         pool.start(201, 202)
@@ -77,19 +71,20 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert (row["ports"], row["protocol"], row["mode"], row["node"]) == ([443], "tcp", "nat", cluster.owner("web").name)
         assert {"address", "port", "weight", "state", "connections", "why"} <= set(row["backends"][0])
 
-        for code, words, *args in [
-            (CONFLICT, "port 443/tcp of VIP web is used by service shop", "add", "x", "--vip", "10.77.1.1", "--port", "80,443",
-             "--to", "10.77.0.9"),
-            (NOT_FOUND, "did you mean 'web'", "add", "x", "--vip", "wbe", "--port", "80", "--to", "10.77.0.9"),
-            (USAGE, "an IPv6 address, but VIP web has an IPv4 address", "add", "x", "--vip", "web", "--port", "80", "--to", "fd77::9"),
-            (USAGE, "is the VIP web itself", "add", "x", "--vip", "web", "--port", "80", "--to", "10.77.1.1"),
-            (USAGE, "a service needs --port", "add", "x", "--vip", "web", "--to", "10.77.0.9"),
-            (CONFLICT, "there is already a service shop", "add", "shop", *SHOP),
-            (NOT_FOUND, 'did you mean "shop"', "show", "shp"),
-            (NOT_FOUND, "has no backend", "drain", "shop", "10.77.0.9"),
+        for code, cause, named, *args in [
+            (CONFLICT, "address-in-use", "443/tcp", "add", "x", "--vip", "10.77.1.1", "--port", "80,443", "--to", "10.77.0.9"),
+            (NOT_FOUND, "not-found", "web", "add", "x", "--vip", "wbe", "--port", "80", "--to", "10.77.0.9"),
+            (USAGE, "invalid-argument", "IPv6", "add", "x", "--vip", "web", "--port", "80", "--to", "fd77::9"),
+            (USAGE, "invalid-argument", "10.77.1.1", "add", "x", "--vip", "web", "--port", "80", "--to", "10.77.1.1"),
+            (USAGE, "invalid-argument", "--port", "add", "x", "--vip", "web", "--to", "10.77.0.9"),
+            (CONFLICT, "name-in-use", "shop", "add", "shop", *SHOP),
+            (NOT_FOUND, "not-found", "shop", "show", "shp"),
+            (NOT_FOUND, "not-found", "10.77.0.9", "drain", "shop", "10.77.0.9"),
         ]:  # fmt: skip
-            assert words in run_expecting_error(a, code, "service", *args)
-        assert "is used by service shop" in run_expecting_error(a, CONFLICT, "vip", "del", "web")
+            refusal = a.vipctl("service", *args, code=code)
+            assert refusal["cause"] == cause and named in f"{refusal['error']} {refusal.get('hint')}", refusal
+        refusal = a.vipctl("vip", "del", "web", code=CONFLICT)
+        assert refusal["cause"] == "still-in-use" and "shop" in refusal["error"]
         a.vipctl("vip", "set", "web", "--name", "www")
         assert a.rows("service", "list")[0]["vips"] == ["www"]
 
@@ -102,7 +97,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         a.vipctl("service", "drain", "shop", "10.77.0.202")
         last = ["service", "drain", "shop", "10.77.0.201", "--dry-run"]
         wait_until(lambda: a.vipctl_raw(*last).returncode == UNSAFE, 10, "the leader has heard that the third one fails")
-        assert "the last backend that is not failing" in run_expecting_error(a, UNSAFE, *last)
+        assert a.vipctl(*last, code=UNSAFE)["cause"] == "last-backend"
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
         # `explain` reports a client that the service's allow list excludes, and the value "all" removes the
         # restriction.
@@ -114,7 +109,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         pool.stop(201)
         pool.stop(202)
         wait_until(lambda: set(get_backend_states(b).values()) == {"down"}, 10, "all fail")
-        wait_until(lambda: "every backend fails" in str(b.vipctl("status")["warnings"]), 10, "status says so")
+        wait_until(lambda: "backends-failing" in [row["cause"] for row in b.vipctl("status")["problems"]], 10, "status says so")
         a.vipctl("service", "set", "shop", "--rise", "100")
         pool.start(201, 202, 203)
         whys = lambda: [backend["why"] for backend in a.vipctl("service", "show", "shop")["backends"]]  # noqa: E731
@@ -126,12 +121,12 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         assert a.vipctl("service", "drain", "shop", "10.77.0.203", "--wait")["changed"]
         assert get_backend_states(b)["203"] == "draining"
         a.vipctl("service", "drain", "shop", "10.77.0.202:8443")
-        assert "the last backend that accepts new connections" in run_expecting_error(a, UNSAFE, "service", "drain", "shop", "10.77.0.201")
+        assert a.vipctl("service", "drain", "shop", "10.77.0.201", code=UNSAFE)["cause"] == "last-backend"
         a.vipctl("service", "undrain", "shop", "10.77.0.202")
 
         # A check must end before the next one starts, so shortening the interval also shortens the timeout and prints a warning.
         for args in (["service", "set", "shop"], ["check", "add", "own", "--file", "/"]):
-            assert "fails if it takes longer than 400ms" in a.vipctl_raw(*args, "--every", "400ms").stderr
+            assert "400ms" in a.vipctl_raw(*args, "--every", "400ms").stderr
         assert a.vipctl("check", "set", "own", "--every", "2s")["check"]["timeout_ms"] == 400
         a.vipctl("check", "del", "own")
 

@@ -31,11 +31,14 @@ def test_doctor_reports_a_key_file_that_still_begins_with_the_old_key(cluster):
 
 
 def test_node_behind_a_firewall_suggests_the_firewall_and_its_checks_are_unknown(cluster):
+    def list_check_results():
+        return [(row["cause"], row["ok"]) for row in a.vipctl("explain", "node", "c")["checks"] if "alive" in row["text"]]
+
     a, c = cluster["a"], cluster["c"]
     a.vipctl("check", "add", "alive", "--file", "/", "--scope", "node")
-    wait_until(lambda: "check alive passes" in a.vipctl_raw("explain", "node", "c").stdout, 20, "c passes the check")
+    wait_until(lambda: list_check_results() == [("check-fails", True)], 20, "c passes the check")
     cluster.isolate("c")
     cluster.wait_fenced(c, at=a)
-    assert "check alive is unknown" in a.vipctl_raw("explain", "node", "c").stdout
+    assert list_check_results() == [("check-unknown", False)]
     advice = "firewalls must allow TCP and UDP"
     wait_until(lambda: advice in " ".join(c.vipctl_raw("status").stdout.split()), 30, "c names the firewall")
