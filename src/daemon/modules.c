@@ -431,7 +431,7 @@ static void create_vip_modules(struct modules *modules)
     modules->units = units_new(context);
     modules->resets = resets_new(context);
     modules->move_cleanup = move_cleanup_new(context, modules->resets);
-    modules->health = health_new(context, modules->host);
+    modules->health = health_new(context, modules->host, modules->units);
 }
 
 static void create_service_modules(struct modules *modules)

@@ -202,7 +202,17 @@ int cluster_read_check(struct cluster_reader *reader, const struct document_node
     if (every != map && timeout == map && spec->timeout_ms > spec->every_ms) {
         spec->timeout_ms = spec->every_ms;
     }
-    const char *wrong = target_wrong_numbers(spec);
+    if (spec->scope == CHECK_SCOPE_OWNER) {
+        err = cluster_refuse_format(reader, cluster_place(map, "scope"), CHECK_SCOPE_OWNER_FORMAT);
+        if (err != 0) {
+            return err;
+        }
+    }
+    const char *wrong = check_spec_validate_scope(spec);
+    if (wrong != NULL) {
+        return config_refuse(config, cluster_place(map, "scope"), "%s", wrong);
+    }
+    wrong = target_wrong_numbers(spec);
     if (wrong == NULL) {
         return 0;
     }

@@ -57,7 +57,9 @@ bool check_spec_runs_same(const struct check_spec *a, const struct check_spec *b
     other.fall = a->fall;
     other.rise = a->rise;
     other.weight = a->weight;
-    other.node = a->node;
+    if (a->scope != CHECK_SCOPE_OWNER && b->scope != CHECK_SCOPE_OWNER) {
+        other.scope = a->scope;
+    }
     other.release = a->release;
     other.role = a->role;
     return streq(a->name, b->name) && check_spec_equal(a, &other);
@@ -71,6 +73,9 @@ uint32_t check_spec_get_min_format(const struct check_spec *spec)
         if (!attribute_is_omitted(option, spec)) {
             format = MAX(format, option->since);
         }
+    }
+    if (spec->scope == CHECK_SCOPE_OWNER) {
+        format = MAX(format, (uint32_t)CHECK_SCOPE_OWNER_FORMAT);
     }
     return format;
 }
@@ -119,6 +124,14 @@ bool check_is_valid_text(const char *text)
     return true;
 }
 
+const char *check_spec_validate_scope(const struct check_spec *spec)
+{
+    if (spec->scope == CHECK_SCOPE_OWNER && (spec->weight > 0 || spec->role || spec->release)) {
+        return "scope owner excludes a weight, a role and all-failed release";
+    }
+    return NULL;
+}
+
 const char *check_spec_validate_options(const struct check_spec *spec)
 {
     if (spec->ca[0] != '\0' && !target_is_program(spec->ca)) {
@@ -129,6 +142,10 @@ const char *check_spec_validate_options(const struct check_spec *spec)
     }
     if (!check_is_valid_text(spec->expect)) {
         return "expect must not contain control characters";
+    }
+    const char *wrong = check_spec_validate_scope(spec);
+    if (wrong != NULL) {
+        return wrong;
     }
     return target_wrong_numbers(spec);
 }

@@ -28,6 +28,15 @@ enum check_kind
 #define NODE_CHECK_KINDS_N 7
 ASSERT_ENUM_COUNT(check_kind, NODE_CHECK_KINDS_N + 2);
 
+/* These values are stored. */
+enum check_scope
+{
+    CHECK_SCOPE_VIP = 0,
+    CHECK_SCOPE_NODE,
+    CHECK_SCOPE_OWNER, /* The check tests the systemd units of the VIPs that require it. */
+};
+#define CHECK_SCOPE_OWNER_FORMAT 7
+
 #define CHECK_TEXT_MAX_LEN 255
 
 typedef char check_file_name[NAME_SIZE]; /* the name of a file in the node's checks-dir, or "" */
@@ -53,8 +62,8 @@ typedef char check_text[CHECK_TEXT_MAX_LEN + 1];
         .help = "the check passes again after N consecutive successful runs (default: 2)") \
     NODE_ROW(0, uint16_t, weight, "weight", ATTRIBUTE_NUMBER, .max = UINT16_MAX, .value = "N", \
         .help = "a failing check lowers the node's preference by N; with 0 (default), the node must pass the check") \
-    NODE_ROW(0, bool, node, "scope", ATTRIBUTE_WORD, .words = {"vip", "node"}, .value = "vip|node", \
-        .help = "vip (default): the check applies to the VIPs that require it; node: it applies to every VIP") \
+    NODE_ROW(0, uint8_t, scope, "scope", ATTRIBUTE_WORD, .words = {"vip", "node", "owner"}, .value = "SCOPE", \
+        .help = "vip (default): the check applies to the VIPs that require it; node: it applies to every VIP; owner: it tests the application of a VIP's --unit, and runs only where that unit runs") \
     NODE_ROW(0, bool, release, "all-failed", ATTRIBUTE_WORD, .words = {"keep", "release"}, .value = "keep|release", \
         .help = "when the check fails on every node: keep the VIP where it is (default), or release it") \
     TEXT_ROW(6, check_file_name, ca, "ca", ATTRIBUTE_PROGRAM, .value = "FILE", .expected = "the name of a file in the nodes' checks-dir", \
@@ -98,6 +107,9 @@ uint32_t check_spec_get_min_format(const struct check_spec *spec);
 
 /* Returns NULL if the check's options are valid, or else an error message. The target is not validated. */
 const char *check_spec_validate_options(const struct check_spec *spec);
+
+/* Returns NULL if the check's options fit its scope, or else an error message. */
+const char *check_spec_validate_scope(const struct check_spec *spec);
 
 /* Returns whether `text` is a host name or an address, with an optional port, as a Host header has it. */
 bool check_is_valid_host(const char *text);

@@ -331,7 +331,7 @@ const struct condition_type CONDITION_TYPES[] = {
         .code = "unit-failed",
         .effects = EFFECT_LAST_CHOICE,
         .in[VIEW_PLACEMENT] = {"a systemd unit of the VIP failed"},
-        .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} is not running there"},
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} fails there"},
         .in[VIEW_MOVE] = {"a systemd unit of the VIP failed on {node}"},
     },
     [CONDITION_VIP_UNREACHABLE] = {

@@ -7,6 +7,7 @@
 #include "base/fnv.h"
 #include "table/lookup.h"
 #include "table/track.h"
+#include "table/units.h"
 
 #define MASK (TABLE_HASH - 1u)
 
@@ -271,20 +272,44 @@ int table_check_by_name(const struct table *table, const char *name)
 void lookup_checks(struct table *table)
 {
     table->required = table->everywhere = table->roles = 0;
+    table->owner_checks = table->unit_checks = 0;
     for (int check = 0; check < CHECKS_MAX; check++) {
         const struct check_spec *spec = &table->checks[check].spec;
 
         if (spec->name[0] != '\0') {
             table->required |= (uint64_t)(spec->weight == 0) << check;
-            table->everywhere |= (uint64_t)spec->node << check;
+            table->everywhere |= (uint64_t)(spec->scope == CHECK_SCOPE_NODE) << check;
+            table->owner_checks |= (uint64_t)(spec->scope == CHECK_SCOPE_OWNER) << check;
+            table->unit_checks |= (uint64_t)(spec->kind == CHECK_UNIT) << check;
             table->roles |= (uint64_t)spec->role << check;
         }
     }
 }
 
-uint64_t table_checks_of(const struct table *table, const struct vip *vip)
+static uint64_t get_all_checks(const struct table *table, const struct vip *vip)
 {
     return vip->settings.checks | table->everywhere | (vip->group == SLOT_NONE ? 0 : table->groups[vip->group].checks);
+}
+
+uint64_t table_get_owner_checks(const struct table *table, const struct vip *vip)
+{
+    uint64_t checks = get_all_checks(table, vip) & table->owner_checks;
+
+    /* A check of the VIP's own unit could pass nowhere else, so it needs no scope. */
+    FOR_BITS(check, vip->settings.checks & table->unit_checks) {
+        checks |= (uint64_t)units_list_contains(units_get_list(table, vip), table->checks[check].spec.target) << check;
+    }
+    return checks;
+}
+
+uint64_t table_checks_of(const struct table *table, const struct vip *vip)
+{
+    uint64_t checks = get_all_checks(table, vip);
+
+    if ((checks & (table->owner_checks | table->unit_checks)) == 0) {
+        return checks; /* The planner calls this function for every VIP. */
+    }
+    return checks & ~table_get_owner_checks(table, vip);
 }
 
 static uint64_t find_passing_nodes(const struct table *table, const struct vip *vip, uint64_t nodes, uint64_t ignored_checks)

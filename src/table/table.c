@@ -63,6 +63,8 @@ void table_copy(struct table *to, const struct table *from)
     memcpy(to->by_addr, from->by_addr, sizeof to->by_addr);
     to->required = from->required;
     to->everywhere = from->everywhere;
+    to->owner_checks = from->owner_checks;
+    to->unit_checks = from->unit_checks;
     to->roles = from->roles;
 }
 

@@ -293,6 +293,8 @@ struct table
     uint16_t by_addr[TABLE_HASH];
     uint64_t required, everywhere; /* sets of checks: those without a weight, those that every VIP has */
     uint64_t roles;                /* the set of role checks (table/role.h) */
+    uint64_t owner_checks;         /* the set of checks with CHECK_SCOPE_OWNER */
+    uint64_t unit_checks;          /* the set of checks of the kind CHECK_UNIT */
 };
 
 /* The name that the VIP of a HISTORY_VIP_SET had before, where that was another one; the backend of a drain; else "". at: the entry's
@@ -417,7 +419,10 @@ int table_receiver_by_name(const struct table *table, const char *name);
 /* A service of the VIP, or NULL. */
 const struct service *table_service_of_vip(const struct table *table, int vip);
 
-/* The checks that the VIP has: its own, its group's, and those that every VIP has. */
+/* Returns the checks that test the VIP's systemd units on its owner (docs/design/units.md). */
+uint64_t table_get_owner_checks(const struct table *table, const struct vip *vip);
+
+/* The checks that place the VIP: its own, its group's, and those that every VIP has, except for its owner checks. */
 uint64_t table_checks_of(const struct table *table, const struct vip *vip);
 
 /* Of the nodes in `nodes`, those that the checks `required` of the VIP let be its owner: they pass each of them. What is

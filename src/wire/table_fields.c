@@ -158,9 +158,34 @@ FIELDS(GROUP_FIELDS,
     OTHER(group, hooks, hooks),
     LIST(group, former.prefers, former.n_prefers, PREFERS_MAX, PREFER_FIELDS, .since = 7));
 
-/* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/check_spec.h). */
-#define CHECK_FIELD(from, kind_of_value, member, ...)                                                                          \
-    {.since = (from), .type = _Generic((kind_of_value *)0, bool *: FIELD_BOOL, default: FIELD_UINT), \
+/* Older formats have two scopes, and encode them as a boolean. */
+static void pack_check_scope(struct packer *packer, const void *from)
+{
+    const uint8_t *scope = from;
+
+    if (packer->format < CHECK_SCOPE_OWNER_FORMAT) {
+        pack_bool(packer, *scope == CHECK_SCOPE_NODE);
+    } else {
+        pack_uint(packer, *scope);
+    }
+}
+
+static void unpack_check_scope(struct unpacker *unpacker, void *ret)
+{
+    uint8_t *scope = ret;
+
+    if (unpacker->format < CHECK_SCOPE_OWNER_FORMAT) {
+        *scope = unpack_bool(unpacker) ? CHECK_SCOPE_NODE : CHECK_SCOPE_VIP;
+    } else {
+        *scope = (uint8_t)unpack_uint(unpacker, CHECK_SCOPE_OWNER);
+    }
+}
+
+/* Makes a row of CHECK_FIELDS from a row of CHECK_ROWS (table/check_spec.h). Only the scope uses `pack` and `unpack`. */
+#define IS_SCOPE(member) (offsetof(struct check_spec, member) == offsetof(struct check_spec, scope))
+#define CHECK_FIELD(from, kind_of_value, member, ...) \
+    {.since = (from), .type = IS_SCOPE(member) ? FIELD_OTHER : _Generic((kind_of_value *)0, bool *: FIELD_BOOL, default: FIELD_UINT), \
+     .pack = pack_check_scope, .unpack = unpack_check_scope, \
      MEMBER(check_spec, member), .max = _Generic((kind_of_value *)0, uint8_t *: UINT8_MAX, uint16_t *: UINT16_MAX, default: UINT32_MAX)},
 #define CHECK_TEXT_FIELD(from, kind_of_value, member, ...) TEXT(check_spec, member, .since = (from)),
 

@@ -486,7 +486,8 @@ static struct value *collect_failing_check_outputs(const struct api_call *call)
     }
 
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
-        if (call->daemon->checks[slot].runs && core_own_check(call->core, slot) == DAMPING_FAILS) {
+        bool fails = call->daemon->checks[slot].runs && core_own_check(call->core, slot) == DAMPING_FAILS;
+        if (fails || has_bit(call->daemon->units.failed_checks, slot)) {
             value_put_string(call->arena, failing, call->table->checks[slot].spec.name,
                              call->daemon->checks[slot].detail);
         }

@@ -56,12 +56,13 @@ static bool may_node_hold_vip(const struct table *table, int node, const struct 
 static void add_local_unit_problem(const struct api_call *call, const struct api_unit *unit,
                                    const char *message, const char *effect, const char *command)
 {
-    api_add_finding(call, message,
-                    &(struct finding){.check = CATEGORY,
-                                      .cause = PROBLEM_UNIT_MISCONFIGURED,
-                                      .vip = call->table->vips[unit->vip].name,
-                                      .effect = effect,
-                                      .command = command});
+    api_add_finding(
+        call, message,
+        &(struct finding){.check = CATEGORY,
+                          .cause = PROBLEM_UNIT_MISCONFIGURED,
+                          .vip = call->table->vips[unit->vip].name,
+                          .effect = effect,
+                          .command = api_format(call, "%s  # on %s", command, call->daemon->node)});
 }
 
 /* Returns the name of a systemd unit, in quotes if a shell would otherwise remove a backslash from it. */
@@ -82,7 +83,7 @@ static const char *get_command_to_fix_unit(const struct api_call *call, const st
     case UNIT_STATE_MISSING:
         return api_format(call, "systemctl status %s", name);
     case UNIT_STATE_UNREACHABLE:
-        return "systemctl start vipd-units.socket";
+        return "systemctl restart vipd-units.socket";
     case UNIT_STATE_UNKNOWN:
     case UNIT_STATE_STOPPED:
     case UNIT_STATE_STARTING:
@@ -136,9 +137,9 @@ static void diagnose_units_of_vip(const struct api_call *call, int slot, const s
                                 ~blocked_find_nodes(call->table, slot);
 
     if (core_units_fail(call->core, slot)) {
+        const char *fault = table_get_owner_checks(call->table, vip) != 0 ? "fails" : "is not running";
         api_add_finding(
-            call,
-            api_format(call, "node %s holds VIP %s, but %s is not running there", owner, vip->name, list),
+            call, api_format(call, "node %s holds VIP %s, but %s %s there", owner, vip->name, list, fault),
             &(struct finding){.check = CATEGORY,
                               .cause = PROBLEM_UNIT_DOWN,
                               .node = owner,

@@ -21,7 +21,8 @@ struct api_units
 {
     const struct api_unit *units;
     unsigned n;
-    int connect_error; /* the errno for which the daemon cannot connect to vipd-units, or 0 */
+    int connect_error;      /* the errno for which the daemon cannot connect to vipd-units, or 0 */
+    uint64_t failed_checks; /* the owner checks that have failed on this node, and have not passed since */
 };
 
 /* Returns a clause like "root has not permitted it" for a state that is a fault, and otherwise NULL. */

@@ -38,6 +38,7 @@
 #include "ownership/standing/vip_conditions.h"
 #include "table/history.h"
 #include "table/role.h"
+#include "table/units.h"
 #include "wire/value.h"
 
 #define FOREIGN_MAX 20       /* conflicts that are told one by one */
@@ -289,6 +290,22 @@ static const char *effect_of_check(const struct api_call *call, int check, uint6
     return api_format(call, "%s and %u more VIP%s cannot run on a node where the check fails", first, n - 1, plural(n - 1));
 }
 
+/* Returns advice if the check may fail only because a VIP's unit does not run on those nodes, and otherwise NULL. */
+static const char *advise_owner_scope(const struct api_call *call, int slot)
+{
+    const struct table *table = call->table;
+    const struct check *check = &table->checks[slot];
+
+    FOR_VIPS(at, vip, table) {
+        uint64_t owner = vip->owner == SLOT_NONE ? 0 : 1ull << vip->owner;
+        if (units_follow_vip(table, vip) && has_bit(table_checks_of(table, vip), slot) && (check->passing & ~owner) == 0) {
+            return api_format(call, "if the check tests %s, which runs only on the owner, run vipctl check set %s --scope owner",
+                              units_get_list(table, vip), check->spec.name);
+        }
+    }
+    return NULL;
+}
+
 static void find_role(const struct api_call *call, int slot)
 {
     const struct check *check = &call->table->checks[slot];
@@ -346,6 +363,7 @@ static void find_checks(const struct api_call *call)
                             .node = alone ? table->nodes[first].name : NULL,
                             .since_ms = since_ms,
                             .effect = effect_of_check(call, slot, failing),
+                            .advice = advise_owner_scope(call, slot),
                             .command = api_format(call, "vipctl check show %s", name),
                         });
     }

@@ -8,13 +8,51 @@
 #include "api/request/call.h"
 #include "api/request/refusal.h"
 #include "table/attribute/attribute.h"
+#include "table/refusal.h"
+#include "table/units.h"
 #include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ rows */
 
-static const char *api_check_result(const struct api_call *call, int check, int node)
+struct check_results
 {
-    const struct check *at = &call->table->checks[check];
+    uint64_t passing, failing; /* sets of nodes */
+};
+
+/* Returns the output of a check that the node has reported as failing, or NULL. */
+static const char *find_output(const struct api_call *call, int check, int node)
+{
+    return value_get_string(value_get(api_get_node_self_diagnostics(call, node), "checks"), call->table->checks[check].spec.name, NULL);
+}
+
+/* Returns the results of a check. The table has none for an owner check, so they follow from the state of the units. */
+static struct check_results collect_results(const struct api_call *call, int check)
+{
+    const struct table *table = call->table;
+    struct check_results results = {.passing = table->checks[check].passing, .failing = table->checks[check].failing};
+    uint64_t failed_units = 0;
+    char why[192];
+
+    if (!has_bit(table->owner_checks | table->unit_checks, check)) {
+        return results;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (!units_follow_vip(table, vip) || !has_bit(table_get_owner_checks(table, vip), check)) {
+            continue;
+        }
+        failed_units |= vip_get_refusing_nodes(vip, REFUSAL_UNIT);
+        if (core_vip_state(call->core, slot, call->now, why) == VIP_HELD && !core_units_fail(call->core, slot) && !core_units_are_starting(call->core, slot)) {
+            results.passing |= 1ull << vip->owner;
+        }
+    }
+    FOR_BITS(node, failed_units & ~results.passing) {
+        results.failing |= (uint64_t)(find_output(call, check, node) != NULL) << node;
+    }
+    return results;
+}
+
+static const char *api_check_result(const struct api_call *call, const struct check_results *at, int node)
+{
     bool member = call->table->nodes[node].status == NODE_ADMITTED; /* of others the last word is old */
 
     if (!member) {
@@ -58,13 +96,12 @@ static struct value *users_of(const struct api_call *call, int check)
 }
 
 /* What it said last where it fails, by node, as far as these have told. */
-static struct value *outputs_of(const struct api_call *call, int slot)
+static struct value *outputs_of(const struct api_call *call, int slot, uint64_t failing)
 {
-    const struct check *check = &call->table->checks[slot];
     struct value *outputs = value_map(call->arena);
 
-    FOR_BITS(node, check->failing) {
-        const char *said = value_get_string(value_get(api_get_node_self_diagnostics(call, node), "checks"), check->spec.name, NULL);
+    FOR_BITS(node, failing) {
+        const char *said = find_output(call, slot, node);
         if (said != NULL) {
             value_put_string(call->arena, outputs, call->table->nodes[node].name, said);
         }
@@ -76,6 +113,7 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;
     const struct check_spec *spec = &table->checks[slot].spec;
+    const struct check_results known = collect_results(call, slot);
     struct value *results = value_map(call->arena);
 
     struct value *row = value_row(call->arena, "name %s, kind %s, target %s", spec->name, check_kind_text(spec->kind), spec->target);
@@ -84,10 +122,10 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
     }
     FOR_NODES(node, table) {
         if (!table->nodes[node].witness) {
-            value_put_string(call->arena, results, table->nodes[node].name, api_check_result(call, slot, node));
+            value_put_string(call->arena, results, table->nodes[node].name, api_check_result(call, &known, node));
         }
     }
-    return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot), users_of(call, slot));
+    return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot, known.failing), users_of(call, slot));
 }
 
 /* {rows}: what this node's own runs last said. */

@@ -2,6 +2,8 @@
 
 #include "api/vip/check_warnings.h"
 
+#include <assert.h>
+
 #include "api/problems/finding.h"
 #include "base/buffer.h"
 #include "base/hidden_path.h"
@@ -39,13 +41,60 @@ static const struct vip *find_tested_vip(const struct table *table, const struct
     return slot != SLOT_NONE && vip_is_there(&table->vips[slot]) ? &table->vips[slot] : NULL;
 }
 
-/* Returns whether the check in `slot` tests a VIP that requires it. If so, it fills in *ret. */
+static bool group_has_units(const struct table *table, int group)
+{
+    FOR_VIPS(slot, vip, table) {
+        if (vip->group == group && units_follow_vip(table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a VIP that requires the owner check, although neither it nor its group has a unit, or NULL. */
+static const struct vip *find_vip_without_unit(const struct table *table, int check)
+{
+    bool is_group_known[GROUPS_MAX] = {false};
+
+    FOR_VIPS(slot, vip, table) {
+        if (!has_bit(table_get_owner_checks(table, vip), check) || units_follow_vip(table, vip)) {
+            continue;
+        }
+        if (has_bit(vip->settings.checks, check)) {
+            return vip;
+        }
+        assert(vip->group != SLOT_NONE);
+        if (!is_group_known[vip->group] && !group_has_units(table, vip->group)) {
+            return vip;
+        }
+        is_group_known[vip->group] = true;
+    }
+    return NULL;
+}
+
+static bool describe_if_never_run(const struct table *table, int slot, struct circular_check *ret)
+{
+    ret->vip = find_vip_without_unit(table, slot);
+    if (ret->vip == NULL) {
+        return false;
+    }
+    ret->advice = "give the VIP a --unit, or the check --scope vip";
+    text_format(ret->message, sizeof ret->message,
+                "VIP %s may not fail over: check %s has scope owner, but the VIP has no unit to test",
+                ret->vip->name, table->checks[slot].spec.name);
+    return true;
+}
+
+/* Returns whether the check in `slot` cannot work for a VIP that requires it. If so, it fills in *ret. */
 static bool describe_if_circular(const struct table *table, int slot, struct circular_check *ret)
 {
     const struct check_spec *spec = &table->checks[slot].spec;
 
     if (spec->name[0] == '\0') {
         return false;
+    }
+    if (spec->scope == CHECK_SCOPE_OWNER) {
+        return describe_if_never_run(table, slot, ret);
     }
     ret->vip = find_tested_vip(table, spec);
     if (ret->vip == NULL || !has_bit(table_checks_of(table, ret->vip), slot)) {
@@ -55,7 +104,9 @@ static bool describe_if_circular(const struct table *table, int slot, struct cir
     ret->advice = "test localhost or {address} instead";
     if (spec->kind == CHECK_UNIT) {
         subject = "unit, which runs only on the owner";
-        ret->advice = "do not require the check: a failure of the unit moves the VIP anyway";
+    }
+    if (units_follow_vip(table, ret->vip)) {
+        ret->advice = "give the check --scope owner";
     }
     text_format(ret->message, sizeof ret->message,
                 "VIP %s may not fail over: check %s tests the VIP's own %s", ret->vip->name, spec->name,

@@ -25,7 +25,7 @@ static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
     case SERVING_FAULT_NONE:
         break;
     case SERVING_FAULT_UNIT:
-        return (struct diagnosis){api_format(call, "%s is not running on %s", fault.name, owner),
+        return (struct diagnosis){api_format(call, "%s fails on %s", fault.name, owner),
                                   api_format(call, "journalctl -u vipd  # on %s", owner)};
     case SERVING_FAULT_CHECK:
         return (struct diagnosis){api_format(call, "its owner %s fails the check %s", owner, fault.name),

@@ -110,7 +110,9 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
     if (get_bool(row, "role")) {
         say(cli, "role check: exactly one node should pass\n");
     }
-    if (weight > 0) {
+    if (has_text(row, "scope", "owner")) {
+        say(cli, "runs only where a VIP's unit runs; if it fails, the unit counts as failed\n");
+    } else if (weight > 0) {
         say(cli, "failing lowers the node's preference by %ju\n", weight);
     } else {
         say(cli, "a failing node releases the VIPs that require the check\nif all nodes fail, %s\n",

@@ -24,13 +24,15 @@ struct health_watch
     uint64_t not_run_since_ms; /* 0 if the last run took place */
     uint64_t return_index; /* that of `health` when the run began */
     uint8_t first_runs;    /* the successful runs that are missing for the first verdict; 0 after a failure */
-    char detail[CHECK_DETAIL_SIZE];
 };
 
 struct health_checks
 {
     const struct context *context;
     const struct host *host;
+    struct units *units;
+    struct unit_checks unit_checks;           /* as of the last poll */
+    char details[CHECKS_MAX][CHECK_DETAIL_SIZE];
     struct health_watch *watched[CHECKS_MAX]; /* NULL: this node does not run it */
     struct api_check checks[CHECKS_MAX];      /* their last results */
     uint64_t checks_changed;                  /* table->changed as of the last poll */
@@ -68,15 +70,20 @@ static void on_result(void *ud, const struct check_result *result)
     bool passed = result->outcome == CHECK_PASSED;
     struct health_checks *health = watch->health;
     struct api_check_counters *count = api_get_check_counters(health->context->metrics, health->context->table, watch->check);
+    char *detail = health->details[watch->check];
 
-    text_format(watch->detail, sizeof watch->detail, "%s%s", result->outcome == CHECK_NOT_RUN ? "not run: " : "", result->detail);
-    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = watch->detail};
+    text_format(detail, CHECK_DETAIL_SIZE, "%s%s", result->outcome == CHECK_NOT_RUN ? "not run: " : "", result->detail);
+    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = detail};
     if (!should_count_result(watch, result->outcome)) {
         return;
     }
     count_first_run(watch, passed);
     count->runs++;
     count->failures += !passed;
+    if (has_bit(health->unit_checks.wanted, watch->check)) {
+        units_record_check_run(health->units, watch->check, passed, detail);
+        return;
+    }
     bool is_denied = result->outcome == CHECK_DENIED;
     POST_EVENT(health->context, EV_HEALTH,
                .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied, .return_index = watch->return_index});
@@ -103,6 +110,9 @@ static uint32_t choose_interval_ms(const struct health_watch *watch)
 {
     const struct check_spec *spec = &watch->health->context->table->checks[watch->check].spec;
 
+    if (has_bit(watch->health->unit_checks.awaited, watch->check)) {
+        return MIN(spec->every_ms, RECHECK_PAUSE_MS);
+    }
     if (watch->health->return_index == 0 && watch->first_runs == 0) {
         return spec->every_ms;
     }
@@ -164,21 +174,30 @@ static void follow(struct health_checks *health, uint8_t check, uint64_t changed
     struct health_watch *watch = health->watched[check];
 
     if (watch && watch->changed == changed) {
+        scheduled_check_set_interval(watch->schedule, choose_interval_ms(watch));
         return;
     }
     if (watch) {
         scheduled_check_free(watch->schedule);
         free(watch);
     }
-    health->checks[check] = (struct api_check){.runs = changed != 0, .detail = ""};
+    if (!has_bit(units_get_states(health->units).failed_checks, check)) {
+        health->details[check][0] = '\0'; /* Otherwise the output still explains why a VIP has left. */
+    }
+    health->checks[check] = (struct api_check){.runs = changed != 0, .detail = health->details[check]};
     health->watched[check] = changed != 0 ? start_watch(health, check, changed) : NULL;
 }
 
 void health_poll(struct health_checks *health)
 {
-    if (health->checks_changed != health->context->table->changed) {
+    const struct unit_checks unit_checks = units_get_checks(health->units);
+    bool have_units_changed = unit_checks.wanted != health->unit_checks.wanted || unit_checks.awaited != health->unit_checks.awaited;
+
+    health->unit_checks = unit_checks;
+    if (have_units_changed || health->checks_changed != health->context->table->changed) {
         for (uint8_t i = 0; i < CHECKS_MAX; i++) {
-            follow(health, i, core_runs_check(health->context->core, i) ? health->context->table->checks[i].changed : 0);
+            bool runs = core_runs_check(health->context->core, i) || has_bit(unit_checks.wanted, i);
+            follow(health, i, runs ? health->context->table->checks[i].changed : 0);
         }
         health->checks_changed = health->context->table->changed;
     }
@@ -190,12 +209,13 @@ const struct api_check *health_results(const struct health_checks *health)
     return health->checks;
 }
 
-struct health_checks *health_new(const struct context *context, const struct host *host)
+struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units)
 {
     struct health_checks *health = daemon_alloc(sizeof *health);
 
     health->context = context;
     health->host = host;
+    health->units = units;
     health->checks_changed = UINT64_MAX;
     return health;
 }

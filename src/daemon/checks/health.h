@@ -3,22 +3,23 @@
 
 /*
  * Runs this node's health checks, and passes their results to the ownership state machine
- * (docs/design/health-checks.md).
+ * (docs/design/health-checks.md). The results of owner checks go to the systemd units that they test.
  */
 
 #include "api/api.h"
 #include "daemon/context.h"
+#include "daemon/programs/units.h"
 #include "daemon/vip/host.h"
 
 struct health_checks;
 
-struct health_checks *health_new(const struct context *context, const struct host *host);
+struct health_checks *health_new(const struct context *context, const struct host *host, struct units *units);
 void health_free(struct health_checks *health);
 
 /* Stops all checks, and abandons those that are running. */
 void health_close(struct health_checks *health);
 
-/* Starts, stops and reschedules checks if the table has changed since the last call. */
+/* Starts, stops and reschedules checks if the table or the units have changed since the last call. */
 void health_poll(struct health_checks *health);
 
 /* Returns the last result of each check, as an array of CHECKS_MAX elements that is indexed by slot. */

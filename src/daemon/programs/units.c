@@ -11,6 +11,7 @@
 #include <sys/un.h>
 
 #include "base/backoff.h"
+#include "daemon/programs/unit_health.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
 
@@ -37,6 +38,7 @@ struct unit_list
     uint64_t active_since_ms;
     uint64_t stopping_since_ms;
     bool has_timed_out;
+    struct unit_health health; /* has no checks unless all units are active */
 
     /* These fields record what the last EV_UNITS event has reported to the core. */
     bool is_reported;
@@ -67,6 +69,7 @@ struct units
     uint64_t table_changed; /* table->changed when `set` was built */
     struct unit_set set;
     struct unit_set previous_set; /* used while `set` is rebuilt */
+    uint64_t failed_checks;       /* see struct api_units */
 
     struct units_connection *connection; /* NULL if there is none */
     int connect_error;                   /* the errno of the last attempt to connect, or 0 */
@@ -178,6 +181,7 @@ static void rebuild_units_if_table_changed(struct units *units)
         return;
     }
     units->table_changed = table->changed;
+    units->failed_checks &= table->owner_checks;
     if (units->set.n_lists == 0 && !table_has_vip_strings(table)) {
         return;
     }
@@ -370,11 +374,12 @@ static void detect_unit_failure(struct units *units, struct unit_list *list)
     const struct api_unit *unit = find_failed_unit(units, list);
     uint64_t now_ms = daemon_now_ms();
 
-    if (unit == NULL) {
+    if (unit != NULL) {
+        log_write(LOG_UNIT_FAILED, "unit=%s vip=%s why=\"%s\"", unit->name, get_vip_name(units, list),
+                  api_describe_unit_fault(unit->state));
+    } else if (unit_health_get_verdict(&list->health) != UNIT_VERDICT_BROKEN) {
         return;
     }
-    log_write(LOG_UNIT_FAILED, "unit=%s vip=%s why=\"%s\"", unit->name, get_vip_name(units, list),
-              api_describe_unit_fault(unit->state));
     list->n_failures = backoff_count_failure(RETRY, list->n_failures, now_ms - list->failed_ms);
     list->failed_ms = now_ms;
     list->is_recovering = true;
@@ -426,11 +431,45 @@ static bool may_have_units_to_adopt(const struct units *units, const struct unit
            context_owns_vip(units->context, &units->context->table->vips[list->slot]);
 }
 
+/* Returns the VIP's owner checks, except for those that would only repeat what vipd-units reports. */
+static uint64_t get_checks_to_run(const struct units *units, const struct unit_list *list)
+{
+    const struct table *table = units->context->table;
+
+    return table_get_owner_checks(table, &table->vips[list->slot]) & table->owner_checks;
+}
+
+/* Returns the health of a VIP's active units. It first discards the results if their checks have changed. */
+static enum unit_verdict update_health(const struct units *units, struct unit_list *list)
+{
+    uint64_t checks = get_checks_to_run(units, list);
+    uint64_t changed = 0;
+
+    FOR_BITS(check, checks) {
+        changed = MAX(changed, units->context->table->checks[check].changed);
+    }
+    if (list->health.checks != checks || list->health.changed != changed) {
+        list->health =
+            (struct unit_health){.checks = checks, .changed = changed, .since_ms = daemon_now_ms()};
+    }
+    return unit_health_get_verdict(&list->health);
+}
+
 static void update_units_that_should_run(struct units *units, struct unit_list *list)
 {
     list->stopping_since_ms = 0;
     list->has_timed_out = false;
     if (!start_units_in_order(units, list)) {
+        list->active_since_ms = 0;
+        list->health = (struct unit_health){0};
+        return;
+    }
+    enum unit_verdict verdict = update_health(units, list);
+    if (verdict == UNIT_VERDICT_NEVER_PASSED) {
+        /* The units keep running. A restart would help neither a slow application nor a wrong check. */
+        list->has_failed = true;
+    }
+    if (verdict != UNIT_VERDICT_HEALTHY) {
         list->active_since_ms = 0;
         return;
     }
@@ -448,6 +487,7 @@ static bool update_units_that_should_stop(struct units *units, struct unit_list 
     uint64_t now_ms = daemon_now_ms();
 
     list->active_since_ms = 0;
+    list->health = (struct unit_health){0};
     if (stop_units_in_reverse(units, list, has_lease)) {
         list->stopping_since_ms = 0;
         list->has_timed_out = false;
@@ -548,11 +588,49 @@ bool units_are_starting(struct units *units)
             return true;
         }
     }
+    FOR_FIRST(list, units->set.lists, units->set.n_lists) {
+        if ((get_checks_to_run(units, list) & ~list->health.passed) != 0 &&
+            expects_units_to_run(units, list->slot)) {
+            return true;
+        }
+    }
     return false;
+}
+
+struct unit_checks units_get_checks(const struct units *units)
+{
+    struct unit_checks checks = {0};
+
+    FOR_FIRST(list, units->set.lists, units->set.n_lists) {
+        checks.wanted |= list->health.checks;
+        checks.awaited |= list->health.checks & ~list->health.passed;
+    }
+    return checks;
+}
+
+void units_record_check_run(struct units *units, int check, bool has_succeeded, const char *detail)
+{
+    const struct check_spec *spec = &units->context->table->checks[check].spec;
+
+    if (has_succeeded) {
+        units->failed_checks &= ~(UINT64_C(1) << check);
+    }
+    FOR_FIRST(list, units->set.lists, units->set.n_lists) {
+        if (!has_bit(list->health.checks, check)) {
+            continue;
+        }
+        if (unit_health_record_run(&list->health, check, spec, has_succeeded, daemon_now_ms())) {
+            log_write(LOG_UNIT_CHECK_FAILS, "check=%s vip=%s why=\"%s\"", spec->name,
+                      get_vip_name(units, list), detail);
+        }
+        units->failed_checks |= list->health.failed;
+    }
 }
 
 struct api_units units_get_states(const struct units *units)
 {
-    return (struct api_units){
-        .units = units->set.units, .n = units->set.n_units, .connect_error = units->connect_error};
+    return (struct api_units){.units = units->set.units,
+                              .n = units->set.n_units,
+                              .connect_error = units->connect_error,
+                              .failed_checks = units->failed_checks};
 }

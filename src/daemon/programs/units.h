@@ -18,7 +18,20 @@ void units_close(struct units *units);
  * vipd-units. Call it after the core has processed events. */
 void units_poll(struct units *units);
 
-/* Returns whether a VIP of this node has units that are not active yet, and not known to fail. */
+/* Sets of the checks with CHECK_SCOPE_OWNER. */
+struct unit_checks
+{
+    uint64_t wanted;  /* They test units that are active on this node. */
+    uint64_t awaited; /* They have not passed since those units became active. */
+};
+
+/* Returns the checks that this node must run for its units. */
+struct unit_checks units_get_checks(const struct units *units);
+
+/* Records a run of such a check. The next units_poll() acts on it. */
+void units_record_check_run(struct units *units, int check, bool has_succeeded, const char *detail);
+
+/* Returns whether a VIP of this node has units that are not healthy yet, and not known to fail. */
 bool units_are_starting(struct units *units);
 
 /* Returns the units' states on this node, for `vipctl doctor`. They are valid until the loop's next

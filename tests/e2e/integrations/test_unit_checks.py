@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, wait_until
+from cluster import CALM, PATIENCE_S, USAGE, wait_until
 from systemd_hosts import systemd_hosts
 
 pytestmark = pytest.mark.limit(300)
@@ -53,9 +53,11 @@ def test_checks_that_cannot_work_are_reported():
         host.vipctl("check", "add", "app", "--tcp", "10.77.1.1:80")
         assert host.vipctl("vip", "add", "10.77.1.1/16", "--dev", "eth0", "--require", "app", "--unit", "app")["warnings"]
         wait_until(lambda: "check-circular" in list_causes(), PATIENCE_S, "the check is a problem")
-        assert host.vipctl("check", "set", "app", "--unit", "app")["warnings"]
+        assert "warnings" not in host.vipctl("check", "set", "app", "--scope", "owner")
+        assert host.run("vipctl", "check", "set", "app", "--weight", "1", check=False).returncode == USAGE
+        assert host.vipctl("vip", "set", "10.77.1.1", "--unit", "none")["warnings"]
 
         host.run("touch", "/tmp/ok")
-        assert ["/tmp" in text for text in host.vipctl("check", "set", "app", "--file", "/tmp/ok")["warnings"]] == [True]
+        assert ["/tmp" in text for text in host.vipctl("check", "set", "app", "--file", "/tmp/ok", "--scope", "vip")["warnings"]] == [True]
         assert "check-circular" not in list_causes()
         wait_until(lambda: "sandbox" in host.run("vipctl", "check", "show", "app").stdout, PATIENCE_S, "the sandbox is named")

@@ -36,6 +36,8 @@ DEBIAN_UNITS = {
     "skipped": UNIT + "[Unit]\nPartOf=umbrella.service\nConditionPathExists=/nonexistent\n",
     "setup": "[Unit]\nPartOf=umbrella.service\n[Service]\nType=oneshot\nExecStart=/bin/true\n",
 }
+# The application of this unit works while the file /run/checked/ok exists.
+CHECKED_UNIT = UNIT + "[Service]\nRuntimeDirectory=checked\nExecStartPost=/bin/sh -c 'test -e /root/%N.hangs || touch /run/checked/ok'\n"
 VIP = "10.77.1.1"
 LEASE_S = 3  # of CALM
 
@@ -109,7 +111,8 @@ def booted():
                 host.write(f"/etc/systemd/system/{unit}.service", UNIT)
             for unit, text in DEBIAN_UNITS.items():
                 host.write(f"/etc/systemd/system/{unit}.service", text)
-            for unit in ("app", "data", "looping", "umbrella"):
+            host.write("/etc/systemd/system/checked.service", CHECKED_UNIT)
+            for unit in ("app", "data", "looping", "umbrella", "checked"):
                 host.write(f"/etc/vipd/units.d/{unit}.service", "")
         yield Scene(cluster, hosts)
 
@@ -284,6 +287,32 @@ def test_a_crash_loop_moves_the_vip(scene):
     assert scene.read_events().count(("a", "looping", "start", True)) >= 3, "systemd's first restarts move nothing"
 
 
+def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene):
+    def wait_results(**results):
+        wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, PATIENCE_S, f"the results are {results}", every=0.3)
+
+    scene.c.vipctl("check", "add", "works", "--file", "/run/checked/ok", "--scope", "owner", "--every", "1s", "--rise", "1")
+    options = ("--nodes", "a,b", "--prefer", "a=100", "--unit", "checked", "--require", "works", "--wait")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", *options)
+    wait_results(a="passes", b="unknown", c="unknown")
+
+    scene.b.write("/root/checked.hangs", "")
+    scene.a.run("rm", "/run/checked/ok")
+    wait_results(a="fails", b="fails", c="unknown")
+    assert not scene.c.vipctl("vip", "show", "web")["serving"]
+    scene.b.run("touch", "/run/checked/ok")
+    wait_results(a="fails", b="passes", c="unknown")
+    assert scene.c.vipctl("vip", "show", "web")["serving"]
+    assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
+
+
+def test_a_check_of_the_vips_own_unit_does_not_prevent_a_failover(scene):
+    scene.c.vipctl("check", "add", "active", "--unit", "app")
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", "app", "--require", "active", "--wait")
+    scene.a.systemctl("stop", "app")
+    scene.wait_runs_only_on("b")
+
+
 def test_an_umbrella_fails_with_its_server(scene):
     scene.add_vip_on_a("umbrella", server="part")
     scene.a.systemctl("kill", "part")
@@ -381,6 +410,7 @@ def test_a_unit_that_root_has_not_permitted_is_neither_started_nor_stopped(scene
     scene.b.systemctl("start", "foreign")
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "foreign")
     scene.wait_doctor_says("root has not permitted it")
+    scene.wait_doctor_says("/etc/vipd/units.d/foreign.service # on a")
     scene.wait_doctor_says("foreign.service is not running there")
     assert scene.find_hosts_running("foreign") == ["b"]
     scene.b.systemctl("stop", "foreign")

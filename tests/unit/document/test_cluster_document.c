@@ -50,10 +50,10 @@ static void every_key_arrives(void **state)
     assert_true(haproxy != SLOT_NONE && disk != SLOT_NONE && table.vips[web].settings.checks == 1ull << haproxy);
     const struct check_spec *spec = &table.checks[haproxy].spec;
     assert_true(spec->kind == CHECK_HTTP && spec->every_ms == 1000 && spec->timeout_ms == 500 && spec->fall == 4);
-    assert_true(spec->rise == 1 && spec->weight == 0 && !spec->node && spec->release);
+    assert_true(spec->rise == 1 && spec->weight == 0 && spec->scope == CHECK_SCOPE_VIP && spec->release);
     assert_string_equal(spec->target, "http://127.0.0.1:8404/healthz");
     spec = &table.checks[disk].spec;
-    assert_true(spec->kind == CHECK_FILE && spec->every_ms == 2000 && spec->weight == 20 && spec->node && !spec->release);
+    assert_true(spec->kind == CHECK_FILE && spec->every_ms == 2000 && spec->weight == 20 && spec->scope == CHECK_SCOPE_NODE && !spec->release);
     assert_true(table.everywhere == 1ull << disk && table.required == 1ull << haproxy);
     assert_true(table.nodes[0].capacity == 200 && table.nodes[1].capacity == 0);
     assert_string_equal(table.vips[web].settings.dev, "eth0");
@@ -416,7 +416,7 @@ static void some_check(struct check_spec *ret, int i)
         ret->rise = (uint8_t)(1 + below(100));
     }
     ret->weight = (uint16_t)(below(2) ? 0 : below(65536));
-    ret->node = below(4) == 0;
+    ret->scope = below(4) == 0 ? CHECK_SCOPE_NODE : CHECK_SCOPE_VIP;
     ret->release = below(4) == 0;
 }
 

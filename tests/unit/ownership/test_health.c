@@ -321,7 +321,7 @@ static void what_runs_the_same_stays_known(void **state)
         spec.weight = i == 2 ? 10 : spec.weight;
         spec.release = i == 3 ? true : spec.release;
         spec.every_ms = i == 4 ? 2000 : spec.every_ms;
-        spec.node = i == 5 ? true : spec.node;
+        spec.scope = i == 5 ? CHECK_SCOPE_NODE : spec.scope;
         assert_int_equal(set(&spec), slot);
         assert_true(table.checks[slot].changed > changed);
         assert_true(table.checks[slot].passing == 1 && table.checks[slot].failing == 2);
@@ -336,7 +336,7 @@ static void a_node_keeps_its_verdict(void **state)
     struct command command = {.type = COMMAND_CHECK_SET, .check.spec = spec_of("web")};
     const struct check *web = &bed->table->checks[0];
 
-    command.check.spec.node = true;
+    command.check.spec.scope = CHECK_SCOPE_NODE;
     command.check.spec.rise = 1;
     bed_commit(bed, &command);
     bed_applied(bed);
@@ -565,7 +565,7 @@ static void evening_out_heeds_weights(void **state)
 {
     struct check_spec spec = spec_of("disk");
     spec.weight = 50;
-    spec.node = true;
+    spec.scope = CHECK_SCOPE_NODE;
     (void)set(&spec);
     for (int i = 0; i < 6; i++) {
         (void)vip(i % 2, 0);
@@ -579,7 +579,7 @@ static void evening_out_heeds_weights(void **state)
 static void a_check_of_the_node_is_every_vips(void **state)
 {
     struct check_spec spec = spec_of("router");
-    spec.node = true;
+    spec.scope = CHECK_SCOPE_NODE;
     (void)set(&spec);
     (void)vip(0, 0);
     (void)vip(1, 0);

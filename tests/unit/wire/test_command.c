@@ -251,7 +251,7 @@ static struct command sample(enum command_type type)
         check_items[0] = (struct check_item){.slot = 2, .gone = true, .spec.name = "old"};
         check_items[1] = (struct check_item){.slot = CHECKS_MAX - 1,
                                              .spec = {.name = "disk", .kind = CHECK_PING, .target = "gateway", .every_ms = 3600000,
-                                                      .timeout_ms = 10, .fall = 100, .rise = 1, .weight = 65535, .node = true}};
+                                                      .timeout_ms = 10, .fall = 100, .rise = 1, .weight = 65535, .scope = CHECK_SCOPE_NODE}};
         command.apply.n_vips = 2;
         command.apply.vips = vip_items;
         vip_items[0] = (struct vip_item){.slot = 3, .set = VIP_SET_ALL, .spec = mem.specs[0]};
@@ -275,7 +275,8 @@ static struct command sample(enum command_type type)
         command.check.spec.fall = 255;
         command.check.spec.rise = 254;
         command.check.spec.weight = UINT16_MAX;
-        command.check.spec.node = command.check.spec.release = true;
+        command.check.spec.scope = CHECK_SCOPE_NODE;
+        command.check.spec.release = true;
         break;
     case COMMAND_HEALTH:
         command.health.node = 63;

@@ -369,7 +369,7 @@ static void random_check(struct command *command)
     spec->fall = (uint8_t)below(4);
     spec->rise = 2;
     spec->weight = (uint16_t)(below(2) * 50);
-    spec->node = below(4) == 0;
+    spec->scope = below(4) == 0 ? CHECK_SCOPE_NODE : CHECK_SCOPE_VIP;
     spec->release = below(2);
 }
 
