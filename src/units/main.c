@@ -7,8 +7,11 @@
  * is left to stop.
  */
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
+#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <systemd/sd-daemon.h>
@@ -16,6 +19,8 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "base/file.h"
+#include "base/heap.h"
 #include "base/unit_message.h"
 #include "units/crash_loop.h"
 #include "units/peer.h"
@@ -23,6 +28,9 @@
 
 /* Each unit that was started has a file here, so that vipd-units.service can stop it if this process dies. */
 #define STARTED_DIR "/run/vipd-units"
+/* At a restart, this file passes the running units and their lease to the next process, as a message. */
+#define HANDOVER_PATH STARTED_DIR "/.handover"
+#define RESTART_SIGNAL SIGUSR2
 
 #define NS_PER_MS UINT64_C(1000000)
 /* Units are polled, because no signal reports a new permit file or `systemctl enable`. */
@@ -33,6 +41,9 @@
 /* After refusing a connection, the process logs no other refusal and keeps running for this time. systemd
  * would close the socket for good if connections started the process too often. */
 #define REFUSAL_PAUSE_NS (1000 * NS_PER_MS)
+
+/* A lease that is valid at a restart lasts at least this long, because the daemon must first reconnect. */
+#define RESTART_LEASE_NS (2000 * NS_PER_MS)
 
 /* Units that the daemon no longer lists stay in the table until they have stopped. */
 #define TABLE_SIZE (2 * UNITS_MAX)
@@ -54,7 +65,8 @@ struct unit
 
 struct server
 {
-    int client; /* the daemon's connection, or -1 */
+    int client;     /* the daemon's connection, or -1 */
+    int restart_fd; /* becomes readable when systemd restarts this service */
     struct sd_bus *bus;
     uint64_t generation;  /* the generation number in the daemon's last message */
     uint64_t watchdog_ns; /* when systemd's watchdog is notified next */
@@ -401,6 +413,98 @@ static void forget_finished_units(struct server *server)
     server->n_units = n_kept;
 }
 
+/* ---------------------------------------------------------------- Restarts of this program */
+
+static int write_handover_file(const struct server *server)
+{
+    uint64_t now_ns = get_now_ns();
+    struct unit_message message = {.version = UNIT_MESSAGE_VERSION,
+                                   .lease_end_ns = now_ns + RESTART_LEASE_NS};
+
+    FOR_FIRST(unit, server->units, server->n_units) {
+        if (!unit->is_start_queued || now_ns >= unit->lease_end_ns || message.n_items == UNITS_MAX) {
+            continue;
+        }
+        TEXT_COPY(message.items[message.n_items].name, unit->name);
+        message.items[message.n_items].order = UNIT_ORDER_RUN;
+        message.n_items++;
+        message.lease_end_ns = MAX(message.lease_end_ns, unit->lease_end_ns);
+    }
+    AUTO_CLOSE int fd = open(HANDOVER_PATH, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    if (fd < 0) {
+        return -errno;
+    }
+    return file_write(fd, &message, unit_message_get_size(&message));
+}
+
+static void read_handover_file(struct server *server)
+{
+    struct unit_message message;
+    ssize_t size = file_read(HANDOVER_PATH, (char *)&message, sizeof message);
+
+    (void)unlink(HANDOVER_PATH); /* The file exists only after a restart. */
+    if (size <= 0 || !unit_message_is_valid(&message, (size_t)size)) {
+        return;
+    }
+    FOR_FIRST(item, message.items, message.n_items) {
+        store_unit_request(server, item, message.lease_end_ns);
+    }
+}
+
+/* Takes over the units that the previous process has started. Those without a lease will be stopped. */
+static int adopt_started_units(struct server *server)
+{
+    DIR *dir = opendir(STARTED_DIR);
+
+    if (dir == NULL) {
+        return -errno;
+    }
+    read_handover_file(server);
+    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
+        struct unit_item item = {.order = UNIT_ORDER_KEEP};
+        if (!unit_name_is_valid(entry->d_name)) {
+            continue;
+        }
+        TEXT_COPY(item.name, entry->d_name);
+        store_unit_request(server, &item, 0);
+        struct unit *unit = find_unit(server, item.name);
+        if (unit != NULL) {
+            unit->is_recorded = true;
+            unit->is_start_queued = unit->lease_end_ns != 0;
+        }
+    }
+    closedir(dir);
+    mark_all_units_unrequested(server);
+    return 0;
+}
+
+/* Blocks or unblocks RESTART_SIGNAL, and returns the set with that signal. */
+static sigset_t mask_restart_signal(int how)
+{
+    sigset_t signals;
+
+    sigemptyset(&signals);
+    sigaddset(&signals, RESTART_SIGNAL);
+    sigprocmask(how, &signals, NULL);
+    return signals;
+}
+
+/* If RESTART_SIGNAL is pending, lets it end the process. vipd-units.service then leaves the units running. */
+static void exit_if_restarted(struct server *server)
+{
+    struct pollfd source = {.fd = server->restart_fd, .events = POLLIN};
+
+    if (poll(&source, 1, 0) <= 0) {
+        return;
+    }
+    receive_daemon_messages(server);
+    int err = write_handover_file(server);
+    if (err < 0) {
+        fprintf(stderr, "cannot write " HANDOVER_PATH ", so the units may stop: %s\n", strerror(-err));
+    }
+    mask_restart_signal(SIG_UNBLOCK);
+}
+
 /* ----------------------------------- The main loop: waiting for messages, systemd's signals and deadlines */
 
 static void on_unit_changed(void *ud, const char *name)
@@ -441,6 +545,7 @@ static void wait_for_message_or_deadline(struct server *server)
     struct pollfd sources[] = {
         {.fd = SD_LISTEN_FDS_START, .events = POLLIN},
         {.fd = server->client, .events = POLLIN},
+        {.fd = server->restart_fd, .events = POLLIN},
         {.fd = server->bus != NULL ? systemd_get_fd(server->bus) : -1, .events = POLLIN},
     };
     uint64_t delay_ns = MAX(due_ns, now_ns) - now_ns;
@@ -457,7 +562,19 @@ int main(void)
                 "vipd-units: only vipd-units.socket starts this program; see docs/configure/units.md\n");
         return 2;
     }
+    const sigset_t signals = mask_restart_signal(SIG_BLOCK);
+    server.restart_fd = signalfd(-1, &signals, SFD_CLOEXEC);
+    if (server.restart_fd < 0) {
+        fprintf(stderr, "vipd-units: cannot wait for signals: %s\n", strerror(errno));
+        return 1;
+    }
+    int err = adopt_started_units(&server);
+    if (err < 0) {
+        fprintf(stderr, "vipd-units: cannot read " STARTED_DIR ": %s\n", strerror(-err));
+        return 1;
+    }
     for (;;) {
+        exit_if_restarted(&server);
         accept_daemon_and_receive_requests(&server);
         /* The daemon lists a VIP's units in the order in which they start. The loop runs backwards, so that
          * they stop in the reverse order. */

@@ -16,6 +16,8 @@
 #include "table/vip_texts.h"
 
 #define RECONNECT_MS 1000
+#define HELPER_RESTART_MS 5000  /* After vipd-units has ended, its socket may be missing this long. */
+#define RECONNECT_SOON_MS 50    /* the interval between attempts to connect during that time */
 #define RECOVERED_AFTER_MS 3000 /* Units that have failed must be active this long to count as running. */
 #define ADOPTION_MS 5000        /* A new process leaves the units of its own VIPs alone this long. */
 
@@ -60,6 +62,7 @@ struct units_connection
     struct handles handles;
     uv_poll_t poll;
     struct units *units;
+    bool has_replied;
 };
 
 struct units
@@ -74,7 +77,8 @@ struct units
     struct units_connection *connection; /* NULL if there is none */
     int connect_error;                   /* the errno of the last attempt to connect, or 0 */
     uint64_t connect_at_ms;
-    uint64_t generation; /* incremented whenever the orders change */
+    uint64_t helper_due_ms; /* until when vipd-units may be restarting */
+    uint64_t generation;    /* incremented whenever the orders change */
     uint64_t sent_generation;
     time_ns sent_lease_end;
     struct unit_message message;
@@ -236,9 +240,14 @@ static void on_reply(uv_poll_t *poll, int status, int events)
     }
     if (size <= 0 || !unit_message_is_valid(&units->message, (size_t)size)) {
         log_write(LOG_UNITS_LOST, "socket=%s", UNITS_SOCKET_PATH);
+        if (connection->has_replied) {
+            units->helper_due_ms = daemon_now_ms() + HELPER_RESTART_MS;
+            units->connect_at_ms = 0;
+        }
         disconnect_and_reset_unit_states(units);
         return;
     }
+    connection->has_replied = true;
     store_unit_states(units, &units->message);
     units_poll(units);
 }
@@ -279,11 +288,13 @@ static int open_connection(struct units *units)
 
 static void connect_if_due(struct units *units)
 {
+    bool may_be_restarting = daemon_now_ms() < units->helper_due_ms;
+
     if (units->connection == NULL && daemon_now_ms() >= units->connect_at_ms) {
-        units->connect_at_ms = daemon_now_ms() + RECONNECT_MS;
+        units->connect_at_ms = daemon_now_ms() + (may_be_restarting ? RECONNECT_SOON_MS : RECONNECT_MS);
         units->connect_error = -open_connection(units);
     }
-    if (units->connect_error != 0) {
+    if (units->connect_error != 0 && !may_be_restarting) {
         set_state_of_all_units(units, UNIT_STATE_UNREACHABLE);
     }
 }

@@ -194,6 +194,20 @@ def test_restarts_of_the_daemon_and_of_systemd_leave_the_unit_running(scene):
     assert scene.find_hosts_running() == ["b"]
 
 
+def test_restarts_of_the_supervisor_leave_the_unit_running_and_supervised(scene):
+    scene.add_vip_on_a()
+    for units in ("vipd-units", "vipd-units.socket", "vipd-units vipd"):
+        scene.a.systemctl("restart", *units.split())
+        scene.c.vipctl("vip", "move", "web", "--to", "a", "--wait")
+        assert scene.read_events() == [("a", "app", "start", True)], units
+    scene.a.systemctl("kill", "--signal=STOP", "vipd")
+    try:
+        scene.a.systemctl("restart", "vipd-units")
+        scene.wait_runs_elsewhere("a")
+    finally:
+        scene.a.systemctl("kill", "--signal=CONT", "vipd")
+
+
 def test_a_restart_of_the_unit_by_hand_moves_nothing(scene):
     scene.add_vip_on_a()
     for _ in range(3):
