@@ -141,7 +141,8 @@ def test_role_bootstraps_nothing_while_a_cluster_may_exist(tmp_path):
         b.shell("systemctl stop vipd")
         assert "no host has a quorum" in site.play("--check", "--limit", "a,c", *options, succeeds=False)[0]
 
-        site.play(*options)
+        site.play(*options, "-e", '{"vipd_units": ["app", "data.mount"]}')
+        assert sorted(os.listdir(c.path("/etc/vipd/units.d"))) == ["app.service", "data.mount"]
         assert {row["name"]: row["witness"] for row in b.vipctl("node list")} == {"w": True, "b": False, "c": False}
         assert os.access(c.path("/etc/vipd/hooks.d/announce"), os.X_OK)
         wait_until(lambda: machines.client_reaches(VIP), 30, "the VIP of the example's document replies")

@@ -14,6 +14,9 @@ vipd_document: "{{ playbook_dir }}/cluster.yaml"
 vipd_checks: ""
 vipd_hooks: ""
 
+# The systemd units that vipd may start and stop. A name without a type means a service.
+vipd_units: []
+
 # If this is false, the role fails when it finds no cluster. Set it to false in production once the cluster exists.
 vipd_bootstrap: true
 

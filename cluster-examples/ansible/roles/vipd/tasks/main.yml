@@ -1,6 +1,10 @@
 - name: Install vipd
   ansible.builtin.import_tasks: install.yml
 
+- name: Permit the units that follow VIPs
+  ansible.builtin.import_tasks: units.yml
+  when: vipd_units | length > 0
+
 - name: Find the cluster
   ansible.builtin.import_tasks: find.yml
 
