@@ -9,6 +9,7 @@ import time
 import pytest
 from bgp_fabric import AS, ROUTER, VIP, VIP6, Fabric, run_vipctl_unwrapped
 from cluster import CALM, UNSAFE, Cluster, ip_batch, run, wait_until
+from reported import list_findings, get_placement_causes
 from witness import spawn
 
 
@@ -53,8 +54,8 @@ def test_old_owner_does_not_forward_packets_for_a_moved_vip(fabric):
     assert has_blackhole_route(before)
     to = next(node.name for node in fabric if node.name != before)
     fabric["a"].vipctl("vip", "move", "web", "--to", to, "--wait")
-    assert has_blackhole_route(to)
-    assert "iif eth0 lookup 2013265921" in fabric[to].exec("ip", "rule").stdout
+    wait_until(lambda: has_blackhole_route(to), 30, "the new owner has the route")
+    wait_until(lambda: "iif eth0 lookup 2013265921" in fabric[to].exec("ip", "rule").stdout, 30, "the new owner has the rule")
     wait_until(lambda: not has_blackhole_route(before), 30, "it is gone")
 
 
@@ -109,7 +110,7 @@ def test_route_follows_the_vip_after_drain_and_bird_failure(fabric, address, nam
     owner = fabric.vip(name)["owner"]
     gap = measure_ping_gap_ms(fabric, address, lambda: (fabric.kill_bird(fabric[owner].netns), wait_new_owner(fabric, name, owner)))
     said.append(f"BIRD ends {gap:.0f} ms")
-    assert f"the BGP session of {owner} failed" in run_vipctl_unwrapped(fabric, "explain", "vip", name)
+    assert [row["cause"] for row in any_node.rows("history", "--vip", name) if row["kind"] == "move"][-1] == "bgp-session-lost"
     fabric.start_birds()
     say("; ".join(said))
 
@@ -147,8 +148,7 @@ def test_daemon_restart_does_not_move_a_bgp_vip(fabric):
 
 
 def test_bgp_vip_inside_and_plain_vip_outside_node_subnets_are_rejected(fabric):
-    done = fabric["a"].vipctl_raw("vip", "add", "10.77.3.9", "--bgp")
-    assert done.returncode == UNSAFE and "is in the subnet of node" in done.stderr
+    assert fabric["a"].vipctl("vip", "add", "10.77.3.9", "--bgp", code=UNSAFE)["cause"] == "bgp-not-usable"
     done = fabric["a"].vipctl_raw("vip", "add", "10.9.0.99")
     assert done.returncode == UNSAFE and "--bgp" in done.stderr
 
@@ -184,10 +184,10 @@ def test_vip_leaves_a_node_whose_route_the_router_rejects(fabric, address, name,
         wait_new_owner(fabric, name, "b")
         wait_until(lambda: fabric.answers_ping(address), 30, "the client gets answers")
         for command in ("status", "doctor"):
-            assert f"node b: its router refused the route to VIP {name}" in run_vipctl_unwrapped(fabric, command)
-        assert "its router recently refused the route" in run_vipctl_unwrapped(fabric, "explain", "vip", name)
+            assert ("b", name) in [(row["node"], row["vip"]) for row in list_findings(fabric["a"], "bgp-route-refused", command)]
+        assert get_placement_causes(fabric["a"], name)["b"] == "vip-unreachable"
     fabric.kill_bird(fabric["b"].netns)
-    wait_until(lambda: "node b has no BGP session" in run_vipctl_unwrapped(fabric, "doctor"), 30, "the session has ended")
+    wait_until(lambda: list_findings(fabric["a"], "bird-not-running", "doctor"), 30, "the session has ended")
     fabric.start_birds()
     wait_until(lambda: fabric["a"].vipctl_raw("doctor").returncode == 0, 30, "a new session ends it")
 
@@ -197,8 +197,10 @@ def test_route_that_the_router_rejects_is_reported(fabric):
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "a")
     with reconfigure_router(fabric, ROUTER.replace("import all", f"import where net != {VIP}/32")):
         wait_until(lambda: fabric.vip("web")["reached"] is False, 30, "the VIP is not reached")
+        row = fabric.vip("web")
+        assert row["cause"] == "unreachable-route-refused"
         for command in (("status",), ("doctor",), ("explain", "vip", "web")):
-            assert "the router of a refuses its route" in run_vipctl_unwrapped(fabric, *command)
+            assert row["why"] in run_vipctl_unwrapped(fabric, *command)
         assert fabric.vip("six")["reached"]
     wait_until(lambda: fabric.vip("web")["reached"], 30, "the VIP is reached again")
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "all")

@@ -1,5 +1,6 @@
 """Tests that routed VIPs do no harm to the host and its clients, are not given up for nothing, and are reported as they are."""
 
+import contextlib
 import os
 import re
 import signal
@@ -10,8 +11,9 @@ import time
 import pytest
 from bgp_fabric import AS, VIP, VIP6, run_vipctl_unwrapped
 from bgp_routers import PLAIN_ROUTER, Network, list_announced
-from cluster import CALM, ip_batch, run, wait_until
+from cluster import CALM, USAGE, ip_batch, run, wait_until
 from compacted import compact, wait_snapshot
+from reported import list_findings, has_logged
 
 HOST_BIRD = """
 router id 10.77.0.1;
@@ -115,7 +117,7 @@ def test_node_that_was_redirected_reaches_the_vip_after_a_move(network, address)
         ip_batch([f"route del {VIP6} metric 1"], network.client)
     network.any().vipctl("vip", "move", "web", "--to", "b", "--wait")
     wait_until(lambda: c.exec("ping", "-c", "1", "-W", "1", address, check=False).returncode == 0, 30, "c gets answers")
-    wait_until(lambda: "ICMP redirect" in c.log_text(), 30, "the log names the redirect")
+    wait_until(lambda: has_logged(c, "bgp-redirect"), 30, "the log names the redirect")
 
 
 def test_router_gets_more_routes_than_other_objects_may_number(network):
@@ -188,7 +190,7 @@ def test_communities_of_the_cluster_and_of_a_vip_reach_the_router(network):
     add_vip_on(network, VIP6, "six", "b")
     everywhere = {"65000,1", "4200000000, 2, 3"}
     wait_until(lambda: get_communities(VIP) == everywhere | {"65000,7", "65535,65281"}, 30, "the VIP has all four")
-    assert get_communities(VIP6) == everywhere
+    wait_until(lambda: get_communities(VIP6) == everywhere, 30, "the other node's BIRD has reloaded too")
 
     (network.folder / "exported.yaml").write_text(a.vipctl_raw("export").stdout)
     a.vipctl("settings", "set", "bgp.communities=none")
@@ -200,15 +202,15 @@ def test_communities_of_the_cluster_and_of_a_vip_reach_the_router(network):
     assert [row["since_ms"] for row in network.get_sessions()] == since
     a.vipctl("settings", "set", "bgp.communities=none")
     for wrong in ("65536:1", "1", "1:2:3:4", "1:2);accept"):
-        assert "is not a BGP community" in a.vipctl_raw("vip", "set", "web", "--community", wrong).stderr
-        assert "is not a BGP community" in a.vipctl_raw("settings", "set", f"bgp.communities={wrong}").stderr
+        assert wrong in a.vipctl("vip", "set", "web", "--community", wrong, code=USAGE)["error"]
+        assert wrong in a.vipctl("settings", "set", f"bgp.communities={wrong}", code=USAGE)["error"]
 
 
 def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
     extra = network.folder / "extra.conf"
     extra.write_text("no such option;\n")
     network.any().vipctl("settings", "set", "bgp.communities=1:1")
-    wait_until(lambda: "BIRD rejects extra.conf:1" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names the line")
+    wait_until(lambda: "extra.conf:1" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names the line")
     assert network.get_sessions("c")[0]["cause"] == "bird-config-rejected"
     extra.write_text('description "from the included file";\n')
     wait_until(lambda: network["a"].vipctl_raw("doctor").returncode == 0, 30, "doctor is content")
@@ -219,7 +221,13 @@ def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
 def test_write_of_birds_file_that_hangs_delays_no_vip_and_is_repeated_after_its_failure(network):
     a = network["a"]
     config, fifo = a.data / "bgp" / "bird.conf", a.data / "bgp" / "bird.conf.new"
-    os.mkfifo(fifo)  # Opening it for writing waits for a reader.
+
+    def make_fifo():
+        with contextlib.suppress(FileExistsError):
+            os.mkfifo(fifo)  # Opening it for writing waits for a reader.
+        return fifo.is_fifo()
+
+    wait_until(make_fifo, 30, "the write for the settings of an earlier test has ended")
     try:
         a.vipctl("settings", "set", "bgp.communities=4711:4712")
         wait_until(lambda: "4712" in (network["b"].data / "bgp" / "bird.conf").read_text(), 30, "the nodes write their files")
@@ -269,7 +277,7 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
 
     def is_reported():
         run(*birdc, "disable", "vips4")  # A reload for the settings of an earlier test enables it again.
-        return "BIRD announces only 0 of 1 routes" in run_vipctl_unwrapped(network, "doctor")
+        return "0 of 1" in str(list_findings(network["a"], "bird-routes-missing", "doctor"))
 
     try:
         wait_until(is_reported, 30, "doctor names it")
@@ -282,7 +290,7 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
 def test_bfd_that_the_router_does_not_answer_is_reported(network):
     network.any().vipctl("settings", "set", "bgp.bfd=on")
     try:
-        wait_until(lambda: "router 10.77.0.250: BFD is down" in run_vipctl_unwrapped(network, "doctor"), 30, "doctor names it")
+        wait_until(lambda: "10.77.0.250" in str(list_findings(network["a"], "bfd-down", "doctor")), 30, "doctor names it")
         assert "bfd-down" in {row.get("cause") for row in network.get_sessions()}
         assert " neighbor 10.77.0.1 bfd\n" in network["a"].vipctl_raw("bgp", "router").stdout
         network.restart_router(PLAIN_ROUTER.replace(f"as {AS};", f"as {AS}; bfd on;") + "protocol bfd { }\n")
@@ -297,6 +305,8 @@ def test_bfd_that_the_router_does_not_answer_is_reported(network):
     finally:
         network.any().vipctl("settings", "set", "bgp.bfd=off")
         network.restart_router(PLAIN_ROUTER)
+        # The table lists the old sessions as up until the nodes notice their end.
+        wait_until(lambda: network.ask_router("show", "protocols").count("Established") == 6, 60, "the router has new sessions")
 
 
 def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):

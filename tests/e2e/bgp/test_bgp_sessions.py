@@ -77,7 +77,7 @@ def test_internal_session_prefers_the_newer_owner(kind):
 
 @pytest.mark.parametrize("kind", ["frr", "bird"])
 def test_multihop_session_uses_its_source_address(kind):
-    with SilentNetwork(1) as network:
+    with SilentNetwork(1, profile=CALM) as network:
         ip_batch(["addr add 192.0.2.1/32 dev lo"], network.client)
         ip_batch(["addr add 10.77.0.101/16 dev eth0"], network["a"].netns)
         network["a"].extra["bgp"] = f"{{neighbors: [{{address: 192.0.2.1, as: {ROUTER_AS}, multihop: 2, source: 10.77.0.101}}, 192.0.2.2]}}"
@@ -94,7 +94,7 @@ def test_multihop_session_uses_its_source_address(kind):
 @pytest.mark.parametrize("kind,neighbors", [("frr", "{neighbors: ['fe80::1%bond0.100']}"), ("bird", None)])
 def test_unnumbered_link_carries_both_families(kind, neighbors):
     """The interface's name needs quotes in BIRD's file."""
-    with SilentNetwork(1) as network:
+    with SilentNetwork(1, profile=CALM) as network:
         a = network["a"]
         rename_interface(a, "bond0.100")
         ip_batch(["addr flush dev eth0 scope link", "addr add fe80::1/64 dev eth0 nodad"], network.client)
@@ -108,7 +108,7 @@ def test_unnumbered_link_carries_both_families(kind, neighbors):
 
 
 def test_ipv6_gateway_without_a_session_is_no_problem_while_no_vip_needs_it():
-    with SilentNetwork(1) as network:
+    with SilentNetwork(1, profile=CALM) as network:
         a = network["a"]
         ip_batch(["route del default via fd77::c"], a.netns)
         paste_router_lines(network.start_with_bgp(), "frr")

@@ -151,6 +151,7 @@ def test_owner_answers_traffic_that_matches_no_service(fabric):
             one.settimeout(3)
             return one.connect_ex((VIP, 9))
 
+    wait_until(lambda: fabric.list_next_hops() == {"a", "b", "c"}, 60, "the router has three ways")
     assert {kernel.inside(fabric.far, connect_to_closed_port) for _ in range(30)} == {errno.ECONNREFUSED}
     assert fabric.answers_ping(VIP)
 
@@ -158,7 +159,7 @@ def test_owner_answers_traffic_that_matches_no_service(fabric):
 def test_status_lists_the_nodes_that_announce_the_vip(fabric):
     a = fabric.any()
     owner = fabric.vip("web")["owner"]
-    assert {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}
+    wait_until(lambda: {row["vips"] for row in a.vipctl("bgp")["rows"] if ":" not in row["neighbor"]} == {1}, 30, "BIRD's counts arrive")
     for command in (("status",), ("explain", "vip", "web")):
         said = " ".join(a.vipctl_raw(*command).stdout.split())
         assert re.search(r"announce.*\ba, b and c\b", said), said

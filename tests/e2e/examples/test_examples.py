@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from cluster import CALM, TOP, VIPCTL, VIPD, run
+from cluster import CALM, TOP, VIPCTL, VIPD, run, wait_until
 from seeds import RUN_SEED
 from tour import EXAMPLES, Tour
 
@@ -45,6 +45,8 @@ ELSEWHERE = ["container", "monitoring", "patroni"]  # test_container.py and so o
 # A node of a pair that loses its lease while the other node is off does not get it back.
 # A unit is stopped when its node loses the lease.
 ENVIRONMENTS = {"routers": {"TOUR_TIMING": CALM}, "pair": {"TOUR_TIMING": CALM}, "unit": {"TOUR_TIMING": CALM}}
+# These type a move, a drain or `doctor`, which fail while a stall has a node fenced. test_two_at_a_time runs them with their own timing.
+NEED_ALL_NODES = ["active-active", "bgp", "dual-stack", "haproxy", "load-balancer", "three-nodes", "two-nodes-witness"]
 
 
 def text_of(tour):
@@ -55,11 +57,17 @@ def type_what_the_page_says(tour):
     """Each command of "What to try", on the first node of a tour that runs on: it is done, or refused where the page says so."""
     netns, shell = re.search(r"sudo ip netns exec (\S+) bash --rcfile (\S+)", tour.text).groups()
     block = (EXAMPLES / tour.example / "README.md").read_text().split("## What to try")[1].split("```")[1]
+
+    def type_command(command):
+        return run("ip", "netns", "exec", netns, "bash", "-c", f". {shell}; set -e; {command}", check=False)
+
+    if "vipctl doctor" in block:
+        wait_until(lambda: type_command("vipctl doctor").returncode == 0, 30, "the node that the tour started last has settled")
     for line in block.strip().splitlines():
         command, _, comment = line.partition("  #")
         if "on the client" in comment or "your own file" in comment:
             continue
-        done = run("ip", "netns", "exec", netns, "bash", "-c", f". {shell}; set -e; {command}", check=False)
+        done = type_command(command)
         assert (done.returncode == 0) != ("refused" in comment), f"{line}: exit {done.returncode}\n{done.stdout}{done.stderr}"
 
 
@@ -79,7 +87,8 @@ def check_to_its_end(whole):
 @pytest.mark.slow
 @pytest.mark.parametrize("example", TOURS)
 def test_an_example_shows_what_it_promises(example, say):
-    with Tour(example, "--keep", **ENVIRONMENTS.get(example, {})) as whole:
+    environment = {"TOUR_TIMING": CALM} if example in NEED_ALL_NODES else ENVIRONMENTS.get(example, {})
+    with Tour(example, "--keep", **environment) as whole:
         check_to_its_end(whole)
     outages = whole.figures(r"(?:outage lasted|could write for|between two \w+ was) (\d+) ms")
     say("; ".join(f"{ms} ms" for ms in outages))

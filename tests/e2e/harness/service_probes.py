@@ -2,12 +2,15 @@
 
 import subprocess
 
+from waits import wait_listening
 from witness import spawn
 
 
 def serve_folder(netns, at, folder):
+    """The server has real-time priority, as the daemons have, so that a busy machine does not make their checks time out."""
     command = ["busybox", "httpd", "-f", "-p", at, "-h", folder]
-    spawn(["ip", "netns", "exec", netns, *command], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    spawn(["ip", "netns", "exec", netns, *command], first=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    wait_listening(netns, at if ":" in at else f":{at}")
 
 
 def read_metric(node, series):

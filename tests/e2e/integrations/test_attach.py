@@ -5,8 +5,9 @@ the node that the program has named."""
 import pathlib
 
 import pytest
-from cluster import CALM, UNSAFE, wait_until
+from cluster import CALM, UNSAFE, USAGE, wait_until
 from providers import VIP, Cloud
+from reported import get_placement_causes
 
 WAIT_S = 60
 SUCCEEDS_ONLY_ON_C = '#!/bin/sh\necho "$VIPD_EVENT" >>%s/picky\n[ $VIPD_NODE = c ] || { echo no such luck; exit 3; }\n'
@@ -60,12 +61,12 @@ def test_vip_moves_to_another_node_after_three_failed_attachments(empty_cloud):
     for node in empty_cloud:
         empty_cloud.install_program(node, "picky", SUCCEEDS_ONLY_ON_C % node.folder)
     empty_cloud.any().vipctl("vip", "add", VIP, "--name", "web", "--attach", "picky", "--prefer", "a=100,b=50")
-    wait_until(lambda: empty_cloud.vip("web")["state"] == "attaching", WAIT_S, "it is attaching")
-    assert "picky" in empty_cloud.vip("web")["why"] and not empty_cloud["a"].has(VIP)
+    row = wait_until(lambda: (row := empty_cloud.vip("web"))["state"] == "attaching" and row, WAIT_S, "it is attaching")
+    assert "picky" in row["why"] and not empty_cloud["a"].has(VIP)
     assert empty_cloud.wait_held("web", timeout=WAIT_S)[0].name == "c"
     assert [(empty_cloud["a"].folder / "picky").read_text(), (empty_cloud["b"].folder / "picky").read_text()] == ["attach\n" * 3] * 2
     assert "program picky, which makes the provider route VIP web to a, fails" in run_vipctl_unwrapped(empty_cloud["a"], "events")
-    assert "the --attach program failed" in run_vipctl_unwrapped(empty_cloud["a"], "explain", "vip", "web")
+    assert get_placement_causes(empty_cloud["a"], "web")["a"] == "attach-failed"
     assert "exit 3: no such luck" in run_vipctl_unwrapped(empty_cloud["a"], "doctor")
 
 
@@ -120,6 +121,6 @@ def test_attach_program_is_killed_when_the_lease_ends(empty_cloud):
 
 def test_invalid_or_missing_attach_option_is_rejected(empty_cloud):
     done = empty_cloud["a"].vipctl_raw("vip", "add", VIP, "--attach", "../evil")
-    assert done.returncode != 0 and "not a valid program name" in done.stderr
+    assert done.returncode == USAGE and "../evil" in done.stderr
     done = empty_cloud["a"].vipctl_raw("vip", "add", VIP)
     assert done.returncode == UNSAFE and "--attach" in done.stderr

@@ -6,6 +6,7 @@ import os
 import pytest
 from cluster import CALM, DONE, TIMED_OUT, wait_until
 from providers import VIP, Cloud
+from reported import list_findings
 
 WAIT_S = 60
 READERS = 4711  # the id of the control group
@@ -131,7 +132,7 @@ def test_maintenance_does_not_run_its_command_on_a_node_to_which_the_vip_has_ret
     cloud.unserved = {"a", "b", "c"}
     note = cloud.folder / "command-was-run"
     done = cloud["c"].vipctl_raw("maintenance", "run", "--nodes", "a", "--drain-timeout", "5s", "--", "touch", note)
-    assert done.returncode != DONE and "not drained in time" in " ".join((done.stdout + done.stderr).split())
+    assert done.returncode != DONE and cloud["c"].vipctl("status")["maintenance"]["cause"] == "drain-failed"
     assert not note.exists()
 
 
@@ -152,7 +153,8 @@ def test_late_call_of_the_previous_owner_is_repaired_soon_and_reported(cloud, pr
     # The next regular verification is 30 s away.
     wait_until(lambda: cloud.at[VIP] == "b", 25, "the provider sends the VIP to its owner")
     events = wait_until(lambda: list_events(cloud, "repaired"), WAIT_S, "the event", every=0.2)
-    assert len(events) == 1 and "attach-repaired" in cloud["b"].log_text()
+    assert len(events) == 1
+    wait_until(lambda: "attach-repaired" in cloud["b"].log_text(), WAIT_S, "the repair is logged")
     assert cloud.wait_held("web")[0].name == "b"
 
 
@@ -179,7 +181,7 @@ def test_doctor_names_a_secret_that_readers_can_read(name, group, mode):
         os.chown(secret, 0, group)
         secret.chmod(mode)
         cloud.start().wait_formed()
-        wait_for_message(node, ["doctor"], f"{secret} contains a token or password")
+        wait_until(lambda: str(secret) in str(list_findings(node, "secret-exposed", "doctor")), WAIT_S, "doctor names it", every=0.2)
         assert node.vipctl_raw("doctor").returncode != DONE
 
         os.chown(secret, 0, 0)

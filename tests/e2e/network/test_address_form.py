@@ -4,14 +4,15 @@ addresses, and that it changes without moving the VIP."""
 import contextlib
 import json
 import signal
-import subprocess
+import socket
 
 import kernel
 import pytest
 
 from address_forms import WAIT_S, add_address_as_vipd_0_5_did, list_addresses, wait_addresses
 from cluster import CALM, Cluster, ip, ip_batch, wait_until
-from witness import spawn
+
+ADDRESS_AND_ROUTE_GROUPS = 0x10 | 0x40 | 0x100 | 0x400  # RTMGRP_IPV4_IFADDR, RTMGRP_IPV4_ROUTE, and the same for IPv6
 
 
 @pytest.fixture
@@ -77,24 +78,19 @@ def test_vip_prefix_length_follows_added_and_removed_host_addresses(cluster):
 
 @contextlib.contextmanager
 def record_netlink_events(node):
-    """Yields a list that, after the block, has a line of `ip monitor` for each change of an address or route during the block."""
+    """Yields a list that, after the block, has a line of `ip monitor` for each change of an address or route during the block. A running
+    `ip monitor` would lose events when it is late, because its buffer is small."""
     path = node.folder / "events"
     events = []
-
-    def is_marker_recorded(marker):
-        ip_batch([f"route add blackhole {marker}", f"route del blackhole {marker}"], node.netns)
-        return marker in path.read_text()
-
-    with open(path, "w") as file:
-        monitor = spawn(["ip", "-o", "-n", node.netns, "monitor", "address", "route"], stdin=subprocess.DEVNULL, stdout=file)
-    try:
-        wait_until(lambda: is_marker_recorded("192.0.2.1"), WAIT_S, "the monitor has subscribed")
+    with kernel.inside(node.netns, lambda: socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)) as monitor:
+        monitor.setsockopt(socket.SOL_SOCKET, kernel.SO_RCVBUFFORCE, kernel.RECEIVE_BUFFER_BYTES)
+        monitor.bind((0, ADDRESS_AND_ROUTE_GROUPS))
         yield events
-        wait_until(lambda: is_marker_recorded("192.0.2.2"), WAIT_S, "the monitor has printed all events")
-    finally:
-        monitor.kill()
-        monitor.wait()
-    events += path.read_text().splitlines()
+        kernel.links(node.netns)  # This waits for the rtnl lock, and so for a change that is in progress.
+        with open(path, "wb") as file, contextlib.suppress(BlockingIOError):
+            while True:
+                file.write(monitor.recv(1 << 16, socket.MSG_DONTWAIT))
+    events += ip("-o", "-n", node.netns, "monitor", "file", path).stdout.splitlines()
 
 
 def find_events(events, text, deleted=False):
@@ -115,6 +111,7 @@ def test_vips_keep_their_prefix_length_while_the_host_address_is_briefly_gone(cl
                    "the VIPs are back, with a route")  # fmt: skip
         ip_batch([f"addr add {node.ip4}/16 dev eth0", f"addr add {node.ip6}/64 dev eth0 nodad"], node.netns)
         wait_addresses(node, "eth0", [f"{node.ip4}/16", "10.77.1.1/32"])
+    assert find_events(events, "10.77.1.1/32") and find_events(events, "fd77::1:1/128"), events
     assert not find_events(events, "10.77.1.1/16") and not find_events(events, "fd77::1:1/64"), events
 
 

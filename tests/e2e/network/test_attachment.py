@@ -13,6 +13,7 @@ import pytest
 import attached
 import tcx_programs
 from cluster import CALM, PATIENCE_S, VIPD, Cluster, ip, ip_batch, run, wait_until
+from reported import list_findings
 from restarts import client_can_ping
 from traffic import SEQUENTIAL_CLIENT, SERVER, run_script, start_script
 
@@ -124,7 +125,8 @@ def test_container_with_a_bandwidth_limit_gets_its_network(start):
         wait_for_pass_over_interfaces(node)
         wait_service_answers(pod)
         assert attached.has_fence(node, "cni0")
-        assert "the packet fence is active" in node.vipctl_raw("doctor").stdout
+        assert node.vipctl("status")["fence"] == "kernel"
+        wait_until(lambda: not list_findings(node, "packet-fence", "doctor"), PATIENCE_S, "a pass without the deleted interface")
 
 
 def test_without_tcx_a_guest_interface_has_filters_only_outside_a_bridge():

@@ -9,6 +9,7 @@ import pytest
 import tcx_programs as programs
 from cluster import CALM, PATIENCE_S, Cluster, ip, wait_until
 from traffic import SERVER, start_script
+from waits import wait_listening
 
 pytestmark = pytest.mark.skipif(not programs.kernel_supports_tcx(), reason="the kernel has no tcx hook (Linux 6.6)")
 
@@ -30,7 +31,7 @@ while True:
 
 @pytest.fixture
 def cluster():
-    with Cluster(3) as cluster:
+    with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
         yield cluster
 
@@ -59,9 +60,9 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
             programs.attach_program(owner, what)
         if when == "first":
             displace_fence_and_wait_for_repair(owner)
+        owner.stop()
         # The address no longer expires, so only the packet fence can stop the node from answering for it.
         owner.make_eternal(vip)
-        owner.stop()
         if when == "while it hangs":
             programs.attach_program(owner, what)
         cluster.wait_served(witness, vip, but=[owner.name])
@@ -76,6 +77,7 @@ def test_services_keep_working_with_third_party_tcx_programs(what):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         ip("-n", cluster.client, "addr", "add", f"{SERVER_AT}/16", "dev", "eth0")
         stack.enter_context(start_script(cluster.client, SERVER, SERVER_AT, 8080))
+        wait_listening(cluster.client, ":8080")
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
@@ -105,8 +107,11 @@ def test_node_whose_fence_is_repeatedly_displaced_gets_no_vips(cluster):
     vip = cluster.vip4(0)
     cluster.add_vip(vip)
     owner = cluster.wait_held(vip)[0]
-    for _ in range(3):
+    # The daemon forgets one displacement for each round without one, so a test that is delayed needs more than three.
+    for _ in range(10):
         displace_fence_and_wait_for_repair(owner)
+        if not cluster.can_hold(owner.name):
+            break
     cluster.wait_held(vip, but=[owner.name])
     told = lambda: [text for text in owner.vipctl("status")["warnings"] if "keeps attaching itself" in text]  # noqa: E731
     assert "no VIP is placed there" in wait_until(told, PATIENCE_S, "the reason is told")[0]

@@ -134,11 +134,11 @@ def test_vip_does_not_take_over_the_address_of_a_real_gateway(empty_cluster, add
     document = empty_cluster.folder / "gate.yaml"
     try:
         add_default_route(empty_cluster, [empty_cluster["b"]], gateway)
-        refused = empty_cluster["a"].vipctl_raw("vip", "add", address, "--name", "gate", "--no-probe")
-        assert refused.returncode == UNSAFE and "gateway of node b" in refused.stderr
+        refused = empty_cluster["a"].vipctl("vip", "add", address, "--name", "gate", "--no-probe", code=UNSAFE)
+        assert refused["cause"] == "is-gateway" and "node b" in refused["error"]
         document.write_text(f"vips: {{gate: {{address: '{address}', probe: false}}}}\n")
-        refused = empty_cluster["a"].vipctl_raw("apply", "-f", document)
-        assert refused.returncode == UNSAFE and "gateway of node 'b'" in refused.stderr
+        refused = empty_cluster["a"].vipctl("apply", "-f", document, code=UNSAFE)
+        assert refused["cause"] == "is-gateway" and "'b'" in refused["error"]
 
         mac = kernel.links(empty_cluster.client)["eth0"].mac
         empty_cluster["a"].vipctl("vip", "add", address, "--name", "gate")
@@ -158,8 +158,8 @@ def test_adding_the_gateway_of_all_nodes_as_a_vip_needs_force():
     with Cluster(3, profile=CALM) as cluster:
         node = cluster.start().wait_formed().any()
         add_default_route(cluster, cluster, "10.77.0.250")
-        refused = node.vipctl_raw("vip", "add", "10.77.0.250/16")
-        assert refused.returncode == UNSAFE and "gateway of node" in refused.stderr and "--force" in refused.stderr, refused
+        refused = node.vipctl("vip", "add", "10.77.0.250/16", code=UNSAFE)
+        assert refused["cause"] == "is-gateway" and "--force" in refused["hint"], refused
         node.vipctl("vip", "add", "10.77.0.250/16", "--disabled", "--force")
 
 
@@ -206,7 +206,7 @@ def test_disabling_the_probe_is_suggested_only_for_proxy_arp():
         with rogue.announces(gated, 1000, "answers"):
             node.vipctl("vip", "add", gated, "--name", "gated", "--nodes", "b")
             row = others.unheld(cluster, "gated")
-            assert others.MAC in row["why"] and "answers for every address: --probe no skips the probe" in row["why"]
+            assert others.MAC in row["why"] and "--probe no" in row["why"]
             node.vipctl("vip", "set", "gated", "--probe", "no", "--wait")
 
 
@@ -216,14 +216,14 @@ def test_virtual_mac_address_of_a_vrrp_router_is_a_conflict(empty_cluster):
     with empty_cluster.rogue.announces(address, 1000, "router"):
         empty_cluster.any().vipctl("vip", "add", address, "--name", "web", "--vmac", "yes")
         row = others.unheld(empty_cluster, "web")
-        assert "00:00:5e:00:01:42" in row["why"] and "VRRP" in row["why"]
+        assert "00:00:5e:00:01:42" in row["why"] and row["cause"] == "vmac-conflict"
         empty_cluster.any().vipctl("vip", "set", "web", "--vmac", "99")
         empty_cluster.wait_held("web", timeout=15)
     other = empty_cluster.vip4(67)
     empty_cluster.add_vip(other, "--name", "late", "--vmac", "yes")
     with empty_cluster.rogue.announces(other, 1000, "router"):  # This time the router appears while the VIP is already held.
         wait_conflict_events(empty_cluster, "late", "defended", timeout=10)
-        assert empty_cluster.vip("late")["state"] == "held"
+        empty_cluster.wait_held("late")
         assert "virtual MAC address" in empty_cluster.any().vipctl_raw("explain", "vip", "late").stdout
 
 

@@ -10,6 +10,7 @@ import pytest
 
 import kernel
 from cluster import CALM, UNSAFE, Cluster, ip, ip_batch, run, wait_until
+from reported import list_findings, get_placement_causes
 
 WAIT_S = 30
 FAILBACK_S = 6
@@ -49,8 +50,14 @@ def vip_stays_off_node_a(cluster, seconds):
     return cluster.owner(WEB, cluster["b"]) is not cluster["a"]
 
 
-def get_placement_explanation_for_node_a(cluster):
-    return next(row["because"] for row in cluster["b"].vipctl("explain", "vip", WEB)["nodes"] if row["node"] == "a")
+def wait_node_a_and_its_link_up(cluster):
+    """On a dead switch port, can_hold() and wait_formed() would succeed only until the node notices that nobody replies."""
+
+    def are_up():
+        row = cluster["b"].vipctl("node", "show", "a")
+        return row["status"] == "up" and any(link["name"] == "eth0" and link["up"] for link in row["links"])
+
+    wait_until(are_up, WAIT_S, "the node and its interface are known to be up")
 
 
 @pytest.mark.parametrize("dev", ["eth0", "up0"])
@@ -78,10 +85,9 @@ def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     wait_until(node.forwards, WAIT_S, "the bridge has seen its carrier, after which it would let the port forward again")
     node.carry(False)
     node.start()
-    cluster.wait_formed()
+    wait_node_a_and_its_link_up(cluster)
     assert vip_stays_off_node_a(cluster, 5)
-    wait_until(lambda: get_placement_explanation_for_node_a(cluster) == "no host in the VIP's subnet replies to this node", WAIT_S,
-               "it is known that nobody answers it")
+    wait_until(lambda: get_placement_causes(cluster["b"], WEB)["a"] == "dead-link", WAIT_S, "it is known that nobody answers it")
     refused = cluster["b"].vipctl_raw("vip", "move", WEB, "--to", "a")
     assert refused.returncode == UNSAFE, refused
     assert cluster.owner(WEB, cluster["b"]) is not node
@@ -110,7 +116,7 @@ def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
     kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=DROP_ALL_OF_NODE_A))
     try:
         node.link("up")
-        wait_until(lambda: cluster.can_hold("a"), WAIT_S, "the interface is known to be up")
+        wait_node_a_and_its_link_up(cluster)
         b.vipctl("vip", "add", "10.77.1.5/16", "--name", "new", "--prefer", "a=100", "--wait")
         first = cluster.owner(WEB, b)
         b.vipctl("vip", "move", WEB, "--wait")
@@ -120,8 +126,8 @@ def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
         b.vipctl("undrain", second.name, "--wait")
         assert node not in (cluster.owner("new", b), first, second, third)
         assert first is not second and second is not third
-        refused = b.vipctl_raw("vip", "move", WEB, "--to", "a", "--wait")
-        assert refused.returncode == UNSAFE and "no host in the VIP's subnet replies to this node" in refused.stderr
+        assert b.vipctl("vip", "move", WEB, "--to", "a", "--wait", code=UNSAFE)["cause"] == "node-not-eligible"
+        assert get_placement_causes(b, WEB)["a"] == "dead-link"
         assert cluster.owner(WEB, b) is not node
     finally:
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge dead"))
@@ -173,7 +179,7 @@ def test_node_with_a_flapping_link_is_held_down(cluster):
     assert cluster.owner(WEB) is not node
     node.vipctl("settings", "set", "flap-damping=off")
     wait_until(lambda: cluster.owner(WEB) is node, WAIT_S, "it is back")
-    assert make_status_warning_predicate(cluster, f"VIP {WEB} has moved ")()
+    assert WEB in list_findings(node, "vip-flapping")[0]["text"]
 
 
 def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
@@ -183,7 +189,7 @@ def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
     node.carry(False)
     wait_until(lambda: cluster.owner(WEB) is cluster["b"], WAIT_S, "it goes where it is reached")
     wait_until(lambda: cluster["b"].vipctl("status")["survives"] is False, WAIT_S, "only b is left")
-    wait_until(lambda: "a is unreachable on eth0 since" in str(cluster["b"].vipctl("status")["warnings"]), WAIT_S, "status names it")
+    wait_until(lambda: "a" in [row["node"] for row in list_findings(cluster["b"], "link-isolated")], WAIT_S, "status names it")
     cluster["b"].vipctl("vip", "add", "10.77.1.2/16", "--name", "new", "--prefer", "a=100", "--wait")
     assert cluster.owner("new") is not node
     node.carry(True)
@@ -213,8 +219,12 @@ def client_can_ping(cluster, address):
     return run("ip", "netns", "exec", cluster.client, "ping", "-c", "1", "-W", "1", address, check=False).returncode == 0
 
 
-def make_status_warning_predicate(cluster, text):
-    return lambda: text in str(cluster["b"].vipctl("status")["warnings"])
+def wait_reported_unreachable(node, vip, cause):
+    def is_reported():
+        is_listed = any(row["vip"] == vip for row in list_findings(node, "vip-unreachable"))
+        return is_listed and node.vipctl("vip", "show", vip).get("cause") == cause
+
+    wait_until(is_reported, WAIT_S, f"{vip} is {cause}")
 
 
 def test_vip_leaves_a_switch_port_that_filters_it(cluster):
@@ -223,10 +233,9 @@ def test_vip_leaves_a_switch_port_that_filters_it(cluster):
     try:
         node.vipctl("vip", "add", f"{vip}/16", "--name", "barred", "--prefer", "a=100", "--wait")
         assert cluster.owner("barred") is node
-        wait_until(make_status_warning_predicate(cluster, "passes a's own address on eth0, but not the VIP"), WAIT_S,
-                   "status names the cause")
+        wait_reported_unreachable(node, "barred", "unreachable-not-forwarded")
         wait_until(lambda: cluster.owner("barred") is not node and client_can_ping(cluster, vip), WAIT_S, "it is reached on another node")
-        assert not make_status_warning_predicate(cluster, "node a is unreachable")()
+        assert not list_findings(node, "link-isolated")
     finally:
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge port"))
         node.vipctl("vip", "del", "barred", "--wait")
@@ -241,8 +250,7 @@ def test_vip_blocked_by_a_host_firewall_returns_to_its_previous_node(cluster):
         wait_until(lambda: cluster.vip("closed", at=node)["reached"], WAIT_S, "it is reached")
         other.kill()
         cluster.wait_held("closed", but="b")
-        told = "the VIP answered on its last node, but on a only the node's own address answers"
-        wait_until(lambda: told in str(node.vipctl("status")["warnings"]), WAIT_S, "status names the cause")
+        wait_reported_unreachable(node, "closed", "unreachable-input-firewall")
         assert cluster.owner("closed", node) is node
         other.start()
         cluster.wait_formed()

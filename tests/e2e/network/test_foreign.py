@@ -79,7 +79,7 @@ def test_a_taken_address_is_taken_when_told_to(fresh):
     address = fresh.vip4(41)
     with fresh.rogue.has(address):
         fresh.add_vip(address, "--name", "web", "--no-probe")
-        assert kinds(fresh, "web") == []
+        assert kinds(fresh, "web") in ([], [("defended", MAC)])  # After a second, the owner looks for other hosts.
         assert fresh.vip("web")["probe"] is False
         other = fresh.vip4(42)
         with fresh.rogue.has(other):

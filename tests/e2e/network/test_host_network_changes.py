@@ -5,6 +5,7 @@ import control
 import pytest
 
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from reported import list_findings
 
 WAIT_S = 30
 VIPS = {"four": "10.77.1.1/16", "six": "fd77::1:1/64"}
@@ -98,7 +99,7 @@ def test_unresponsive_gateway_is_reported_but_moves_no_vip(cluster):
     """The gateway may be down for all nodes, so the status reports it but no VIP moves."""
     node, before = cluster["a"], get_move_indexes(cluster)
     ip("-n", node.netns, "route", "replace", "default", "via", "10.77.0.99")
-    wait_until(lambda: "the gateway of a does not respond" in (cluster.vip("four").get("why") or ""), WAIT_S, "it is told", every=0.1)
+    wait_until(lambda: cluster.vip("four").get("cause") == "unreachable-gateway-silent", WAIT_S, "it is told", every=0.1)
     assert cluster.vip("four")["reached"] is False
     ip("-n", node.netns, "route", "replace", "default", "via", "10.77.0.250")
     wait_until(lambda: cluster.vip("four")["reached"], WAIT_S, "it is reached again", every=0.1)
@@ -133,7 +134,7 @@ def test_wrong_neighbour_entry_on_one_node_is_reported(cluster):
     """Other hosts reach the VIP, but clients on that one node do not."""
     b, address = cluster["b"], VIPS["four"].split("/")[0]
     ip("-n", b.netns, "neigh", "replace", address, "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    wait_until(lambda: "is unreachable from b" in " ".join(b.vipctl("status")["warnings"]), WAIT_S, "the status tells", every=0.2)
+    wait_until(lambda: "from b" in str(list_findings(b, "vip-partly-reachable")), WAIT_S, "the status tells", every=0.2)
     assert cluster.vip("four")["reached"] is True
     assert "but not from b" in " ".join(b.vipctl_raw("explain", "vip", "four").stdout.split())
     assert not next(row for row in control.ask(b.control, "doctor")["rows"] if row["check"] == "reached")["ok"]

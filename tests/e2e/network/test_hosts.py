@@ -46,7 +46,7 @@ def test_vip_installs_and_repairs_the_route_of_its_subnet(cluster):
     node.vipctl("vip", "add", "10.88.1.1/16", "10.88.1.2/16", "--dev", "eth0", "--wait")
     wait_until(lambda: client_can_ping(cluster, "10.88.1.1"), WAIT_S, "it answers")
     assert get_source_address(node, "10.88.0.250") not in ("10.88.1.1", "10.88.1.2")
-    node.vipctl("vip", "set", "10.88.1.2", "--route", "198.51.100.0/24 via 10.88.0.250", "--rule", "from 10.88.1.2 table 9")
+    node.vipctl("vip", "set", "10.88.1.2", "--route", "198.51.100.0/24 via 10.88.0.250", "--rule", "from 10.88.1.2 table 9", "--wait")
     wait_until(lambda: "198.51.100.0/24" in list_routes(node), WAIT_S, "a route of its own")
     # Delete vipd's routes and rules, as network managers do with those that they do not know.
     ip_batch(["route flush proto 118", "route flush proto 119", "rule del from 10.88.1.2"], node.netns)

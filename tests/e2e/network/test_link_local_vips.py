@@ -106,8 +106,7 @@ def test_unnamed_vips_are_found_by_address_and_interface(cluster):
     added = node.vipctl("vip", "add", f"{ADDRESS}/64", "--dev", "lan1", "--wait")
     assert [(row["name"], row["state"]) for row in added["vips"]] == [("fe80::1-lan1", "held")]
     assert node.vipctl("vip", "show", f"{ADDRESS}%lan1")["dev"] == "lan1"
-    ambiguous = node.vipctl_raw("vip", "del", ADDRESS)
-    assert ambiguous.returncode == USAGE and "several interfaces" in ambiguous.stderr
+    assert node.vipctl("vip", "del", ADDRESS, code=USAGE)["cause"] == "ambiguous"
 
     document = node.folder / "exported.yaml"
     document.write_text(node.vipctl_raw("export").stdout)
@@ -122,7 +121,7 @@ def test_unnamed_vips_are_found_by_address_and_interface(cluster):
     [
         (["vip", "add", "fe80::2/64"], USAGE, "needs an interface"),
         (["vip", "add", "fe80:1::2/64", "--dev", "eth0"], USAGE, "fe80::/64"),
-        (["vip", "add", "fe80::1/64", "--dev", "eth0"], CONFLICT, "is the address of VIP gateway"),
+        (["vip", "add", "fe80::1/64", "--dev", "eth0"], CONFLICT, "gateway"),
         (["vip", "add", "fe80::2/64", "--dev", "eth0", "--bgp", "--force"], USAGE, "cannot be announced by BGP"),
         (["vip", "set", "gateway", "--dev", "lan1"], USAGE, "cannot be changed"),
         (["service", "add", "web", "--vip", "gateway", "--port", "80", "--to", "fd77::c"], USAGE, "is link-local"),

@@ -242,7 +242,7 @@ def test_a_mistyped_interface_is_told():
 
 def test_networks_of_containers_displace_none():
     """Where the node's file names no interface 256 of them are looked at: not those of containers, made later, first."""
-    with Cluster(1) as made:
+    with Cluster(1, profile=CALM) as made:
         node = made["a"]
         node.extra["interfaces"] = None
         made.start().wait_formed()
@@ -264,7 +264,7 @@ def test_networks_of_containers_displace_none():
 
 def test_a_ninth_network_of_an_interface_displaces_none():
     """Eight are looked at. They were the first by their numbers, so that one more took the place of the one that VIPs are in."""
-    with Cluster(1) as made:
+    with Cluster(1, profile=CALM) as made:
         node = made["a"]
         made.start().wait_formed()
         made.add_vip(made.vip4(0), "--name", "web")

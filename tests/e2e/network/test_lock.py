@@ -13,8 +13,8 @@ from witness import compiled
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
 SLOW_KERNEL_MESSAGE = "the kernel was slow"
-LEASE_GAINED_MESSAGE = "this node has a lease from a quorum"
-LEASE_LOST_MESSAGE = "this node has lost its lease"
+LEASE_GAINED_MESSAGE = " lease-gained: "
+LEASE_LOST_MESSAGE = " lease-lost: "
 # rtnl_requests.c prints these three messages.
 START_REQUEST_MESSAGE = "before the event loop"
 LOOP_STARTED_MESSAGE = "the event loop has started"
@@ -35,8 +35,8 @@ def test_held_rtnl_lock_causes_no_lease_loss():
                 cluster.wait_held(*vips)
             else:
                 wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), 15, "removed everywhere")
-            told = "".join(other.log_text()[marks[other.name] :] for other in cluster)
-            assert SLOW_KERNEL_MESSAGE in told and LEASE_LOST_MESSAGE not in told
+            wait_until(lambda: any(SLOW_KERNEL_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster), 15, "it is logged")
+            assert not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster)
 
 
 @pytest.mark.alone
@@ -51,7 +51,8 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
         with hold_rtnl_lock(owner.netns):
             successor.vipctl("vip", "move", "web", "--to", successor.name)
         wait_until(lambda: cluster.owner("web") is successor, 15, "the VIP has moved")
-        assert SLOW_KERNEL_MESSAGE in owner.log_text()[logged:] and LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
+        wait_until(lambda: SLOW_KERNEL_MESSAGE in owner.log_text()[logged:], 15, "the delay is logged")
+        assert LEASE_LOST_MESSAGE not in owner.log_text()[logged:]
 
 
 @pytest.mark.alone

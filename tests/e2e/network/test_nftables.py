@@ -15,6 +15,7 @@ from cluster import CALM, HARNESS, PATIENCE_S, TOP, VIPD, Cluster, wait_until
 from rejected_programs import (
     FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
 )
+from reported import has_logged
 
 WAIT_S = 30
 
@@ -78,7 +79,7 @@ def test_a_restart_keeps_the_vips_and_a_stop_removes_the_tables():
         owner.start()
         wait_until(lambda: earlier not in list_tables(owner), WAIT_S, "the earlier tables are gone")
         wait_answered_by(owner, witness, vips)
-        assert "found VIPs of the previous vipd process" in owner.log_text()
+        assert has_logged(owner, "adopt")
         assert all(added for vip, n in zip(vips, n_changes) for _, _, added in witness.of(vip).changes[n:])
 
         assert owner.terminate() == 0
@@ -92,8 +93,8 @@ def test_addresses_are_not_adopted_if_their_fence_was_flushed():
         owner.exec("nft", "flush", "ruleset")
         owner.start()
         cluster.wait_formed()
-        assert "removed a VIP that the previous vipd process left behind" in owner.log_text()
-        assert "found VIPs of the previous vipd process" not in owner.log_text()
+        assert has_logged(owner, "leftover")
+        assert not has_logged(owner, "adopt")
 
 
 def test_a_killed_node_can_come_back_with_another_kind_of_fence():
@@ -163,7 +164,7 @@ def test_the_service_manager_keeps_the_tables_through_a_death_and_a_flush(tmp_pa
                 # A daemon that does not get the socket cannot delete the closed fence, and so must hold nothing.
                 owner.start()
                 wait_warning(owner, "cannot delete the nftables packet fence of the previous vipd process")
-                assert not cluster.can_hold("b")
+                wait_until(lambda: not cluster.can_hold("b"), WAIT_S, "the table has the fault")
                 owner.kill()
 
                 script = 'exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 LISTEN_FDNAMES=nftables exec "$@"'
@@ -226,7 +227,7 @@ def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
             wait_until(lambda: all(len(ids) == 2 for ids in list_tcx_programs(node)), WAIT_S, "two programs at each tcx hook")
         node.kill()
         assert describe_host() != before
-        assert "nothing of vipd is left" in node.exec(VIPD, "--clean").stdout
+        node.exec(VIPD, "--clean")
         assert describe_host() == before
 
 

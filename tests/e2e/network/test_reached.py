@@ -9,6 +9,7 @@ import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from reported import list_findings
 
 WAIT_S = 30
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
@@ -32,6 +33,11 @@ def wait_for_vip_reachability(cluster, name, reached):
     wait_until(lambda: cluster.vip(name)["reached"] is reached, WAIT_S, f"{name}: reached {reached}", every=0.1)
 
 
+def wait_for_cause(cluster, name, cause):
+    """Returns the VIP's row once it has this cause."""
+    return wait_until(lambda: (row := cluster.vip(name)).get("cause") == cause and row, WAIT_S, f"{name}: {cause}", every=0.1)
+
+
 def build_icmp_packet(source, target, message):
     """Returns an IPv4 packet with an ICMP message. The kernel fills in the length and the header checksum."""
     return struct.pack(">BBHHHBBH4s4s", 0x45, 0, 0, 0, 0, 64, socket.IPPROTO_ICMP, 0, source, target) + message
@@ -49,7 +55,7 @@ def test_healthy_vips_are_reported_as_reachable(cluster):
     for name in ("one", "six", "free"):
         wait_for_vip_reachability(cluster, name, True)
     assert cluster.vip("alone")["reached"] is None  # No other node is in this VIP's subnet, so none can probe it.
-    assert "held, but unreachable" not in cluster.any().vipctl_raw("status").stdout
+    assert not list_findings(cluster.any(), "vip-unreachable")
 
 
 def test_debug_log_shows_each_probe_and_the_resulting_reachability():
@@ -123,9 +129,9 @@ def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     ip("-n", node.netns, "route", "del", "10.77.0.0/16", "dev", "eth0")
     wait_for_vip_reachability(cluster, "one", False)
     wait_for_vip_reachability(cluster, "six", True)
-    wait_until(lambda: "a has no route back" in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
+    why = wait_for_cause(cluster, "one", "unreachable-no-return-route")["why"]
     # vipctl wraps the message over several lines.
-    assert "a has no route back" in " ".join(cluster["b"].vipctl_raw("status").stdout.split())
+    assert why in " ".join(cluster["b"].vipctl_raw("status").stdout.split())
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
     wait_until(lambda: "unreached" in list_event_kinds(cluster, "one"), WAIT_S, "history")
     ip("-n", node.netns, "route", "add", "10.77.0.0/16", "dev", "eth0", "src", node.ip4)
@@ -140,9 +146,7 @@ def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
     wait_for_vip_reachability(cluster, "free", True)
     for name in "bc":
         ip("-n", cluster[name].netns, "route", "add", "default", "via", "10.77.0.250")
-    why = "unreachable from other subnets: a has no route to them"
-    wait_until(lambda: why in (cluster.vip("one").get("why") or ""), WAIT_S, "why")
-    assert cluster.vip("one")["reached"] is False
+    assert wait_for_cause(cluster, "one", "unreachable-no-gateway")["reached"] is False
     wait_until(lambda: cluster.owner("free") in (cluster["b"], cluster["c"]), WAIT_S, "it goes where it is reached")
     wait_for_vip_reachability(cluster, "six", True)
     ip("-n", cluster["a"].netns, "route", "add", "default", "via", "10.77.0.250")
@@ -191,8 +195,8 @@ def test_wrong_static_neighbour_entry_is_reported(cluster):
     """The other nodes have a permanent neighbour entry with an outdated MAC address for the VIP."""
     for name in "bc":
         ip("-n", cluster[name].netns, "neigh", "replace", "10.77.1.1", "lladdr", "02:00:00:00:00:99", "nud", "permanent", "dev", "eth0")
-    wait_until(lambda: "a MAC address that is not on a" in (cluster.vip("one").get("why") or ""), WAIT_S, "the cause", every=0.1)
-    assert "a MAC address that is not on a" in " ".join(cluster["b"].vipctl_raw("explain", "vip", "one").stdout.split())
+    why = wait_for_cause(cluster, "one", "unreachable-other-mac")["why"]
+    assert why in " ".join(cluster["b"].vipctl_raw("explain", "vip", "one").stdout.split())
     assert cluster.owner("one") is cluster["a"]
     for name in "bc":
         ip("-n", cluster[name].netns, "neigh", "del", "10.77.1.1", "dev", "eth0")

@@ -72,7 +72,7 @@ def test_firewall_that_drops_replies_of_a_vip_is_reported(cluster):
     wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is False} == dropped, WAIT_S, "they are not",
                every=0.1)
     for name in dropped:
-        assert "a firewall on a drops the VIP's replies" in cluster.vip(name)["why"]
+        wait_until(lambda at=name: cluster.vip(at).get("cause") == "unreachable-output-firewall", WAIT_S, "the owner reports the cause")
     run("ip", "netns", "exec", node.netns, "nft", "delete", "table", "inet", "late")
     wait_until(lambda: set(get_reachability(cluster).values()) == {True}, WAIT_S, "all are reached again", every=0.1)
 
@@ -110,6 +110,7 @@ def test_probe_replies_from_another_cluster_are_ignored():
         a, b, d = both.start()["a"], both["b"], both["d"]
         for node in (a, d):
             wait_until(lambda at=node: [row["status"] for row in at.rows("node", "list")] == ["up"] * 3, WAIT_S, "a cluster of three")
+            wait_until(lambda at=node: both.can_hold(at.name, at), WAIT_S, "the cluster knows the node's interface")
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a", "--wait")
         wait_until(lambda: both.vip("one", at=b)["reached"], WAIT_S, "it is reached")
         d.vipctl("vip", "add", "10.77.1.1/16", "--name", "same", "--when-free")

@@ -9,6 +9,7 @@ import pytest
 import witness as witnesses
 from cluster import CALM, HARNESS, TOP, Cluster, wait_until
 from idle_connections import SERVER, SOON, Client
+from reported import list_findings
 
 
 def test_connections_are_reset_while_service_maps_are_being_created():
@@ -18,9 +19,9 @@ def test_connections_are_reset_while_service_maps_are_being_created():
         hold = old.folder / "hold"
         old.start(before=("env", f"LD_PRELOAD={library}", f"HELD_MAPS={hold}"))
         cluster.start().wait_formed()
-        if "cannot reset a VIP's connections" in old.vipctl_raw("doctor").stdout:
-            pytest.skip("this kernel has no CONFIG_INET_DIAG_DESTROY")
         cluster.add_vip(cluster.vip4(0), "--name", "db", "--prefer", "a=100")
+        if list_findings(old, "reset-unsupported", "doctor"):
+            pytest.skip("this kernel has no CONFIG_INET_DIAG_DESTROY")
         cluster.add_vip(cluster.vip4(1), "--name", "web", "--prefer", "c=100")
         command = ["ip", "netns", "exec", old.netns, sys.executable, "-c", SERVER, old.name]
         with witnesses.spawn(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as server:

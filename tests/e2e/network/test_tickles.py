@@ -10,6 +10,7 @@ import pytest
 
 import kernel
 from cluster import CALM, PORT as CLUSTER_PORT, Cluster, run, wait_until
+from reported import has_logged
 from rtnl_lock import hold_rtnl_lock
 from service_probes import read_metric
 
@@ -146,7 +147,7 @@ def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster
     wait_until_learned(b, len(clients))
     b.vipctl("drain", "b", "--force")
     cut_power(a)
-    wait_until(lambda: "node is unreachable (node=a" in b.log_text(), WAIT_S, "b misses a")
+    wait_until(lambda: has_logged(b, "missing", "node=a"), WAIT_S, "b misses a")
     assert not b.has(VIP4)
 
     with hold_rtnl_lock(b.netns):
@@ -184,13 +185,14 @@ def test_connections_are_reported_once_and_closed_ones_are_not_tickled(cluster, 
     closed.close()
     closed_server_end.close()
     wait_until(lambda: len(a.exec("ss", "-Htn", "src", VIP4).stdout.splitlines()) == 10, WAIT_S, "the connection is closed")
-    clients += connect(cluster, sockets, VIP4)
-    wait_until_learned(b, 12)
+    for count in (12, 13):  # The scan that finds the first of them may also have seen the closed one.
+        clients += connect(cluster, sockets, VIP4)
+        wait_until_learned(b, count)
 
     cut_power(a)
     wait_until_reset(clients)
-    assert read_metric(b, "vipd_connections_learned_total") == 12
-    assert read_metric(b, "vipd_connections_tickled_total") == 11
+    assert read_metric(b, "vipd_connections_learned_total") == 13
+    assert read_metric(b, "vipd_connections_tickled_total") == 12
 
 
 def test_lost_datagrams_are_repeated(cluster, sockets):

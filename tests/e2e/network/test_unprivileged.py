@@ -6,6 +6,7 @@ import pytest
 
 from cluster import CALM, PATIENCE_S, Cluster, wait_until
 from containers import AS_USER, ContainerCluster, copy_programs, give_files_to_user
+from reported import list_findings
 
 UNFIT = 5  # the exit status of a vipd whose host lacks something
 CAUSE = "eBPF is not permitted in a user namespace"
@@ -20,17 +21,12 @@ def containers():
         yield cluster
 
 
-def find_fence_finding(node):
-    (line,) = [line for line in node.vipctl_raw("doctor").stdout.splitlines() if "fence" in line]
-    return line
-
-
 def test_containers_take_the_nftables_fence_and_say_why(containers):
     for node in containers:
         status = node.vipctl("status")
         assert status["fence"] == "nftables" and CAUSE in status["fence_why"]
         assert "nftables" in node.vipctl_raw("status").stdout
-        assert "the packet fence uses nftables" in find_fence_finding(node)
+        assert ["nftables" in row["text"] for row in list_findings(node, "ok", "doctor") if row["check"] == "fence"] == [True]
         assert "the packet fence of the previous vipd process" not in node.log_text()
 
 

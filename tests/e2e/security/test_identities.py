@@ -5,6 +5,7 @@ import sqlite3
 
 from cluster import CALM, FAILED, UNSAFE, USAGE, VIPD, Cluster, ip, run, wait_until
 from empty_hosts import build_setup_command
+from reported import has_logged
 
 
 def compute_crc32c(data):
@@ -79,7 +80,7 @@ def test_new_node_is_accepted_only_from_its_own_address(say):
         e.extra.update(node="d", join=json.dumps([a.endpoint]))
         e.write_config()
         e.start()
-        wait_until(lambda: "this node has joined the cluster" in e.log_text(), 30, "it is told the id")
+        wait_until(lambda: has_logged(e, "joined"), 30, "it is told the id")
         e.kill()
         del e.extra["join"]
         members = {node.name: node.endpoint for node in cluster.founders} | {"d": e.endpoint}
@@ -110,7 +111,7 @@ def test_invited_host_cannot_be_impersonated_before_it_starts(say):
         assert get_nodes_by_name(a)["d"]["credential"] and get_nodes_by_name(a)["d"]["status"] == "down"
         (added,) = [row for row in a.rows("history") if row["kind"] == "node-add" and row["subject"] == "d"]
         assert added["who"] == "invitation on a", added  # The history attributes the change to the invitation, not to a user of node a.
-        assert f'with a join token (node="d" from={d.ip4})' in a.log_text()
+        wait_until(lambda: has_logged(a, "invitation", f'node="d" from={d.ip4}'), 20, "the request is logged")
         kept = d.data / "credential"
         assert kept.stat().st_mode & 0o777 == 0o600
         genuine = d.data.rename(d.folder / "genuine")

@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from cluster import FAILED, UNSAFE, USAGE, Cluster, run, wait_until
+from cluster import CALM, FAILED, UNSAFE, USAGE, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +146,7 @@ def silent(node, folder):
 @pytest.mark.skipif(not os.path.exists("/dev/fuse"), reason="this host has no /dev/fuse for a disk that hangs")
 def test_a_disk_that_keeps_files_keeps_nobody():
     """Who may only look can ask for the keys, and for what is wrong with the programs of hooks: the loop reads neither."""
-    with Cluster(1) as cluster:
+    with Cluster(1, profile=CALM) as cluster:
         node = cluster["a"]
         programs = node.extra["hooks-dir"] = node.folder / "hooks"
         programs.mkdir()

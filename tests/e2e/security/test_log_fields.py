@@ -3,13 +3,13 @@
 import re
 import shlex
 
-from cluster import PATIENCE_S, wait_until
+from cluster import CALM, PATIENCE_S, wait_until
 from pairs import Pair
 
 
 def test_output_of_an_arbiter_adds_no_field():
     output = 'no" answer=yes x="\\'
-    with Pair("broken") as pair:
+    with Pair("broken", profile=CALM) as pair:
         a, b = pair.form()
         pair.install_program("broken", f"#!/bin/sh\nprintf %s {shlex.quote(output)}; exit 2\n")
         pair.power_off(a)

@@ -11,6 +11,7 @@ import pytest
 from cluster import CALM, DONE, USAGE, VIPCTL, VIPD, Cluster, run, wait_until
 from empty_hosts import build_setup_command
 from users import ADMIN, CONTROL, vipctl_as
+from waits import wait_listening
 from witness import spawn
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "web"))
@@ -23,11 +24,13 @@ READ_COMMANDS = """
 status | doctor | events | history | revisions | leader | settings | metrics | version | plan --fail a | maintenance status | key list
 notify list | notify show chat | notify show both | vip list | node list | node show a | explain node a | check list | service list
 """
+# This server holds its responses back while the file in its argument exists.
 PATH_ECHOING_SERVER = f"""
-import http.server, time
+import http.server, os, sys, time
 class Web(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
-        time.sleep(1)
+        while os.path.exists(sys.argv[1]):
+            time.sleep(0.01)
         self.send_response(404)
         self.end_headers()
         self.wfile.write(f"Cannot POST {{self.path}}".encode())
@@ -57,7 +60,9 @@ def cluster():
         netrc.write_text(f"machine {CLIENT} login vipd password {LOGIN}\n")
         node.extra |= {"control-group": CONTROL, "admin-group": ADMIN, "notify": f"{{credentials: {netrc}}}"}
         cluster.start("a").wait_formed()
-        server = spawn(["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", PATH_ECHOING_SERVER], stderr=subprocess.DEVNULL)
+        command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", PATH_ECHOING_SERVER, cluster.folder / "hold"]
+        server = spawn(command, stderr=subprocess.DEVNULL)
+        wait_listening(cluster.client, ":8080")
         yield cluster
         server.kill()
         server.wait()
@@ -105,9 +110,12 @@ def test_replies_and_logs_contain_no_secrets(cluster):
     secrets = [URL, LOGIN, RELAY, cluster.key.read_text().strip(), node.vipctl("invite")["token"][20:60]]
     node.vipctl("notify", "add", "chat", "--webhook", f"http://{CLIENT}:8080/hooks/{URL}", "--severity", "info")
     node.vipctl("notify", "add", "both", "--webhook", f"http://{LOGIN}:{URL}@{CLIENT}:8080/")
+    (cluster.folder / "hold").touch()
     told = subprocess.Popen([VIPCTL, "-s", str(node.control), "notify", "test", "chat"], stderr=subprocess.PIPE, text=True)
     wait_until(lambda: "vipd-notify" in read_all_command_lines(), WAIT_S, "it is sent")
-    seen = {"the processes": read_all_command_lines(), "notify test": told.communicate(timeout=60)[1]}
+    seen = {"the processes": read_all_command_lines()}
+    (cluster.folder / "hold").unlink()
+    seen["notify test"] = told.communicate(timeout=60)[1]
     assert "Cannot POST" in seen["notify test"], seen
 
     document = cluster.folder / "cluster.yaml"

@@ -5,6 +5,7 @@ import contextlib
 import attached
 from cluster import CALM, Cluster, Timeout, ip, ip_batch, wait_until
 from traffic import CLIENT, SEQUENTIAL_CLIENT, SERVER, read_next_client_round, run_script, start_script
+from waits import wait_listening
 
 CONNECTIONS = 40
 SERVERS = ["10.77.0.201", "10.77.0.202", "10.77.0.203"]
@@ -27,6 +28,7 @@ def test_connections_survive_the_loss_of_the_forwarding_node(say):
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
             stack.enter_context(start_script(cluster.client, SERVER, server, 8080))
+            wait_listening(cluster.client, f"{server}:8080")
         hooks = cluster.folder / "hooks"
         hooks.mkdir(mode=0o755)
         (hooks / "nothing").write_text("#!/bin/sh\n")
@@ -94,6 +96,7 @@ def test_service_survives_changes_to_forwarding_firewall_and_tc(say):
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
             stack.enter_context(start_script(cluster.client, SERVER, server, 8080))
+            wait_listening(cluster.client, f"{server}:8080")
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")

@@ -15,6 +15,7 @@ from backend_host import Host
 from cluster import CALM, Cluster, ip, wait_until
 from local_clients import Scene
 from traffic import start_script
+from waits import wait_listening
 from witness import spawn
 
 FIRST, SECOND = "10.77.0.201", "10.77.0.202"
@@ -50,8 +51,8 @@ def start_subscribers(netns, port):
 
 
 def start_redis(host, port):
-    return host.start_server("redis-server", "--port", str(port), "--protected-mode", "no", "--save", "", "--dir", "/tmp", "--bind",
-                             "0.0.0.0")
+    host.start_server("redis-server", "--port", str(port), "--protected-mode", "no", "--save", "", "--dir", "/tmp", "--bind", "0.0.0.0")
+    wait_listening(host.netns, f":{port}")
 
 
 def test_idle_clients_are_reset_when_their_backend_dies(say):
@@ -122,6 +123,7 @@ def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translate
         scene = Scene(stack, 4, translated)
         for node in scene.cluster:
             stack.enter_context(start_script(node.netns, SILENT, node.ip4))
+            wait_listening(node.netns, ":8080")
         pool = ",".join(f"{node.ip4}:8080" for node in scene.cluster)
         scene.a.vipctl("service", "add", "app", "--vip", "web", "--port", "80", "--to", pool, "--wait")
         netns = {"outside": scene.cluster.client, "process": scene.b.netns, "container": scene.box}
@@ -252,9 +254,9 @@ def test_backend_is_reset_together_with_its_client(say):
         def build_psql_command(*words, address="10.77.1.1"):
             return ["ip", "netns", "exec", cluster.client, "psql", "-h", address, "-U", "postgres", "-qAt", *words]
 
-        wait_until(lambda: subprocess.run(build_psql_command("-c", "select 1", address=FIRST), capture_output=True).returncode == 0, 20,
-                   "it serves")
         for address in (FIRST, SECOND):
+            query = build_psql_command("-c", "select 1", address=address)
+            wait_until(lambda: subprocess.run(query, capture_output=True).returncode == 0, 20, f"{address} serves")
             subprocess.run(build_psql_command("-c", "create table t as select 1 as n", address=address), check=True)
         client = spawn(build_psql_command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         stack.callback(client.kill)

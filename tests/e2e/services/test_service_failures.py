@@ -6,6 +6,7 @@ import pytest
 
 from cluster import CALM, USAGE, Cluster, ip, run, wait_until
 from receivers import WEB, run_inbox
+from reported import list_findings
 from service_probes import read_metric, serve_folder
 
 NUMBERS = (201, 202, 203)
@@ -86,7 +87,8 @@ def test_clients_are_refused_while_no_backend_passes(cluster, vip, host, backend
     set_ready(cluster)
     wait_for_answer(cluster.watcher, CURL_REFUSED, host)
     assert [request_name(netns, host) for netns in (cluster.watcher, node.netns) * 3] == [CURL_REFUSED] * 6
-    assert "service db: every backend fails its check, so clients are refused" in node.vipctl_raw("doctor").stdout
+    (problem,) = wait_until(lambda: list_findings(node, "backends-failing", "doctor"), WAIT_S, "doctor reports it")
+    assert "db" in problem["text"] and "refused" in problem["text"]
     set_ready(cluster, 202)
     wait_for_answer(cluster.watcher, "202", host)
 
@@ -181,7 +183,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     node = cluster["a"]
 
     def list_problems():
-        return [row["text"] for row in node.vipctl("status")["problems"] if row["check"] == "services"]
+        return [row["cause"] for row in node.vipctl("status")["problems"] if row["check"] == "services"]
 
     set_ready(cluster, 201)
     node.vipctl("service", "add", "writers", *TWO, "--role", "--all-failed", "refuse", *QUICK)
@@ -197,7 +199,7 @@ def test_service_with_role_is_healthy_with_exactly_one_passing_backend(cluster):
     wait_for_events(node, "writers", *events)
     set_ready(cluster, 201, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split")
-    assert list_problems() == ["service writers: 2 backends have the role that only one should have"]
+    assert list_problems() == ["backend-role-duplicated"]
     assert read_metric(node, 'vipd_service_role_holders{service="writers"}') == 2
     set_ready(cluster, 202)
     wait_for_events(node, "writers", *events, "backend-role 201", "service-split", "service-split-end")

@@ -4,6 +4,7 @@ import contextlib
 
 from cluster import CALM, Cluster, ip, wait_until
 from traffic import run_script, start_script
+from waits import wait_listening
 
 SERVERS = ("10.77.0.201", "10.77.0.202")
 
@@ -48,6 +49,7 @@ def test_one_client_cannot_exhaust_the_nat_ports_of_a_service(say):
         for server in SERVERS:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
             stack.enter_context(start_script(cluster.client, ECHO, server))
+            wait_listening(cluster.client, f"{server}:53")
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")

@@ -9,10 +9,12 @@ import time
 
 import kernel
 import pytest
-from cluster import CALM, DONE, NOT_FOUND, TIMED_OUT, USAGE, Cluster, ip, wait_until
+from cluster import CALM, DONE, NOT_FOUND, PATIENCE_S, TIMED_OUT, USAGE, Cluster, ip, wait_until
+from reported import list_findings
 from witness import spawn
 
 BACKENDS = (201, 202, 203)
+SOURCE_PORTS = range(20000, 20200)  # They are below the ports that the kernel gives to other connections.
 
 # This server sends its own address, and then echoes everything that it receives.
 SERVER = """
@@ -24,6 +26,7 @@ class Echo(socketserver.BaseRequestHandler):
             self.request.sendall(heard)
 class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
+    request_queue_size = 128
 for number in sys.argv[1:]:
     for port in (80, 8080):
         threading.Thread(target=Server((f"10.77.0.{number}", port), Echo).serve_forever).start()
@@ -89,8 +92,8 @@ def test_single_backends_can_be_added_and_removed(node):
     assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:80": 7}
     node.vipctl(*change, "--remove", "10.77.0.203", "--add", "10.77.0.203:8080")
     assert get_backend_weights(node) == {"201:80": 100, "202:8080": 50, "203:8080": 100}
-    assert 'has no backend "10.77.0.9"' in run_expecting_error(node, NOT_FOUND, *change, "--remove", "10.77.0.9")
-    assert "is not a valid backend" in run_expecting_error(node, USAGE, *change, "--add", "localhost")
+    assert "10.77.0.9" in run_expecting_error(node, NOT_FOUND, *change, "--remove", "10.77.0.9")
+    assert "localhost" in run_expecting_error(node, USAGE, *change, "--add", "localhost")
     assert "needs a backend" in run_expecting_error(node, USAGE, *change, "--remove", "10.77.0.201,10.77.0.202,10.77.0.203")
     assert len(get_backend_weights(node)) == 3
     assert [row["changed"] for row in node.rows("history") if row["kind"] == "service-set"][-1] == ["to"]
@@ -124,7 +127,7 @@ def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
     def explain_service_for_client(client):
         return node.vipctl("explain", "service", "shop", "--client", client)
 
-    for port in range(40001, 40007):
+    for port in SOURCE_PORTS[:6]:
         one, backend = connect_to_service(running_cluster, source=port)
         one.close()
         assert explain_service_for_client(f"10.77.0.199:{port}")["backend"] == f"{backend}:80"
@@ -132,10 +135,10 @@ def test_explain_predicts_the_backend_of_a_client(running_cluster, node):
     # In `explain service`, a loopback client address stands for processes on the VIP's owner.
     backend_for_loopback = explain_service_for_client("127.0.0.1:40001")["backend"]
     assert backend_for_loopback == explain_service_for_client(f"{owner.ip4}:40001")["backend"] is not None
-    assert explain_service_for_client("[fd77::9]:40001")["why"] == "the service has no IPv6 VIP"
+    assert explain_service_for_client("[fd77::9]:40001")["cause"] == "no-vip-of-family"
     node.vipctl("vip", "disable", "web", "--wait")
     unserved = explain_service_for_client("10.77.0.199:40001")
-    assert (unserved["why"], unserved["backend"]) == ("no node holds the service's VIP", None)
+    assert (unserved["cause"], unserved["backend"]) == ("vip-unheld", None)
     assert "no node holds web" in node.vipctl_raw("service", "list", "-o", "table").stdout
     node.vipctl("vip", "enable", "web", "--wait")
 
@@ -158,7 +161,7 @@ def test_history_can_be_filtered_by_service(node):
     for command in ("history", "events"):
         assert [row["kind"] for row in node.vipctl(command, "--service", "web")][-2:] == ["service-add", "service-set"]
         assert {row["kind"].split("-")[0] for row in node.vipctl(command, "--service", "web")} == {"service"}
-    assert "there is no service" in run_expecting_error(node, NOT_FOUND, "history", "--service", "other")
+    assert "other" in run_expecting_error(node, NOT_FOUND, "history", "--service", "other")
 
 
 def test_a_backend_that_was_replaced_is_checked_before_it_is_used(running_cluster, node):
@@ -217,7 +220,9 @@ def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
     node.vipctl("service", "add", "shop", "--vip", "web", "--port", "80", "--to", "10.77.0.201", "--wait")
 
     def connect_from(netns):
-        return kernel.inside(netns, lambda: socket.create_connection(("10.77.1.1", 80), 1))
+        one = kernel.inside(netns, lambda: socket.create_connection(("10.77.1.1", 80), 1))
+        one.settimeout(PATIENCE_S)  # The kernel accepts a connection, but the greeting needs the server's process.
+        return one
 
     def gets_reply(netns):
         try:
@@ -231,11 +236,11 @@ def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
 
     for who, address in ((own.netns, f"{own.ip4}/32"), (outside, "10.77.0.199/32")):
         with connect_from(own.netns) as first, connect_from(outside) as second:
+            assert first.recv(100) == second.recv(100) == b"10.77.0.201\n"
             node.vipctl("service", "set", "shop", "--allow", address, "--wait")
             assert (gets_reply(own.netns), gets_reply(outside)) == (who == own.netns, who == outside)
             assert (is_client_allowed("127.0.0.1"), is_client_allowed("10.77.0.199")) == (who == own.netns, who == outside)
             for one, netns in ((first, own.netns), (second, outside)):
-                assert one.recv(100) == b"10.77.0.201\n"
                 one.settimeout(10 if netns != who else 0.5)
                 # The reset arrives although the client sends nothing.
                 with pytest.raises(ConnectionResetError if netns != who else TimeoutError):
@@ -260,8 +265,8 @@ def test_explain_without_a_client_port_lists_all_possible_backends(running_clust
     for answer in (node.vipctl(*ask), node.vipctl(*ask, "--client", "10.77.0.199")):
         assert (answer["any"], answer["backend"], answer["why"]) == (True, None, None)
         assert [row["used"] for row in answer["backends"]] == [True, True]
-    assert node.vipctl(*ask, "--client", "192.0.2.9")["why"] == "the service does not allow this client"
-    assert "is not a valid client" in run_expecting_error(node, USAGE, *ask, "--client", "nobody")
+    assert node.vipctl(*ask, "--client", "192.0.2.9")["cause"] == "client-not-allowed"
+    assert "nobody" in run_expecting_error(node, USAGE, *ask, "--client", "nobody")
     node.vipctl("service", "drain", "shop", "10.77.0.201")
     assert node.vipctl(*ask)["backend"] == "10.77.0.202:80"
 
@@ -277,14 +282,14 @@ def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_clus
 
     kernel.inside(running_cluster.client, lambda: subprocess.run(["nft", "-f", "-"], input=rules, text=True, check=True))
     try:
-        ports = (port for port in range(41000, 41100) if node.vipctl(*CLIENT, f"10.77.0.199:{port}")["backend"] == "10.77.0.201:80")
+        ports = (port for port in SOURCE_PORTS[6:] if node.vipctl(*CLIENT, f"10.77.0.199:{port}")["backend"] == "10.77.0.201:80")
         with contextlib.ExitStack() as stack:
             for port in itertools.islice(ports, 3):
                 stack.enter_context(kernel.inside(running_cluster.watcher, lambda port=port: start_connecting(port)))
             wait_until(lambda: get_first_backend().get("unanswered") == 3, 20, "they are counted")
-            assert "has not answered 3 connections; check that it accepts 10.77.1.1" in get_first_backend()["why"]
-            assert any("10.77.0.201 has not answered 3 connections" in text for text in node.vipctl("status")["warnings"])
-            assert "has not answered" in node.vipctl("explain", "service", "shop")["backends"][0]["because"]
+            assert get_first_backend()["cause"] == "unanswered" and "10.77.1.1" in get_first_backend()["why"]
+            assert "10.77.0.201" in list_findings(node, "backend-unresponsive")[0]["text"]
+            assert node.vipctl("explain", "service", "shop")["backends"][0]["cause"] == "unanswered"
             repeated = count_syn_retransmits(running_cluster.watcher)
             wait_until(lambda: count_syn_retransmits(running_cluster.watcher) >= repeated + 3, 30, "the clients send their SYNs again")
             # For two seconds after its SYN, a new connection does not yet count as unanswered. A

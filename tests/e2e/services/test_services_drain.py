@@ -3,12 +3,15 @@ backend's replies bypass the node that counts connections."""
 
 import contextlib
 import json
+import socket
 import subprocess
 import time
 
+import kernel
 from backend_host import Host
 from cluster import CALM, VIPCTL, Cluster, ip, wait_until
 from traffic import start_script
+from waits import wait_listening
 from witness import spawn
 
 # This server sends its name on each connection, and resets a connection on request.
@@ -69,6 +72,7 @@ def test_backend_drain_ends_when_its_last_live_client_closes(say):
             for place, address in enumerate(pool):
                 host = Host(cluster, int(address.split(".")[-1]), vip="10.77.1.1" if mode == "direct" else "10.77.1.2")
                 host.start_server("/usr/bin/python3", "-c", SERVER, str(place))
+                wait_listening(host.netns, ":81")
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
@@ -106,13 +110,13 @@ def test_backend_drain_ends_when_its_last_live_client_closes(say):
             assert waiting.wait(5) == 0
 
 
-# This UDP server prints each message on a line.
+# This UDP server prints each message on a line, until it gets "end".
 SINK = """
 import socket, sys
 with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
+    one.setsockopt(socket.SOL_SOCKET, 33, 1 << 23)  # SO_RCVBUFFORCE: a busy machine may delay this process.
     one.bind((sys.argv[1], 514))
-    while True:
-        said = one.recv(100)
+    while (said := one.recv(100)) != b"end":
         if said: print(said.decode(), flush=True)  # health checks say nothing
 """
 
@@ -128,6 +132,12 @@ print("done", flush=True)
 """
 
 
+def stop_sink(cluster, address):
+    """Unlike a signal, this lets the server print what it has received so far."""
+    with kernel.inside(cluster.watcher, lambda: socket.socket(type=socket.SOCK_DGRAM)) as sender:
+        sender.sendto(b"end", (address, 514))
+
+
 def test_a_udp_server_is_drained_without_loss(say):
     """The senders never pause, so the drain cannot wait for their flows to end. One sender is outside, and one is on the owner."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
@@ -136,15 +146,16 @@ def test_a_udp_server_is_drained_without_loss(say):
         for server in servers:
             ip("-n", cluster.client, "addr", "add", f"{server}/16", "dev", "eth0")
             sinks[server] = stack.enter_context(start_script(cluster.client, SINK, server))
+            wait_listening(cluster.client, f"{server}:514")
         a = cluster.start()["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--wait")
         a.vipctl("service", "add", "log", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
         senders = [stack.enter_context(start_script(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
         a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", "15s")
-        sinks[servers[0]].kill()
+        stop_sink(cluster, servers[0])
         for sender in senders:
             assert sender.stdout.readline() == "done\n"
-        sinks[servers[1]].kill()
+        stop_sink(cluster, servers[1])
         numbers = [int(line) for sink in sinks.values() for line in sink.stdout]
         assert len(numbers) == 2 * 4000, f"{2 * 4000 - len(numbers)} messages are lost"

@@ -7,6 +7,7 @@ import subprocess
 from cluster import CALM, Cluster, wait_until
 from ground import DISK_KIB
 from traffic import start_script
+from waits import wait_listening
 
 MOVES = 6
 
@@ -67,9 +68,10 @@ def test_a_planned_move_loses_no_packet(say):
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
         # The VIP's next owner sends new clients to the backend on node c as soon as it knows of the move.
         # Node c is made the leader, so that it knows of the move first.
-        a.vipctl("leader", "transfer", "c")
+        a.vipctl("leader", "transfer", "c", "--wait")
         for netns, address in [(node.netns, node.ip4) for node in cluster] + [(cluster.client, "10.77.0.250")]:
             stack.enter_context(start_script(netns, ECHO, address))
+            wait_listening(netns, ":9000")
         nodes = ",".join(f"{node.ip4}:9000" for node in cluster)
         a.vipctl("service", "add", "nodes", "--vip", "web", "--port", "53/udp", "--to", nodes, "--wait")
         a.vipctl("service", "add", "nat", "--vip", "web", "--port", "54/udp", "--to", "10.77.0.250:9000", "--wait")

@@ -52,7 +52,7 @@ static void test_wait_times_out_and_says_why(void **state)
 {
     struct bench *bench = *state;
     struct vipd_client *client = connect_test_client(bench);
-    struct vipd_options wait = { .wait = true, .timeout_ms = 300 };
+    struct vipd_options wait = { .wait = true, .timeout_ms = 2000 }; /* The change must be committed before that. */
     struct vipd_reply *reply;
 
     set_daemon_faults(bench, (struct orders){ .frozen = true });
@@ -182,7 +182,7 @@ static void test_what_was_unknown_once_stays_so(void **state)
 {
     struct bench *bench = *state;
     struct vipd_client *client = connect_test_client(bench);
-    struct vipd_options brief = { .timeout_ms = 300 };
+    struct vipd_options brief = { .timeout_ms = 2000 }; /* The change must be sent before that. */
     struct vipd_reply *reply;
 
     set_daemon_faults(bench, (struct orders){ .unsure = true });

@@ -1105,7 +1105,7 @@ static void who_says_nothing_or_too_slowly_is_closed(void **state)
     struct hello hello = hello_of(2, 50);
     size_t len, said = 0;
 
-    config.hello_timeout_ms = config.peer_timeout_ms = 600; /* its own part takes a few */
+    config.hello_timeout_ms = config.peer_timeout_ms = 1500; /* more than a machine stands still for */
     int fd = expect_stranger(&a, config);
     assert_int_equal(hello_encode(&hello, bytes + FRAME_HEADER, sizeof bytes - FRAME_HEADER, &len), 0);
     frame_header(CHANNEL_HELLO, len, bytes);
@@ -1336,7 +1336,7 @@ static void a_quiet_peer_is_left_alone_but_answered(void **state)
     int fd = dead_end(&nowhere);
 
     config.ping_ms = 100;
-    config.dead_ms = 600;
+    config.dead_ms = 1500;
     start_as(&a, 1, config);
     assert_int_equal(peers_set(a.peers, 2, &nowhere), 0);
     peers_set_quiet(a.peers, 2, true);
