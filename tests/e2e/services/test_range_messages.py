@@ -39,6 +39,8 @@ def test_show_says_when_the_check_only_pings(node):
 
 def test_backend_for_all_ports_is_named_without_a_port(node):
     backend = "10.77.0.203"
+    for row in node.rows("service", "list"):  # The status lists only the first five backends that are down.
+        node.vipctl("service", "del", row["name"])
     node.vipctl("service", "add", "rest", "--vip", "web", "--port", "all", "--to", backend, "--fall", "1")
     wait_until(lambda: any(row["kind"] == "backend-fails" for row in node.vipctl("history", "--service", "rest")),
                PATIENCE_S, "the backend has failed", every=0.3)
