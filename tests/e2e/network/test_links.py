@@ -240,6 +240,7 @@ def test_a_mistyped_interface_is_told():
         wait_until(lambda: words in " ".join(made["c"].vipctl_raw("doctor").stdout.split()), SOON, "its doctor, by the node's own table")
 
 
+@pytest.mark.alone  # The 256 bridges keep the rtnl lock busy.
 def test_networks_of_containers_displace_none():
     """Where the node's file names no interface 256 of them are looked at: not those of containers, made later, first."""
     with Cluster(1, profile=CALM) as made:
