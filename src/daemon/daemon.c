@@ -266,11 +266,24 @@ static int open_member(struct daemon *d)
     return 0;
 }
 
+static int get_exit_status_of_failed_start(int error)
+{
+    switch (-error) {
+    case EOPNOTSUPP:
+    case ENOPROTOOPT:
+        return DAEMON_UNFIT;
+    case EBADMSG: /* The data directory is damaged. */
+        return DAEMON_UNWANTED;
+    default:
+        return 1;
+    }
+}
+
 /* Whether the start has failed, and the node ends. */
 static bool gives_up(struct daemon *d, int error)
 {
     if (error) {
-        daemon_stop(d, error == -EOPNOTSUPP || error == -ENOPROTOOPT ? DAEMON_UNFIT : 1);
+        daemon_stop(d, get_exit_status_of_failed_start(error));
     }
     return error;
 }

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <malloc.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -109,14 +110,30 @@ static int confine(const struct config *config)
     return log_error(LOG_FATAL, "dropping privileges", rv);
 }
 
+/* Returns whether the user of the systemd unit cannot read the key file, which root would not notice. */
+static bool is_key_hidden_from_unit(const char *path, const struct config *config)
+{
+    struct stat key;
+
+    if (!streq(path, DEFAULT_CONFIG) || access("/run/systemd/system", F_OK) != 0 || stat(config->key_file, &key) != 0) {
+        return false;
+    }
+    const struct passwd *user = getpwnam("vipd");
+    return user != NULL && key.st_uid != user->pw_uid && (key.st_mode & (S_IRGRP | S_IROTH)) == 0;
+}
+
 /* --check: the file can be read; what a person may have overlooked. */
 static int show_check(const char *path, const struct config *config)
 {
     printf("%s" CHECK_OUTPUT_VALID_MARKER "node %s of cluster %s, %d peer%s\n", path, config->node, config->cluster, config->n_peers, config->n_peers == 1 ? "" : "s");
     if (config->n_peers == 2) {
-        printf("  Warning: if one of two nodes fails, its VIPs are down until you run vipctl takeover.\n"
-               "  For automatic failover, set an arbiter or add a third node, which can be a witness\n"
+        printf("  Warning: two nodes without an arbiter fail over only by vipctl takeover. A new pair uses its\n"
+               "  gateway as the arbiter, if it can. A third node is safer, and can be a witness\n"
                "  (witness: true). See docs/start/two-machines.md.\n");
+    }
+    if (is_key_hidden_from_unit(path, config)) {
+        printf("  Warning: systemd runs vipd as the user vipd, which cannot read the key file.\n"
+               "  Run: chown vipd %s\n", config->key_file);
     }
     if (others_can_write(path)) {
         printf("  Warning: other users can write this file, and could make themselves cluster administrators.\n"

@@ -5,6 +5,7 @@
 #include "base/problem_cause.h"
 #include "cli/cli.h"
 #include "cli/output/phrases.h"
+#include "cli/setup/last_exit.h"
 
 /* --------------------------------------------------------------------------------------------------------- explain */
 
@@ -292,8 +293,11 @@ static void show_findings(struct cli *cli, const struct vipd_value *result, cons
 int run_doctor(struct cli *cli)
 {
     AUTO_REPLY struct vipd_reply *reply = NULL;
-    int r = cli_call(cli, "doctor", NULL, &reply);
+    int r = last_exit_report_failure(cli);
 
+    if (r == 0) {
+        r = cli_call(cli, "doctor", NULL, &reply);
+    }
     if (r != 0) {
         return r;
     }

@@ -300,7 +300,7 @@ int store_damaged(const struct store *store, char text[STORE_TEXT_SIZE], const c
     vsnprintf(what, sizeof what, format, args);
     va_end(args);
     snprintf(text, STORE_TEXT_SIZE,
-             "the data directory %.300s is damaged: %s. Changes that this node acknowledged may be missing, so it must not vote. To rejoin as a new node: run `vipctl node remove` on another node, move the directory away, run `vipctl node add`, and start vipd again",
+             "the data directory %.300s is damaged: %s. Changes that this node acknowledged may be missing, so it must not vote. To rejoin as a new node: run `vipctl node remove` and `vipctl invite` on another node, and `vipctl join --replace` here",
              store->path, what);
     return -EBADMSG;
 }
