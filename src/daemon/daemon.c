@@ -82,6 +82,7 @@ static void close_all(void *ud)
     prober_close(modules->prober);
     arbiter_close(modules->arbiter);
     owed_claim_close(modules->owed_claim);
+    program_trial_close(modules->program_trial);
     backends_close(modules->backends);
     check_scheduler_close(d->context.check_scheduler);
     d->context.check_scheduler = NULL;

@@ -459,6 +459,19 @@ static void poll_services(struct dispatcher *dispatcher)
     services_poll(modules->services);
 }
 
+static void poll_arbiter_trials(struct dispatcher *dispatcher)
+{
+    const struct modules *modules = dispatcher->modules;
+
+    program_trial_poll(modules->program_trial);
+    gateway_trial_poll(modules->gateway_trial);
+    if (gateway_trial_get_result(modules->gateway_trial)->state == API_TRIAL_PASSED &&
+        view_has_gateway_passed_trials(modules->view)) {
+        gateway_trial_approve(modules->gateway_trial);
+    }
+    core_set_approved_gateway(dispatcher->core, gateway_trial_get_approved(modules->gateway_trial));
+}
+
 static void poll_modules(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
@@ -471,6 +484,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_releases_poll(modules->owed_releases, storage_store(modules->storage));
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
+        poll_arbiter_trials(dispatcher);
         move_cleanup_poll(modules->move_cleanup);
         health_poll(modules->health);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);

@@ -255,6 +255,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message)
     struct modules *modules = ud;
 
     presence_handle_message(modules->presence, message);
+    gateway_trial_handle_message(modules->gateway_trial, message);
 }
 
 /*
@@ -478,10 +479,14 @@ static void create_pair_modules(struct modules *modules)
                                                                       .conflict = modules->conflict});
     modules->gateway_group = gateway_group_new(context, modules->own_report);
     modules->owed_claim = owed_claim_new(context, modules->storage);
+    modules->gateway_trial = gateway_trial_new(context, modules->own_report, modules->presence);
+    modules->program_trial = program_trial_new(context);
     modules->arbiter = arbiter_new(context, &(struct arbiter_deps){.storage = modules->storage,
                                                                    .raft = modules->raft,
                                                                    .presence = modules->presence,
-                                                                   .owed_claim = modules->owed_claim});
+                                                                   .owed_claim = modules->owed_claim,
+                                                                   .gateway_trial = modules->gateway_trial,
+                                                                   .program_trial = modules->program_trial});
 }
 
 static void create_control_modules(struct modules *modules)
@@ -555,6 +560,8 @@ void modules_free(struct modules *modules)
     backends_free(modules->backends);
     datapath_free(modules->datapath);
     arbiter_free(modules->arbiter);
+    program_trial_free(modules->program_trial);
+    gateway_trial_free(modules->gateway_trial);
     owed_claim_free(modules->owed_claim);
     gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);

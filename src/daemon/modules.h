@@ -108,6 +108,8 @@ struct modules
     struct presence *presence;
     struct gateway_group *gateway_group;
     struct owed_claim *owed_claim;
+    struct gateway_trial *gateway_trial;
+    struct program_trial *program_trial;
     struct arbiter *arbiter;
     struct datapath *datapath;
     struct backends *backends;

@@ -7,6 +7,7 @@
 
 #include "document/cluster_read_private.h"
 
+#include "table/arbiter.h"
 #include "table/defaults.h"
 #include "table/format.h"
 #include "table/route.h"
@@ -68,6 +69,9 @@ static int parse_settings(struct config_reader *reader, const struct document_no
     wanted.settings.range = table->settings.range;
     /* The document may have been written for any release, so it changes these settings only by naming them. */
     defaults_copy_missing(&wanted.settings, &table->settings, FORMAT_FIRST);
+    if (arbiter_is_auto(&table->settings) && cluster_place(value, "arbiter") == value) {
+        TEXT_COPY(wanted.settings.arbiter, ARBITER_AUTO_STORED);
+    }
     int rv = cluster_read_settings(cluster_of(reader), value, &wanted);
     into->has_settings = true;
     into->settings = wanted.settings;

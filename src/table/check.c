@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
+#include "table/arbiter.h"
 #include "table/community.h"
 #include "table/detail.h"
 #include "table/target.h"
@@ -184,8 +185,8 @@ bool check_settings(const struct apply *apply, const struct settings *settings)
         wrong = "hold-down: 'after' must be at most 1000, each time at most 1h, and 'first' at most 'max'";
     } else if (settings->long_lease_ms > LONG_LEASE_MAX_MS) {
         wrong = "long-lease must be at most 30m";
-    } else if (settings->arbiter[0] != '\0' && !target_is_program(settings->arbiter)) {
-        wrong = "arbiter must be gateway, or the name of a program in hooks-dir";
+    } else if (arbiter_is_named(settings) && !target_is_program(settings->arbiter)) {
+        wrong = "arbiter must be auto, none, gateway, or the name of a program in hooks-dir";
     } else if (!community_list_is_valid(settings->bgp_communities)) {
         wrong = "bgp: communities must be a list like 65000:100,no-export";
     }

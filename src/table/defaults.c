@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "table/arbiter.h"
 #include "table/bgp.h"
 
 static bool is_any_cluster(const struct table *table)
@@ -31,7 +32,7 @@ static bool is_pair_without_arbiter(const struct table *table)
         }
         n_nodes++;
     }
-    return n_nodes == 2 && table->settings.arbiter[0] == '\0';
+    return n_nodes == 2 && !arbiter_is_named(&table->settings);
 }
 
 static bool draws_vips_back(const struct table *table)

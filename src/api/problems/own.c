@@ -515,7 +515,10 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     diagnose_connection_reset_support(&call);
     api_move_findings_to_rows(&call, false, rows);
     api_move_findings_to_rows(&call, true, rows);
-    return value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
+
+    struct value *report = value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
+    api_put_own_gateway_trial(&call, report);
+    return report;
 }
 
 const struct value *api_get_node_self_diagnostics(const struct api_call *call, int node)

@@ -4,6 +4,7 @@
 #include "api/problems/finding.h"
 #include "api/problems/own.h"
 #include "api/request/call.h"
+#include "table/arbiter.h"
 #include "wire/value.h"
 
 #define REASON_SIZE 512
@@ -158,21 +159,67 @@ static void add_arbiter_problem(const struct api_call *call, const char *message
                     });
 }
 
+static void add_failed_trial_problem(const struct api_call *call, const char *kind)
+{
+    const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
+
+    api_add_finding(
+        call, api_format(call, "the %s %s has failed a trial: %s", kind, trial->subject, trial->failure),
+        &(struct finding){
+            .check = "arbiter",
+            .cause = PROBLEM_ARBITER_UNUSABLE,
+            .effect = "if the other node fails, all VIPs can go down, even those of this node",
+            .advice = "repair the arbiter, or choose another one: docs/start/two-machines.md",
+        });
+}
+
+static void add_untried_program_note(const struct api_call *call, const char *program)
+{
+    api_add_finding(
+        call,
+        api_format(call, "the arbiter %s can be run here, but is not tried before it is needed", program),
+        &(struct finding){
+            .check = "arbiter",
+            .cause = PROBLEM_ARBITER_UNTRIED,
+            .ok = true,
+            .advice = "let the program handle the variable VIPD_TRIAL: docs/start/two-machines.md",
+        });
+}
+
+static void add_gateway_finding(const struct api_call *call, const struct addr *gateway)
+{
+    if (api_get_own_trial_state(call, ADDR_TEXT(gateway)) == API_TRIAL_FAILED) {
+        add_failed_trial_problem(call, "gateway");
+        return;
+    }
+    api_add_ok_finding(call, "arbiter",
+                       "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
+                       "each other's ARP packets",
+                       ADDR_TEXT(gateway));
+}
+
 static void add_arbiter_program_finding(const struct api_call *call, const char *program)
 {
     const struct api_hooks *hooks = call->daemon->hooks;
     const struct api_pair *pair = &call->daemon->pair;
+    enum api_trial_state trial = api_get_own_trial_state(call, program);
     char why[API_EXPLANATION_SIZE];
 
     if (hooks != NULL && !hooks->fit(hooks->ud, program, why, sizeof why)) {
         add_arbiter_problem(call, api_format(call, "the arbiter %s cannot be run here: %s", program, why),
                             "install the program in hooks-dir on both nodes; it must be owned by root and "
                             "writable only by root");
+    } else if (trial == API_TRIAL_FAILED && api_has_quorum(call->view)) {
+        add_failed_trial_problem(call, "arbiter");
+    } else if (trial == API_TRIAL_PASSED && api_has_quorum(call->view)) {
+        api_add_ok_finding(call, "arbiter", "the arbiter %s has passed its last trial", program);
     } else if (pair->state == API_ARBITER_FAILED && pair->age_ms < FAILURE_SHOWN_MS &&
                api_has_quorum(call->view)) {
         add_arbiter_problem(
             call, api_format(call, "the arbiter %s failed at its last query: %s", program, pair->detail),
             "repair the arbiter; this problem is shown for ten minutes");
+    } else if (trial == API_TRIAL_UNSUPPORTED) {
+        add_untried_program_note(call, program);
     } else {
         api_add_ok_finding(call, "arbiter", "the arbiter %s can be run here", program);
     }
@@ -216,11 +263,7 @@ void api_add_arbiter_finding(const struct api_call *call)
         }
         break;
     case ARBITER_GATEWAY:
-        api_add_ok_finding(
-            call, "arbiter",
-            "the arbiter is the gateway %s; that is safe if two hosts that reach it also receive "
-            "each other's ARP packets",
-            ADDR_TEXT(&terms->gateway));
+        add_gateway_finding(call, &terms->gateway);
         break;
     case ARBITER_PROGRAM:
         add_arbiter_program_finding(call, terms->arbiter);
@@ -238,6 +281,34 @@ static int count_members(const struct table *table)
     return n_members;
 }
 
+/* Returns why `arbiter: auto` does not use the gateway, or NULL if it does or has not decided. */
+static const char *find_gateway_failure(const struct api_call *call)
+{
+    const char *failure = NULL;
+
+    if (!arbiter_awaits_gateway(call->table) ||
+        api_judge_gateway_trials(call, &failure) != API_TRIAL_FAILED) {
+        return NULL;
+    }
+    return failure;
+}
+
+static void add_no_arbiter_note(const struct api_call *call)
+{
+    const char *message =
+        "the pair has no arbiter: if a node fails, its VIPs are down until you run vipctl takeover";
+    const char *failure = find_gateway_failure(call);
+
+    api_add_finding(call, failure != NULL ? api_format(call, "%s (%s)", message, failure) : message,
+                    &(struct finding){
+                        .check = "redundancy",
+                        .cause = PROBLEM_NO_ARBITER,
+                        .ok = true,
+                        .advice = "for automatic failover, set an arbiter or add a witness: "
+                                  "docs/start/two-machines.md",
+                    });
+}
+
 void api_add_two_voters_finding(const struct api_call *call)
 {
     if (call->table->format < PAIR_FORMAT || count_members(call->table) != 2) {
@@ -249,16 +320,8 @@ void api_add_two_voters_finding(const struct api_call *call)
                             .advice = "add a third node: run the printed command on the new host, with "
                                       "--witness if it should only vote",
                         });
-    } else if (call->table->settings.arbiter[0] == '\0') {
-        api_add_finding(
-            call, "the pair has no arbiter: if a node fails, its VIPs are down until you run vipctl takeover",
-            &(struct finding){
-                .check = "redundancy",
-                .cause = PROBLEM_NO_ARBITER,
-                .ok = true,
-                .advice = "for automatic failover, set an arbiter or add a witness: "
-                          "docs/start/two-machines.md",
-            });
+    } else if (!arbiter_is_named(&call->table->settings) && call->table->pair.arbiter[0] == '\0') {
+        add_no_arbiter_note(call);
     }
 }
 
@@ -287,6 +350,12 @@ void api_put_pair(const struct api_call *call, struct value *result)
     }
     const char *gateway =
         terms->gateway.family != 0 ? api_format(call, "%s", ADDR_TEXT(&terms->gateway)) : NULL;
-    value_fill(call->arena, result, "pair %p",
-               value_row(call->arena, "arbiter %s, gateway %s?", terms->arbiter, gateway));
+    const char *failure = find_gateway_failure(call);
+    struct value *pair = value_row(call->arena, "arbiter %s, gateway %s?, gateway_failure %s?",
+                                   terms->arbiter, gateway, failure);
+
+    if (arbiter_awaits_gateway(call->table) && failure == NULL && api_has_quorum(call->view)) {
+        value_fill(call->arena, pair, "trying_gateway %d", true);
+    }
+    value_fill(call->arena, result, "pair %p", pair);
 }

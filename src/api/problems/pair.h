@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "api/problems/arbiter_trial.h"
 #include "table/pair.h"
 
 struct api_call;
@@ -39,6 +40,7 @@ struct api_pair
     uint64_t peer_id;
     struct pair_terms terms;
     struct api_owed_claim owed_claim;
+    struct api_arbiter_trial trial;
     enum api_arbiter_state state;
     uint64_t age_ms; /* time since the arbiter program's last result */
     char

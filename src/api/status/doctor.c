@@ -18,6 +18,7 @@
 #include "api/problems/condition_text.h"
 #include "api/problems/defaults.h"
 #include "api/problems/finding.h"
+#include "api/problems/heartbeat_network.h"
 #include "api/problems/kernel_errors.h"
 #include "api/problems/older_reports.h"
 #include "api/problems/own.h"
@@ -618,6 +619,7 @@ static struct value *problems_of(const struct api_call *call, int asked)
         api_add_timing_finding(call);
         api_add_notification_findings(call);
         find_redundancy(call);
+        api_add_heartbeat_network_note(call, asked);
         api_add_earlier_default_findings(call);
         api_add_default_ok_findings(call);
     }

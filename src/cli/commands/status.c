@@ -199,7 +199,9 @@ static unsigned print_arbiter(struct cli *cli, const struct vipd_value *pair)
         say(cli, "  This assumes that two nodes that reach it receive each other's ARP packets.\n");
         return 2;
     }
-    if (arbiter[0] == '\0') {
+    if (get_bool(pair, "trying_gateway")) {
+        say(cli, "Arbiter: none yet; the nodes are trying the gateway\n");
+    } else if (arbiter[0] == '\0') {
         say(cli, "Arbiter: none, so the VIPs of a failed node stay down until you run vipctl takeover\n");
     } else {
         say(cli, "Arbiter: %s\n", CLEAN(arbiter));

@@ -110,11 +110,9 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
         say(cli,
             "vipd is running. Run this on each additional host, before %s:\n\n"
             "    vipctl join %s\n\n"
-            "A cluster of three nodes survives the failure of any one. Two nodes need an arbiter for that, "
-            "or\n"
-            "a third host that only votes (--witness): see docs/start/two-machines.md. The nodes must be "
-            "able to\n"
-            "reach each other on this port, over both TCP and UDP.\n",
+            "A cluster of three nodes survives the failure of any one. The third host may only vote\n"
+            "(--witness). Two nodes rely on their gateway instead: see docs/start/two-machines.md.\n"
+            "The nodes must be able to reach each other on this port, over both TCP and UDP.\n",
             TIME(get_int(invitation, "until_ms")), token);
     } else {
         say(cli, "Then `vipctl invite` prints the join command for the next host.\n");

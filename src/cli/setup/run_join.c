@@ -15,6 +15,7 @@
 #include "base/secret.h"
 #include "cli/setup/earlier_node.h"
 #include "cli/setup/host.h"
+#include "cli/setup/pair_advice.h"
 
 #define NODE_UP_TIMEOUT_MS 60000
 /* vipctl prints a hint about firewalls if the node is not up by then. */
@@ -333,14 +334,6 @@ static void print_join_result(struct cli *cli, const struct host *host, const st
     say(cli, "The node is up as a %s. The cluster has %u node%s, of which %u vote%s.\n",
         has_option(cli, "witness") ? "witness" : progress->role, progress->n_nodes, plural(progress->n_nodes),
         progress->n_voters, progress->n_voters == 1 ? "s" : "");
-    if (progress->n_nodes == 2) {
-        say(cli,
-            "With two nodes, you can drain and reboot them in turn. If one crashes, the other keeps its "
-            "own VIPs,\n"
-            "and vipctl takeover gives it the rest. For automatic failover, do one of these:\n"
-            "  join a third host that only votes (a witness): add --witness to its vipctl join command\n"
-            "  set an arbiter, such as: vipctl settings set arbiter=gateway (docs/start/two-machines.md)\n");
-    }
 }
 
 /* Starts vipd on a host that the cluster has added, and waits until the node is up. Returns the exit code. */
@@ -359,7 +352,19 @@ static int start_joined_node(struct cli *cli, struct host *host, const struct jo
     if (err != 0) {
         return err;
     }
+    AUTO_REPLY struct vipd_reply *status = NULL;
+    if (progress.n_nodes == 2 && !has_option(cli, "witness")) {
+        status = pair_advice_wait_for_arbiter(cli);
+        struct join_progress latest;
+        query_join_progress(cli, host, &latest); /* The node may have become a voter meanwhile. */
+        if (latest.is_up) {
+            progress = latest;
+        }
+    }
     print_join_result(cli, host, reply, &progress);
+    if (progress.n_nodes == 2 && !is_json(cli)) {
+        pair_advice_print(cli, status);
+    }
     return 0;
 }
 

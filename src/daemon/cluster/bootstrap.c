@@ -14,6 +14,7 @@
 #include "api/api.h"
 #include "base/buffer.h"
 #include "daemon/cluster/credential_file.h"
+#include "table/arbiter.h"
 
 struct bootstrap
 {
@@ -163,6 +164,9 @@ void bootstrap_propose_initial_table(struct bootstrap *bootstrap)
     }
     TEXT_COPY(command.found.cluster, bootstrap->context->config->cluster);
     command.found.settings.range = bootstrap->context->config->range;
+    if (command.format >= ARBITER_AUTO_FORMAT) {
+        TEXT_COPY(command.found.settings.arbiter, ARBITER_AUTO_STORED);
+    }
     bootstrap->found_proposed = true;
     if (raft_node_propose_in_given_format(bootstrap->deps.raft, &command) == 0) {
         bootstrap->found_proposed = false; /* tried again in the next iteration of the loop */

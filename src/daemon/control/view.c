@@ -10,6 +10,7 @@
 #include "daemon/cluster/forward.h"
 #include "io/net/device.h"
 #include "io/process/pages.h"
+#include "table/arbiter.h"
 
 #define HEARD_MS 3000       /* who said nothing for longer is not heard; those that rest speak more often */
 #define INTRUDER_MS 3600000 /* for which people are told */
@@ -312,6 +313,17 @@ void view_send_report(struct view_source *r)
         r->told_hash = hash;
         r->told_ms = daemon_now_ms();
     }
+}
+
+bool view_has_gateway_passed_trials(struct view_source *r)
+{
+    if (!arbiter_awaits_gateway(r->context->table) || !core_is_leader(r->context->core)) {
+        return false;
+    }
+    AUTO_ARENA(arena, REPORT_BYTES);
+    struct api_view view = view_make(r, false);
+
+    return api_has_gateway_passed_trials(&view, &arena);
 }
 
 void view_store_report(struct view_source *r, uint64_t from, const void *bytes, size_t len)

@@ -84,6 +84,10 @@ void view_send_report(struct view_source *source);
 /* Stores the diagnostics that another node has sent in the encoded request "node.report". */
 void view_store_report(struct view_source *source, uint64_t from, const void *bytes, size_t len);
 
+/* Returns whether this node leads a pair with `arbiter: auto` that has no arbiter yet, and both nodes have
+ * tried the gateway with success. */
+bool view_has_gateway_passed_trials(struct view_source *source);
+
 /* Makes a view show the state in this node's log, if the node has not applied it since its start because it
  * reaches too few voters. */
 void view_use_stored_state(struct view_source *r, struct api_view *view);

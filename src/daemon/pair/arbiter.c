@@ -217,6 +217,11 @@ struct api_pair arbiter_get_state(const struct arbiter *arbiter)
     struct api_pair state = {.owed_claim = owed_claim_get_state(arbiter->deps.owed_claim)};
     struct pair_peer peer;
 
+    if (pair_get_arbiter_kind(&arbiter->context->table->pair) == ARBITER_PROGRAM) {
+        state.trial = *program_trial_get_result(arbiter->deps.program_trial);
+    } else {
+        state.trial = *gateway_trial_get_result(arbiter->deps.gateway_trial);
+    }
     if (!pair_peer_find(arbiter->context, arbiter->deps.raft, &peer)) {
         return state;
     }

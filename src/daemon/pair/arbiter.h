@@ -7,8 +7,10 @@
 #include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/context.h"
+#include "daemon/pair/gateway_trial.h"
 #include "daemon/pair/owed_claim.h"
 #include "daemon/pair/presence.h"
+#include "daemon/pair/program_trial.h"
 
 struct arbiter;
 
@@ -18,6 +20,8 @@ struct arbiter_deps
     struct raft_node *raft;
     const struct presence *presence;
     struct owed_claim *owed_claim;
+    const struct gateway_trial *gateway_trial;
+    const struct program_trial *program_trial;
 };
 
 struct arbiter *arbiter_new(const struct context *context, const struct arbiter_deps *deps);

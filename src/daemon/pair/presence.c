@@ -134,7 +134,7 @@ static struct addr find_link_local_address(const struct context *context, const 
     return (struct addr){0};
 }
 
-static void solicit_on_link(struct presence *presence, const struct link *link, const struct addr *target)
+void presence_solicit_address(struct presence *presence, const struct link *link, const struct addr *target)
 {
     struct addr source = choose_solicitation_source(link, target);
 
@@ -160,7 +160,7 @@ static void solicit_vips_of_peer(struct presence *presence, uint64_t peer)
         }
         const struct link *link = core_link_for(presence->context->core, slot);
         if (link != NULL && !vip->settings.bgp && !vip_is_attached(vip)) {
-            solicit_on_link(presence, link, &vip->address.addr);
+            presence_solicit_address(presence, link, &vip->address.addr);
             n_solicited++;
         }
     }
@@ -173,7 +173,7 @@ static void solicit_gateway(struct presence *presence)
 
     FOR_FIRST(link, report->links, report->n_links) {
         if (link->up && link_has_gateway(link, gateway)) {
-            solicit_on_link(presence, link, gateway);
+            presence_solicit_address(presence, link, gateway);
         }
     }
 }

@@ -44,6 +44,9 @@ void presence_handle_vip_claim(struct presence *presence, int vip);
  * other messages. */
 void presence_handle_message(struct presence *presence, const struct arp_nd *message);
 
+/* Sends one ARP request or neighbour solicitation for `target`. */
+void presence_solicit_address(struct presence *presence, const struct link *link, const struct addr *target);
+
 struct presence_reply presence_get_last_peer_reply(const struct presence *presence);
 
 /* Returns whether the gateway has replied to one of the last solicitations. */

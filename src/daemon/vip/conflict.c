@@ -16,6 +16,7 @@
 #include "io/net/probe.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
+#include "table/arbiter.h"
 #include "table/link_gateway.h"
 #include "table/vmac.h"
 #include "table/zone.h"
@@ -30,7 +31,7 @@
 
 #define PEER_ADDRESSES_MAX (4 * LINK_PREFIXES_MAX)
 
-/* The addresses that the other node of a pair has on its links to the gateway, if that is the arbiter. */
+/* The addresses that the other node of a pair has on its links to the gateway, if that is or may become the arbiter. */
 struct peer_addresses
 {
     unsigned n;
@@ -332,15 +333,15 @@ static bool is_own(void *ud, const uint8_t mac[6])
 
 static void list_peer_addresses(const struct context *context, struct peer_addresses *ret)
 {
-    const struct addr *gateway = &context->table->pair.gateway;
+    const struct addr gateway = arbiter_find_gateway_to_try(context->table);
 
     ret->n = 0;
-    if (gateway->family == 0) {
+    if (gateway.family == 0) {
         return;
     }
     FOR_OTHERS(slot, node, context) {
         FOR_FIRST(link, node->links, node->n_links) {
-            if (!link_has_gateway(link, gateway)) {
+            if (!link_has_gateway(link, &gateway)) {
                 continue;
             }
             for (int i = 0; i < link->n_prefixes && ret->n < PEER_ADDRESSES_MAX; i++) {

@@ -6,65 +6,36 @@
 #include "ownership/leader/leader_private.h"
 #include "ownership/pair/pair.h"
 #include "ownership/standing/departure.h"
+#include "table/arbiter.h"
 
-static bool links_share_subnet(const struct link *a, const struct link *b)
+void core_set_approved_gateway(struct core *core, struct addr gateway)
 {
-    FOR_FIRST(own, a->prefixes, a->n_prefixes) {
-        FOR_FIRST(other, b->prefixes, b->n_prefixes) {
-            if (prefix_is_subnet(own) && prefix_contains(own, &other->addr)) {
-                return true;
-            }
-        }
-    }
-    return false;
+    core->lead.approved_gateway = gateway;
 }
 
-/* Returns whether `node` has `gateway` on an interface in the same subnet as `link` of the other node. */
-static bool has_gateway_in_subnet(const struct node *node, const struct link *link,
-                                  const struct addr *gateway)
+/* Returns the arbiter for the pair's takeover terms, which never say `auto`. */
+static const char *resolve_arbiter(const struct core *core)
 {
-    FOR_FIRST(candidate, node->links, node->n_links) {
-        FOR_FIRST(hop, candidate->hops, candidate->n_hops) {
-            if (addr_equal(hop, gateway) && links_share_subnet(candidate, link)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
+    const struct table *table = core->table;
 
-/* Returns a gateway that both voters have in a common subnet, or an address of family 0. One on an interface
- * with a default route is preferred. */
-static struct addr choose_gateway(const struct table *table)
-{
-    const struct node *first = &table->nodes[__builtin_ctzll(table->voters)];
-    const struct node *second = &table->nodes[63 - __builtin_clzll(table->voters)];
-    struct addr chosen = {0};
-
-    FOR_FIRST(link, first->links, first->n_links) {
-        FOR_FIRST(hop, link->hops, link->n_hops) {
-            if (!has_gateway_in_subnet(second, link, hop) || table_vip_by_addr(table, hop) != SLOT_NONE) {
-                continue;
-            }
-            if (link->out != 0) {
-                return *hop;
-            }
-            if (chosen.family == 0) {
-                chosen = *hop;
-            }
-        }
+    if (!arbiter_is_auto(&table->settings)) {
+        return table->settings.arbiter;
     }
-    return chosen;
+    struct addr gateway = arbiter_choose_gateway(table);
+    bool is_approved =
+        addr_equal(&gateway, &core->lead.approved_gateway) || addr_equal(&gateway, &table->pair.gateway);
+    return gateway.family != 0 && is_approved ? PAIR_GATEWAY_ARBITER : "";
 }
 
 /* Returns the pair's takeover terms that follow from the cluster's settings. Their `number` is left 0. */
-static struct pair_terms make_takeover_terms(const struct table *table)
+static struct pair_terms make_takeover_terms(const struct core *core)
 {
+    const struct table *table = core->table;
     struct pair_terms terms = {0};
 
-    TEXT_COPY(terms.arbiter, table->settings.arbiter);
+    TEXT_COPY(terms.arbiter, resolve_arbiter(core));
     if (streq(terms.arbiter, PAIR_GATEWAY_ARBITER)) {
-        terms.gateway = choose_gateway(table);
+        terms.gateway = arbiter_choose_gateway(table);
         terms.promise_ms = table->timing.promise_ms;
     }
     return terms;
@@ -73,7 +44,7 @@ static struct pair_terms make_takeover_terms(const struct table *table)
 static bool are_takeover_terms_outdated(const struct core *core)
 {
     const struct pair_terms *terms = &core->table->pair;
-    struct pair_terms wanted = make_takeover_terms(core->table);
+    struct pair_terms wanted = make_takeover_terms(core);
 
     /* An arbiter program grants each number of the takeover terms to only one node. Once a node has claimed
      * the current number, the other node needs new terms to be able to take over. */
@@ -102,7 +73,7 @@ static void propose_pair_command(struct core *core, enum pair_action action, str
 
     command->pair.action = action;
     if (action == PAIR_SET_TERMS) {
-        command->pair.terms = make_takeover_terms(core->table);
+        command->pair.terms = make_takeover_terms(core);
     }
     leader_propose(core, actions);
 }

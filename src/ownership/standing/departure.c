@@ -2,6 +2,7 @@
 
 #include "ownership/pair/pair.h"
 #include "ownership/standing/standing_private.h"
+#include "table/arbiter.h"
 
 /* A drain changes the voters only in a cluster with at most this many voters. A drained node still votes, and
  * may stay drained for days. In a larger cluster, fewer voters would mean that no failure is tolerated for
@@ -113,7 +114,7 @@ bool departure_pair_keeps_its_voter(const struct core *core)
 {
     const struct settings *settings = &core->table->settings;
 
-    return settings->pair_has_one_voter && settings->arbiter[0] == '\0' && pair_needs_two_voters(core);
+    return settings->pair_has_one_voter && !arbiter_is_named(settings) && pair_needs_two_voters(core);
 }
 
 /* Returns the next promotion or demotion that lets the cluster keep its majority when the node `departing`

@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "table/apply/apply.h"
+#include "table/arbiter.h"
 #include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/target.h"
@@ -68,6 +69,43 @@ const struct attribute_type ATTRIBUTE_PROGRAM = {
     .parse = parse_program_attribute,
     .format = attribute_format_string,
     .validate = validate_program,
+};
+
+static int parse_arbiter(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    const struct table *table = cluster_of(reader)->table;
+    char *field = attribute_get_parsed_field(reader, object);
+
+    /* An upgraded cluster may use a program of that name. */
+    if (!streq(value->text, ARBITER_AUTO_WORD) || streq(table->settings.arbiter, ARBITER_AUTO_WORD)) {
+        return parse_hook_program_name(reader, value, field);
+    }
+    if (table->format < ARBITER_AUTO_FORMAT) {
+        return cluster_refuse_format(cluster_of(reader), value, ARBITER_AUTO_FORMAT);
+    }
+    text_copy_padded(field, HOOK_PROGRAM_SIZE, ARBITER_AUTO_STORED, strlen(ARBITER_AUTO_STORED));
+    return 0;
+}
+
+static void format_arbiter(struct attribute_writer *writer, const struct attribute *row, const void *object)
+{
+    const char *arbiter = attribute_get_field(row, object);
+
+    if (streq(arbiter, ARBITER_AUTO_STORED)) {
+        writer->put_keyword(writer, ARBITER_AUTO_WORD);
+    } else if (arbiter[0] == '\0' && !writer->is_reply) {
+        writer->put_keyword(writer, "none");
+    } else {
+        writer->put_string(writer, arbiter);
+    }
+}
+
+const struct attribute_type ATTRIBUTE_ARBITER = {
+    .kinds = CONFIG_SCALAR | CONFIG_NONE,
+    .form = FORM_TEXT,
+    .expects = "auto, none, gateway, or a program name",
+    .parse = parse_arbiter,
+    .format = format_arbiter,
 };
 
 /* ------------------------------------------------------------------ hooks */

@@ -90,6 +90,7 @@ extern const struct attribute_type ATTRIBUTE_COMMUNITIES; /* a list of BGP commu
 
 /* program_types.c defines these types. */
 extern const struct attribute_type ATTRIBUTE_PROGRAM;   /* a file name without a path */
+extern const struct attribute_type ATTRIBUTE_ARBITER;   /* the same, or `auto` */
 extern const struct attribute_type ATTRIBUTE_HOOKS;     /* a struct hook[HOOK_POINTS_N] */
 extern const struct attribute_type ATTRIBUTE_UNITS;     /* a comma-separated list of systemd units */
 extern const struct attribute_type ATTRIBUTE_TARGET;    /* `kind` and `target` of struct check_spec */

@@ -90,6 +90,7 @@ def test_pair_that_had_two_voters_keeps_both(old_vipd):
         finish_upgrade(b, a)
         wait_until(lambda: "pair" in a.vipctl("status"), 30, "the two voters form a pair")
         assert get_settings(a) == {**EARLIER, "pair_voters": "both"}
+        assert a.vipctl("settings")["arbiter"] == ""
 
 
 def test_new_vip_is_taken_when_the_other_host_has_left(old_vipd):

@@ -297,7 +297,7 @@ def test_a_persons_takeover_is_recorded_when_the_arbiter_returns(restarts):
             b.vipctl("settings", "set", "arbiter=none")  # a would still query the folder.
             b.restart("kill")
         (pair.shared_folder / "vipd-arbiter").touch()
-        wait_until(lambda: any(path.is_symlink() for path in pair.shared_folder.iterdir()), WAIT_S, "b claims the number")
+        wait_until(lambda: any("trial" not in path.name for path in pair.shared_folder.glob("*-[0-9]*")), WAIT_S, "b claims the lock")
         wait_until(lambda: not owes_claim(b), WAIT_S, "doctor reports no owed claim", every=0.1)
 
         pair.block(["a"], ["b"])
@@ -332,7 +332,7 @@ def test_the_setting_is_part_of_the_document():
         assert a.vipctl_raw("settings", "set", "arbiter=/bin/true").returncode != DONE
         a.vipctl("settings", "set", "arbiter=none")
         assert a.vipctl("settings")["arbiter"] == ""
-        assert "arbiter" not in a.vipctl_raw("export").stdout
+        assert "arbiter: none" in a.vipctl_raw("export").stdout
 
 
 def test_an_owner_without_a_link_leaves_the_lock_to_the_other_node():

@@ -39,11 +39,11 @@ class Pair(Cluster):
             self.start_etcd()
             self.install_program("etcd", (PROGRAMS / "etcd").read_text(), f"ETCDCTL_ENDPOINTS={ETCD_URL}\n")
         self.start("a").wait_formed()
+        a.vipctl("settings", "set", f"arbiter={self.arbiter}")
         a.vipctl("node", "add", "b", b.endpoint)
         b.extra["join"] = f'["{a.endpoint}"]'
         b.write_config()
         b.start()
-        a.vipctl("settings", "set", f"arbiter={self.arbiter}")
         return self.wait_paired()
 
     def install_program(self, name, text, settings=""):

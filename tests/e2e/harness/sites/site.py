@@ -43,6 +43,8 @@ class Site:
         first, *others = self.hosts.values()
         # Each join takes as long as a lease, so a slow profile is set afterwards.
         token = first.vipctl("init", "--address", first.node.endpoint, *(["--timing", "default"] if profile else []))["token"]
+        if self.plan.arbiter:
+            first.vipctl("settings", "set", "arbiter=none")  # The pair must not choose the gateway meanwhile.
         for host in others:
             self.join(host, token)
         if profile:

@@ -1,0 +1,82 @@
+#include "api/problems/arbiter_trial.h"
+
+#include <assert.h>
+
+#include "api/api.h"
+#include "api/request/call.h"
+#include "table/arbiter.h"
+#include "wire/value.h"
+
+enum api_trial_state api_get_own_trial_state(const struct api_call *call, const char *subject)
+{
+    const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
+
+    return streq(trial->subject, subject) ? trial->state : API_TRIAL_PENDING;
+}
+
+/* Returns this node's result as it is sent to the leader, or NULL if there is none yet. */
+static struct value *make_own_result(const struct api_call *call)
+{
+    const struct api_arbiter_trial *trial = &call->daemon->pair.trial;
+
+    if (trial->state == API_TRIAL_PENDING) {
+        return NULL;
+    }
+    return value_row(call->arena, "gateway %s, passed %d, failure %s", trial->subject,
+                     trial->state == API_TRIAL_PASSED, trial->failure);
+}
+
+void api_put_own_gateway_trial(const struct api_call *call, struct value *report)
+{
+    struct value *result = arbiter_awaits_gateway(call->table) ? make_own_result(call) : NULL;
+
+    if (result != NULL) {
+        value_put(call->arena, report, "gateway_trial", result);
+    }
+}
+
+static const struct value *find_result(const struct api_call *call, int node)
+{
+    const struct api_daemon *daemon = call->daemon;
+
+    if (call->table->nodes[node].id == daemon->id) {
+        return make_own_result(call);
+    }
+    if (daemon->report == NULL) {
+        return NULL;
+    }
+    return value_get(daemon->report(daemon->reports_ud, node), "gateway_trial");
+}
+
+enum api_trial_state api_judge_gateway_trials(const struct api_call *call, const char **ret_failure)
+{
+    const struct addr gateway = arbiter_find_gateway_to_try(call->table);
+    enum api_trial_state state = API_TRIAL_PASSED;
+
+    assert(arbiter_awaits_gateway(call->table));
+    if (gateway.family == 0) {
+        *ret_failure = "the two nodes have no gateway in common";
+        return API_TRIAL_FAILED;
+    }
+    FOR_BITS(node, call->table->voters) {
+        const struct value *result = find_result(call, node);
+
+        if (!streq(value_get_string(result, "gateway", ""), ADDR_TEXT(&gateway))) {
+            state = API_TRIAL_PENDING;
+        } else if (!value_get_bool(result, "passed", false)) {
+            *ret_failure =
+                api_format(call, "node %s cannot use the gateway %s: %s", call->table->nodes[node].name,
+                           ADDR_TEXT(&gateway), value_get_string(result, "failure", ""));
+            return API_TRIAL_FAILED;
+        }
+    }
+    return state;
+}
+
+bool api_has_gateway_passed_trials(const struct api_view *view, struct value_arena *arena)
+{
+    const struct api_call call = API_INTERNAL_CALL(view, arena);
+    const char *failure = NULL;
+
+    return api_judge_gateway_trials(&call, &failure) == API_TRIAL_PASSED;
+}

@@ -1,0 +1,38 @@
+#ifndef VIPD_API_PROBLEMS_ARBITER_TRIAL_H
+#define VIPD_API_PROBLEMS_ARBITER_TRIAL_H
+
+/* The result of a node's trial of the pair's arbiter. For `arbiter: auto`, this module also combines the
+ * results of both nodes (docs/design/pairs.md). */
+
+struct api_call;
+struct value;
+
+#define API_TRIAL_SUBJECT_SIZE 128
+#define API_TRIAL_FAILURE_SIZE 256
+
+enum api_trial_state
+{
+    API_TRIAL_PENDING = 0,
+    API_TRIAL_PASSED,
+    API_TRIAL_FAILED,
+    API_TRIAL_UNSUPPORTED, /* The program does not declare that it may be run for a trial. */
+};
+
+struct api_arbiter_trial
+{
+    char subject[API_TRIAL_SUBJECT_SIZE]; /* the program's name, or the gateway's address */
+    enum api_trial_state state;
+    char failure[API_TRIAL_FAILURE_SIZE]; /* the reason for API_TRIAL_FAILED */
+};
+
+/* Returns the state of this node's trial of `subject`. */
+enum api_trial_state api_get_own_trial_state(const struct api_call *call, const char *subject);
+
+/* Adds the result of the gateway's trial to this node's self-diagnostics, if the leader is waiting for it. */
+void api_put_own_gateway_trial(const struct api_call *call, struct value *report);
+
+/* Returns the combined state of both nodes' trials of the gateway, and for API_TRIAL_FAILED a reason in
+ * *ret_failure. arbiter_awaits_gateway() must be true. */
+enum api_trial_state api_judge_gateway_trials(const struct api_call *call, const char **ret_failure);
+
+#endif
