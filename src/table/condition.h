@@ -35,10 +35,11 @@ enum condition_view
     VIEW_VIP,         /* why a VIP is not held */
     VIEW_ADDRESS,     /* the state of the address in `explain vip` */
     VIEW_WAIT,        /* why --wait continues although the VIP is held */
+    VIEW_SERVING,     /* why a held VIP does not serve its clients */
     VIEW_MOVE,        /* why a VIP has left a node; only {node} and {detail} */
     VIEW_PROBLEM,     /* a problem in `status`, `doctor` and notifications */
 };
-#define CONDITION_VIEWS_N 10
+#define CONDITION_VIEWS_N 11
 ASSERT_ENUM_COUNT(condition_view, CONDITION_VIEWS_N);
 
 /* The line of `explain node` that shows a condition. */
@@ -75,7 +76,7 @@ struct condition_type
         const char *category;
         const char *command;
         const char *advice;
-    } problem; /* the other keys of the row for VIEW_PROBLEM */
+    } problem; /* the other keys of the row for VIEW_PROBLEM; VIEW_SERVING uses the command */
 };
 
 /* This table has a row for each value of enum condition_kind. */

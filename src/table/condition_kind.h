@@ -119,8 +119,10 @@ enum __attribute__((packed)) condition_kind
     CONDITION_MORE_VIPS,
     CONDITION_TIE,
     CONDITION_LAST_RESORT, /* The node is chosen although a required check fails. */
+
+    CONDITION_BACKENDS_FAIL, /* All backends of one of a VIP's services fail. */
 };
-#define CONDITION_KINDS_N 86
+#define CONDITION_KINDS_N 87
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 #define STORED_CAUSE_FORMAT 7 /* the first data format with struct stored_cause */

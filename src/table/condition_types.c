@@ -281,6 +281,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_MAINTENANCE] = {"check {detail} is failing on the node", .code = "check-failing"},
         .in[VIEW_PLACEMENT] = {"a required check fails"},
         .in[VIEW_MOVE] = {"check {detail} failed on {node}", .code = "check-failed"},
+        .in[VIEW_SERVING] = {"its owner {node} fails the check {detail}"},
+        .problem = {.command = "vipctl check show {detail}"},
     },
     [CONDITION_CHECK_UNKNOWN] = {
         .code = "check-unknown",
@@ -333,6 +335,8 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_PLACEMENT] = {"a systemd unit of the VIP failed"},
         .in[VIEW_WAIT] = {"{vip} is held by {node}, but {units} fails there"},
         .in[VIEW_MOVE] = {"a systemd unit of the VIP failed on {node}"},
+        .in[VIEW_SERVING] = {"{units} fails on {node}"},
+        .problem = {.command = "journalctl -u vipd  # on {node}"},
     },
     [CONDITION_VIP_UNREACHABLE] = {
         .code = "vip-unreachable",
@@ -505,6 +509,11 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_LAST_RESORT] = {
         .code = "last-resort",
         .in[VIEW_PLACEMENT] = {"a required check fails, but no other node can hold the VIP"},
+    },
+    [CONDITION_BACKENDS_FAIL] = {
+        .code = "all-failed",
+        .in[VIEW_SERVING] = {"all backends of service {detail} fail"},
+        .problem = {.command = "vipctl service show {detail}"},
     },
 };
 /* clang-format on */

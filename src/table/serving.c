@@ -4,26 +4,35 @@
 
 #include <string.h>
 
+#include "table/refusal.h"
 #include "table/service_pool.h"
-#include "table/units.h"
 
-static struct serving_fault find_fault_on_owner(const struct table *table, const struct vip *vip)
+/* A condition whose detail is not copied, which keeps the scan of all VIPs cheap. */
+struct fault
+{
+    enum condition_kind kind;
+    const char *detail;
+    bool is_role;
+};
+
+static struct fault find_fault_on_owner(const struct table *table, const struct vip *vip)
 {
     if (vip->owner == SLOT_NONE) {
-        return (struct serving_fault){.kind = SERVING_FAULT_NONE};
+        return (struct fault){.kind = CONDITION_NONE};
     }
-    if (vip->obstacles.refusal.kind == REFUSAL_UNIT) {
-        return (struct serving_fault){.kind = SERVING_FAULT_UNIT, .name = units_get_list(table, vip)};
+    enum condition_kind refusal = refusal_get_condition(vip, vip->obstacles.refusal.kind);
+    if (condition_get_message(refusal, VIEW_SERVING) != NULL) {
+        return (struct fault){.kind = refusal, .detail = ""};
     }
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
         const struct check *check = &table->checks[slot];
 
         if (has_bit(check->failing, vip->owner)) {
-            return (struct serving_fault){
-                .kind = SERVING_FAULT_CHECK, .name = check->spec.name, .is_role = check->spec.role};
+            return (struct fault){
+                .kind = CONDITION_CHECK_FAILS, .detail = check->spec.name, .is_role = check->spec.role};
         }
     }
-    return (struct serving_fault){.kind = SERVING_FAULT_NONE};
+    return (struct fault){.kind = CONDITION_NONE};
 }
 
 static bool have_all_backends_failed(const struct service *service, const struct vip *vip)
@@ -33,30 +42,49 @@ static bool have_all_backends_failed(const struct service *service, const struct
     return service_all_backends_failed(service, &health, vip->address.addr.family);
 }
 
-struct serving_fault serving_find_fault(const struct table *table, int slot)
+static struct fault find_fault(const struct table *table, int slot)
 {
     const struct vip *vip = &table->vips[slot];
-    struct serving_fault fault = find_fault_on_owner(table, vip);
+    struct fault fault = find_fault_on_owner(table, vip);
 
-    if (fault.kind != SERVING_FAULT_NONE) {
+    if (fault.kind != CONDITION_NONE) {
         return fault;
     }
     FOR_FIRST(service, table->services, table->services_end) {
         FOR_FIRST(member, service->vips, service->n_vips) {
             if (*member == slot && have_all_backends_failed(service, vip)) {
-                return (struct serving_fault){
-                    .kind = SERVING_FAULT_BACKENDS, .name = service->name, .is_role = service->check.role};
+                return (struct fault){
+                    .kind = CONDITION_BACKENDS_FAIL, .detail = service->name, .is_role = service->check.role};
             }
         }
     }
     return fault;
 }
 
+bool serving_find_condition(const struct table *table, int slot, struct condition *ret)
+{
+    const struct vip *vip = &table->vips[slot];
+    const struct fault fault = find_fault(table, slot);
+
+    if (fault.kind == CONDITION_NONE) {
+        return false;
+    }
+    *ret = (struct condition){
+        .kind = fault.kind, .node = vip->owner, .vip = slot, .since_ms = vip->unserved_since_ms};
+    TEXT_COPY(ret->detail, fault.detail);
+    return true;
+}
+
+bool serving_lacks_role(const struct table *table, int slot)
+{
+    return find_fault(table, slot).is_role;
+}
+
 void serving_find_faulty_vips(const struct table *table, uint64_t ret[VIPS_MAX / 64])
 {
     memset(ret, 0, VIPS_MAX / 8);
     FOR_VIPS(slot, vip, table) {
-        if (find_fault_on_owner(table, vip).kind != SERVING_FAULT_NONE) {
+        if (find_fault_on_owner(table, vip).kind != CONDITION_NONE) {
             bitset_assign(ret, slot, true);
         }
     }

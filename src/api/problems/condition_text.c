@@ -61,6 +61,11 @@ const char *api_describe_condition(const struct api_call *call, const struct con
     return format_text(call, condition, condition_get_message(condition->kind, view));
 }
 
+const char *api_format_condition_command(const struct api_call *call, const struct condition *condition)
+{
+    return format_text(call, condition, CONDITION_TYPES[condition->kind].problem.command);
+}
+
 void api_add_condition_problem(const struct api_call *call, const struct condition *condition)
 {
     const struct condition_type *type = &CONDITION_TYPES[condition->kind];
@@ -68,7 +73,7 @@ void api_add_condition_problem(const struct api_call *call, const struct conditi
         .check = type->problem.category,
         .cause = type->problem.cause,
         .since_ms = condition->since_ms,
-        .command = format_text(call, condition, type->problem.command),
+        .command = api_format_condition_command(call, condition),
         .advice = format_text(call, condition, type->problem.advice),
     };
 

@@ -20,6 +20,9 @@ void api_list_node_conditions(const struct api_call *call, int slot, struct cond
 const char *api_describe_condition(const struct api_call *call, const struct condition *condition,
                                    enum condition_view view);
 
+/* Returns the command that shows or mends the condition, in the call's arena, or NULL if it has none. */
+const char *api_format_condition_command(const struct api_call *call, const struct condition *condition);
+
 /* Adds a condition that VIEW_PROBLEM shows to call->findings. */
 void api_add_condition_problem(const struct api_call *call, const struct condition *condition);
 

@@ -3,6 +3,7 @@
 #include "api/vip/serving.h"
 
 #include "api/events/notice_events.h"
+#include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
 #include "table/serving.h"
@@ -18,23 +19,13 @@ struct diagnosis
 
 static struct diagnosis diagnose_held_vip(const struct api_call *call, int slot)
 {
-    const struct serving_fault fault = serving_find_fault(call->table, slot);
-    const char *owner = api_get_node_name(call->table, call->table->vips[slot].owner);
+    struct condition condition;
 
-    switch (fault.kind) {
-    case SERVING_FAULT_NONE:
-        break;
-    case SERVING_FAULT_UNIT:
-        return (struct diagnosis){api_format(call, "%s fails on %s", fault.name, owner),
-                                  api_format(call, "journalctl -u vipd  # on %s", owner)};
-    case SERVING_FAULT_CHECK:
-        return (struct diagnosis){api_format(call, "its owner %s fails the check %s", owner, fault.name),
-                                  api_format(call, "vipctl check show %s", fault.name)};
-    case SERVING_FAULT_BACKENDS:
-        return (struct diagnosis){api_format(call, "all backends of service %s fail", fault.name),
-                                  api_format(call, "vipctl service show %s", fault.name)};
+    if (!serving_find_condition(call->table, slot, &condition)) {
+        return (struct diagnosis){.why = NULL};
     }
-    return (struct diagnosis){.why = NULL};
+    return (struct diagnosis){.why = api_describe_condition(call, &condition, VIEW_SERVING),
+                              .command = api_format_condition_command(call, &condition)};
 }
 
 void api_put_serving(const struct api_call *call, struct value *row, int slot, bool is_held)

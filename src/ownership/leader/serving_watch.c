@@ -52,7 +52,7 @@ static bool has_outage_begun(const struct core *core, int slot, time_ns now)
     if (!bitset_test(core->serving.faulty, slot) || !state_held(core, slot, now)) {
         return false;
     }
-    return now >= since + ROLE_GRACE_NS || !serving_find_fault(core->table, slot).is_role;
+    return now >= since + ROLE_GRACE_NS || !serving_lacks_role(core->table, slot);
 }
 
 /* Returns whether the VIP's required checks pass on its owner. A restarted owner has no results at first. */

@@ -30,6 +30,7 @@ static const char *const PLACEHOLDERS[CONDITION_VIEWS_N] = {
     [VIEW_VIP] = NAMES,
     [VIEW_ADDRESS] = API_NAMES,
     [VIEW_WAIT] = NAMES,
+    [VIEW_SERVING] = API_NAMES,
     [VIEW_MOVE] = "{detail}{node}",
     [VIEW_PROBLEM] = API_NAMES,
 };
@@ -91,6 +92,7 @@ static void test_reported_faults_have_their_messages(void **state)
 
         assert_true(condition_has_effect(type->condition, EFFECT_LAST_CHOICE));
         assert_shown(type->condition, type->withholds_address ? VIEW_VIP : VIEW_WAIT);
+        assert_shown(type->condition, type->withholds_address ? VIEW_ADDRESS : VIEW_SERVING);
         assert_shown(type->condition, VIEW_PLACEMENT);
         assert_shown(type->condition, VIEW_MOVE);
     }
