@@ -49,6 +49,8 @@ struct api_metrics
     uint64_t announcements_failed;
     struct api_check_counters checks[CHECKS_MAX];
 
+    struct histogram not_serving; /* outages of held VIPs that this node has recorded as the leader */
+
     struct histogram delays; /* lateness of the event loop's timers */
     struct histogram work;   /* CPU time of each iteration of the event loop */
     uint64_t work_longest_us;

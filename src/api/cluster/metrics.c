@@ -46,6 +46,8 @@ void api_count_history_events(struct api_metrics *metrics, const struct table *t
             metrics->moves[entry->reason]++;
         } else if (entry->kind == HISTORY_FENCE && proposed_here && event.to != SLOT_NONE) {
             count_node_fencing(metrics, table, event.to);
+        } else if (history_is_outage_of_held_vips(entry) && proposed_here) {
+            histogram_add_sample(&metrics->not_serving, (uint64_t)entry->took_ms * 1000);
         }
     }
 }
@@ -144,6 +146,8 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
                       metrics->leases_lost);
     add_histogram(writer, "outage_seconds", "How long VIPs were down before this node took them.",
                   core_get_outage_histogram(writer->call->core));
+    add_histogram(writer, "not_serving_seconds", "How long VIPs were held, but not serving.",
+                  &metrics->not_serving);
     add_histogram(writer, "loop_delay_seconds", "How late the event loop handled its timers.",
                   &metrics->delays);
     add_histogram(writer, "loop_work_seconds", "Processor time of the event loop per iteration.",

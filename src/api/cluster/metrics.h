@@ -12,9 +12,9 @@ struct api_call;
 struct value;
 
 /*
- * Adds to `metrics` the VIP moves and node fencings in the cluster's history, starting at event number
- * `first_event`. `self` is this node's index in the node table. Fencings are counted only if `proposed_here`
- * is true, which means that this node proposed the events as the leader.
+ * Adds to `metrics` the VIP moves, node fencings and outages of held VIPs in the cluster's history, starting
+ * at event number `first_event`. `self` is this node's index in the node table. Fencings and outages are
+ * counted only if `proposed_here` is true, which means that this node proposed the events as the leader.
  */
 void api_count_history_events(struct api_metrics *metrics, const struct table *table, uint64_t first_event,
                               int self, bool proposed_here);

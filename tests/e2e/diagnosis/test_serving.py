@@ -47,3 +47,4 @@ def test_dead_application_pages_and_counts_as_an_outage(fault):
         begin, outage = [row for row in node.rows("history", "--vip", "web") if row.get("cause") == "not-serving"]
         assert (begin["kind"], outage["kind"]) == ("not-serving", "outage")
         assert outage["from"] < begin["at_ms"] < outage["until"]
+        assert any("vipd_not_serving_seconds_count 1" in one.vipctl_raw("metrics").stdout for one in cluster)
