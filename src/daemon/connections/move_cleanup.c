@@ -30,26 +30,11 @@ struct move_cleanup
     struct flow_scan scan;
 };
 
-/* The load balancer carries its flows to the next owner, and needs their conntrack entries for that. */
-static bool has_udp_service(const struct table *table, int slot)
-{
-    FOR_FIRST(service, table->services, table->services_end) {
-        for (int i = 0; i < service->n_vips; i++) {
-            if (service->vips[i] == slot && service->protocol != SERVICE_TCP) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 static void record_movement(struct move_cleanup *cleanup, int slot, enum vip_movement movement)
 {
     bitset_assign(cleanup->was_here, slot, movement == MOVEMENT_ARRIVED);
-    if (!has_udp_service(cleanup->context->table, slot)) {
-        cleanup->movements[slot] = (uint8_t)movement;
-        cleanup->has_movements = true;
-    }
+    cleanup->movements[slot] = (uint8_t)movement;
+    cleanup->has_movements = true;
 }
 
 void move_cleanup_record_arrival(struct move_cleanup *cleanup, int slot)
@@ -93,6 +78,22 @@ static void find_departures(struct move_cleanup *cleanup)
     }
 }
 
+static void copy_udp_services(const struct table *table, struct stale_flows_input *input)
+{
+    input->n_services = 0;
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->protocol == SERVICE_TCP) {
+            continue;
+        }
+        struct udp_service *copy = &input->services[input->n_services++];
+
+        copy->n_vips = service->n_vips;
+        copy->n_ports = service->n_ports;
+        memcpy(copy->vips, service->vips, sizeof copy->vips);
+        memcpy(copy->ports, service->ports, sizeof copy->ports);
+    }
+}
+
 static void start_flow_scan(struct move_cleanup *cleanup)
 {
     const struct context *context = cleanup->context;
@@ -102,6 +103,7 @@ static void start_flow_scan(struct move_cleanup *cleanup)
     input->n_vips = 0;
     FOR_USED_VIPS(slot, vip, context->table) {
         input->vips[input->n_vips++] = (struct moved_vip){.addr = addr_without_zone(&vip->address.addr),
+                                                          .slot = (uint16_t)slot,
                                                           .movement = cleanup->movements[slot]};
         cleanup->movements[slot] = MOVEMENT_NONE;
     }
@@ -109,6 +111,7 @@ static void start_flow_scan(struct move_cleanup *cleanup)
     FOR_FIRST(entry, mirror->addresses, mirror->end) {
         input->host_addrs[input->n_host_addrs++] = entry->addr;
     }
+    copy_udp_services(context->table, input);
     cleanup->has_movements = false;
     worker_queue(context->workers[WORKER_TABLES], &cleanup->scan.job);
 }

@@ -102,6 +102,29 @@ static bool may_predate_move(enum vip_movement movement, const struct parsed_tup
     return false;
 }
 
+static bool has_port(const struct udp_service *service, uint16_t port)
+{
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        if (port >= range->first && port <= range->last) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_port_of_service(const struct stale_flows_input *input, const struct moved_vip *vip,
+                               uint16_t port)
+{
+    FOR_FIRST(service, input->services, input->n_services) {
+        FOR_FIRST(slot, service->vips, service->n_vips) {
+            if (*slot == vip->slot && has_port(service, port)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool is_stale(void *ud, const struct parsed_tuple *original, const struct parsed_tuple *reply)
 {
     const struct search *search = ud;
@@ -113,8 +136,9 @@ static bool is_stale(void *ud, const struct parsed_tuple *original, const struct
         return false;
     }
     /* A program on the VIP's holder sends from the VIP itself. */
-    return addr_equal(&original->source.addr, &vip->addr) ||
-           is_host_or_container(search, &original->source.addr);
+    bool is_local = addr_equal(&original->source.addr, &vip->addr) ||
+                    is_host_or_container(search, &original->source.addr);
+    return is_local && !is_port_of_service(search->input, vip, original->destination.port);
 }
 
 static bool has_moved_vip(const struct stale_flows_input *input, uint8_t family)

@@ -5,7 +5,7 @@
  */
 
 #include "io/net/mirror.h"
-#include "table/limits.h"
+#include "table/service.h"
 
 enum vip_movement
 {
@@ -17,15 +17,28 @@ enum vip_movement
 struct moved_vip
 {
     struct addr addr;
+    uint16_t slot;
     enum vip_movement movement;
+};
+
+/* The load balancer carries a service's flows to the next owner, and needs their conntrack entries for that.
+ */
+struct udp_service
+{
+    uint8_t n_vips;
+    uint8_t n_ports;
+    uint16_t vips[SERVICE_VIPS_MAX];
+    struct port_range ports[SERVICE_PORTS_MAX];
 };
 
 struct stale_flows_input
 {
     uint32_t n_vips;
     uint32_t n_host_addrs;
+    uint32_t n_services;
     struct moved_vip vips[VIPS_MAX]; /* all VIPs, because their subnets are not those of containers */
     struct addr host_addrs[MIRROR_ADDRESSES_MAX];
+    struct udp_service services[SERVICES_MAX];
 };
 
 /* Deletes the entries, and may reorder the input. Returns 0 or -errno. Only a worker may call it. */

@@ -6,7 +6,7 @@ import socket
 import pytest
 
 from cluster import PATIENCE_S, wait_until
-from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
+from published_ports import CLIENTS, GUEST4, GUEST6, SERVER_PORT, SERVICE_PORT, TCP, UDP, VIP4, VIPS, Site, get_container
 
 PUBLISHED_PORT = 53
 
@@ -70,7 +70,13 @@ def test_udp_flows_of_nodes_and_their_containers_follow_the_vip(site):
     a, b, _ = site
     for node in (a, b):
         node.exec("nft", "-f", "-", input=RULES)
-    senders = [site.open_flows(ports=[PUBLISHED_PORT], kinds=[UDP], netns=netns) for netns in (b.netns, get_container(a), get_container(b))]
+    backend = f"{CLIENTS[0]}:{SERVER_PORT}"
+    a.vipctl("service", "add", "logs", "--vip", VIP4, "--port", f"{SERVICE_PORT}/udp", "--to", backend, "--tcp", "--wait")
+    hosts = b.netns, get_container(a), get_container(b)
+    senders = [site.open_flows(ports=[PUBLISHED_PORT], kinds=[UDP], netns=netns) for netns in hosts]
+    balanced = [site.open_flows([VIP4], [SERVICE_PORT], [UDP], netns) for netns in hosts]
+    for flows in balanced:
+        site.wait_delivered(flows, "client")
     for flows in senders:
         site.wait_delivered(flows, "a")
     copied = ("-p", "udp", "-s", CLIENTS[0], "-d", VIP4, "--sport", "1234", "--dport", "53")  # as if by conntrackd
@@ -81,5 +87,7 @@ def test_udp_flows_of_nodes_and_their_containers_follow_the_vip(site):
         site.move_vips(owner)
         for flows in senders:
             site.wait_delivered(flows, owner.name)
+        for flows in balanced:
+            site.wait_delivered(flows, "client")
     for node in (a, b):
         assert "sport=1234" in node.exec("conntrack", "-L", *copied).stdout
