@@ -39,6 +39,7 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
     uint64_t n_backends = 0;
     uint64_t n_up = 0;
     uint64_t n_draining = 0;
+    uint64_t n_unknown = 0;
 
     for (int slot = 0; slot < call->table->services_end; slot++) {
         const struct service *service = &call->table->services[slot];
@@ -62,6 +63,7 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
                 append_down_backend_to_list(call, down, service, &service->backends[i]);
                 break;
             case API_BACKEND_UNCHECKED:
+                n_unknown++;
                 break;
             }
         }
@@ -71,8 +73,8 @@ void api_put_service_summary(const struct api_call *call, struct value *result)
         n_backends += service->n_backends;
     }
     if (n_services > 0) {
-        value_fill(call->arena, row, "total %ju, backends %ju, up %ju, draining %ju, down %p", n_services,
-                   n_backends, n_up, n_draining, down);
+        value_fill(call->arena, row, "total %ju, backends %ju, up %ju, draining %ju, unknown %ju?, down %p",
+                   n_services, n_backends, n_up, n_draining, n_unknown, down);
         value_fill(call->arena, result, "services %p", row);
     }
 }

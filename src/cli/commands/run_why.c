@@ -188,6 +188,19 @@ static void show_voters(struct cli *cli, const struct vipd_value *result)
 
 #define PLAN_NAMES 1000 /* of VIPs that an answer has at most */
 
+/* Returns whether a VIP that counts as lost would still move, for lack of a better node. */
+static bool has_move_of_lost_vip(const struct vipd_value *result)
+{
+    FOR_EACH(name, vipd_get(result, "nowhere")) {
+        FOR_EACH(move, vipd_get(result, "rows")) {
+            if (has_text(move, "vip", vipd_text(name, "")) && get_text_or(move, "to", NULL) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void show_plan(struct cli *cli, const struct vipd_value *result)
 {
     uint64_t moves = get_uint(result, "moves");
@@ -198,7 +211,9 @@ static void show_plan(struct cli *cli, const struct vipd_value *result)
         show_voters(cli, result);
     }
     if (nowhere > 0) {
-        say(cli, "%s: ", COLOURED("no node could hold", COLOUR_BAD));
+        const char *loss = has_move_of_lost_vip(result) ? "expected to fail on every remaining node" : "no node could hold";
+
+        say(cli, "%s: ", COLOURED(loss, COLOUR_BAD));
         if (nowhere > 10) {
             say(cli, "%s%u VIPs, among them ", nowhere >= PLAN_NAMES ? "at least " : "", nowhere);
         }

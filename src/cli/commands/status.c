@@ -216,12 +216,21 @@ static unsigned print_service_summary(struct cli *cli, const struct vipd_value *
     const struct vipd_value *down = vipd_get(services, "down");
     uint64_t n_services = get_uint(services, "total");
     uint64_t n_draining = get_uint(services, "draining");
+    uint64_t n_backends = get_uint(services, "backends");
+    uint64_t n_up = get_uint(services, "up");
+    uint64_t n_unknown = get_uint(services, "unknown");
 
     if (n_services == 0) {
         return 0;
     }
-    say(cli, "%ju service%s: %ju of %ju backends up", n_services, plural(n_services),
-        get_uint(services, "up"), get_uint(services, "backends"));
+    say(cli, "%ju service%s: ", n_services, plural(n_services));
+    if (n_unknown > 0 && n_up == 0) {
+        say(cli, "the state of %ju of %ju backends is unknown", n_unknown, n_backends);
+    } else if (n_unknown > 0) {
+        say(cli, "%ju of %ju backends up, %ju unknown", n_up, n_backends, n_unknown);
+    } else {
+        say(cli, "%ju of %ju backends up", n_up, n_backends);
+    }
     if (n_draining > 0) {
         say(cli, ", %ju draining", n_draining);
     }

@@ -15,6 +15,19 @@ static const struct phrase MOVE_REASONS[] = {
     {"return", "returned"},
 };
 
+/* These causes make the reason "health" more precise. */
+static const struct phrase MOVE_FAULTS[] = {
+    {"check-failed", "check failed"},
+    {"role-lost", "role lost"},
+    {"interface-failed", "interface failed"},
+    {"bgp-session-lost", "BGP session lost"},
+    {"unit-failed", "unit failed"},
+    {"address-refused", "address refused"},
+    {"vip-unreachable", "VIP unreachable"},
+    {"no-packet-fence", "no packet fence"},
+    {"cannot-forward-services", "no load balancer"},
+};
+
 static const struct phrase EVENT_KINDS[] = {
     {"found", "cluster created"},
     {"recover", "cluster recovered"},
@@ -118,6 +131,11 @@ static const char *find_phrase(const struct phrase *phrases, size_t n_phrases, c
 
 const char *phrase_for_move_reason(const struct vipd_value *row)
 {
+    FOR_ALL(fault, MOVE_FAULTS) {
+        if (has_text(row, "reason", "health") && has_text(row, "cause", fault->code)) {
+            return fault->text;
+        }
+    }
     return find_phrase(MOVE_REASONS, LENGTH(MOVE_REASONS), get_text(row, "reason"));
 }
 
