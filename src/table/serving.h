@@ -8,6 +8,9 @@
 
 #define SERVING_FORMAT 7 /* the first data format that has COMMAND_SERVING */
 
+/* A fault that ends within this time, for example by a move, is no outage. */
+#define SERVING_GRACE_MS 2000
+
 /* Returns whether the VIP in `slot` would serve no client even while its owner holds it. If so, *ret is the
  * condition, which VIEW_SERVING shows. */
 bool serving_find_condition(const struct table *table, int slot, struct condition *ret);

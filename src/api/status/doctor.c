@@ -467,7 +467,7 @@ static void find_restless(const struct api_call *call)
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
         int slot = entry->kind == HISTORY_MOVE && is_unasked(entry->reason) ? table_vip_by_name(table, entry->subject) : SLOT_NONE;
 
-        if (entry->at_ms < call->view->wall_ms - RESTLESS_MS) {
+        if (entry->kind == HISTORY_MOVE && entry->at_ms < call->view->wall_ms - RESTLESS_MS) {
             break;
         }
         if (slot != SLOT_NONE) {

@@ -6,8 +6,7 @@
 #include "table/refusal.h"
 #include "table/serving.h"
 
-/* A fault that a move mends within this time is no outage. */
-#define FAULT_GRACE_NS (2000 * MS)
+#define FAULT_GRACE_NS (SERVING_GRACE_MS * MS)
 /* While a role moves, no server passes its check for a few intervals. */
 #define ROLE_GRACE_NS (10000 * MS)
 /* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
@@ -72,6 +71,10 @@ static bool has_outage_ended(const struct core *core, int slot, time_ns now)
 
     if (vip->unserved_since_ms == 0) {
         return false;
+    }
+    if (core->outage_record.n_back > 0) {
+        return false; /* A time without a holder is recorded first, so that it can be left out of this outage.
+                       */
     }
     if (!vip->settings.enabled) {
         return true;

@@ -144,6 +144,8 @@ void apply_store_document_services(const struct apply *apply);
 /* apply_reachability_report.c */
 void apply_outage(const struct apply *apply);
 void apply_serving(const struct apply *apply);
+/* Records for how long the VIPs of a COMMAND_OUTAGE were not serving before they lost their holder. */
+void apply_record_unserved_time_before_outage(const struct apply *apply);
 
 /* apply_receiver.c */
 void apply_notify_set(const struct apply *apply);

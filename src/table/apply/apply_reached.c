@@ -58,6 +58,7 @@ void apply_outage(const struct apply *apply)
     const char *name = "";
     uint16_t n_vips = 0;
 
+    apply_record_unserved_time_before_outage(apply);
     for (uint32_t i = 0; i < command->outage.n_vips; i++) {
         struct vip *vip = &table->vips[command->outage.vips[i]];
 

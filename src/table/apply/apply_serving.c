@@ -2,6 +2,7 @@
 
 #include "table/apply/apply.h"
 #include "table/refusal.h"
+#include "table/serving.h"
 
 /* Returns the VIP that `item` names, or NULL if it has been moved or deleted since (rule L0). */
 static struct vip *find_unmoved_vip(struct table *table, const struct move *item)
@@ -31,32 +32,71 @@ static void begin_outage(const struct apply *apply, const struct serving_command
     }
 }
 
-static void end_outage(const struct apply *apply, const struct serving_command *command)
+/* The VIPs of one outage event. */
+struct outage
 {
-    struct table *table = apply->table;
-    int64_t from_ms = apply->command->at_ms;
-    const char *name = "";
-    uint16_t n_vips = 0;
+    int64_t from_ms;
+    int64_t until_ms;
+    const char *name;
+    uint16_t n_vips;
+};
 
-    FOR_FIRST(item, command->vips, command->n_vips) {
-        struct vip *vip = find_unmoved_vip(table, item);
+/* The time before `held_ms` is in earlier events. */
+static void add_vip_to_outage(struct outage *outage, const struct vip *vip)
+{
+    int64_t from_ms = MAX(vip->unserved_since_ms, vip->held_ms);
 
-        if (vip != NULL && vip->unserved_since_ms != 0) {
-            from_ms = MIN(vip->unserved_since_ms, from_ms);
-            vip->unserved_since_ms = 0;
-            add_event(apply, HISTORY_NOT_SERVING_END, vip);
-            name = vip->name;
-            n_vips++;
-        }
-    }
-    if (n_vips == 0) {
+    if (from_ms > outage->until_ms || (uint64_t)outage->until_ms - (uint64_t)from_ms < SERVING_GRACE_MS) {
         return;
     }
-    apply_add_history_event(apply, HISTORY_OUTAGE, REASON_HEALTH, SLOT_NONE, SLOT_NONE,
-                            n_vips == 1 ? name : "");
+    outage->from_ms = MIN(outage->from_ms, from_ms);
+    outage->name = outage->n_vips == 0 ? vip->name : "";
+    outage->n_vips++;
+}
+
+static void record_outage(const struct apply *apply, const struct outage *outage)
+{
+    struct table *table = apply->table;
+
+    if (outage->n_vips == 0) {
+        return;
+    }
+    apply_add_history_event(apply, HISTORY_OUTAGE, REASON_HEALTH, SLOT_NONE, SLOT_NONE, outage->name);
     struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
-    entry->took_ms = (uint32_t)MIN((uint64_t)entry->at_ms - (uint64_t)from_ms, UINT32_MAX);
-    entry->missed = n_vips;
+    entry->at_ms = outage->until_ms;
+    entry->took_ms = (uint32_t)MIN((uint64_t)outage->until_ms - (uint64_t)outage->from_ms, UINT32_MAX);
+    entry->missed = outage->n_vips;
+}
+
+void apply_record_unserved_time_before_outage(const struct apply *apply)
+{
+    const struct command *command = apply->command;
+    struct outage outage = {.from_ms = INT64_MAX, .until_ms = command->outage.from_ms};
+
+    FOR_FIRST(slot, command->outage.vips, command->outage.n_vips) {
+        const struct vip *vip = &apply->table->vips[*slot];
+
+        if (vip_is_there(vip) && vip->unserved_since_ms != 0) {
+            add_vip_to_outage(&outage, vip);
+        }
+    }
+    record_outage(apply, &outage);
+}
+
+static void end_outage(const struct apply *apply, const struct serving_command *command)
+{
+    struct outage outage = {.from_ms = INT64_MAX, .until_ms = apply->command->at_ms};
+
+    FOR_FIRST(item, command->vips, command->n_vips) {
+        struct vip *vip = find_unmoved_vip(apply->table, item);
+
+        if (vip != NULL && vip->unserved_since_ms != 0) {
+            add_vip_to_outage(&outage, vip);
+            vip->unserved_since_ms = 0;
+            add_event(apply, HISTORY_NOT_SERVING_END, vip);
+        }
+    }
+    record_outage(apply, &outage);
 }
 
 static void end_trials(const struct apply *apply, const struct serving_command *command)

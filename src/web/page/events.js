@@ -5,7 +5,10 @@ const CHART_BARS = 96; /* number of bars in the chart; for a day, each bar cover
 const EVENT_LINES_DEFAULT = 15;
 let eventLinesShown = EVENT_LINES_DEFAULT;
 
-const isFaultEvent = (event) => event.severity !== "info" && !event.over;
+const isFaultEvent = (event) => event.severity !== "info" && !isRecoveryEvent(event);
+
+/* The recovery of a unit resolves no alert, so its `over` is false. */
+const isRecoveryEvent = (event) => event.over || event.kind === "unit-runs";
 
 function renderEventChart(events) {
   const end = Date.now(),
@@ -169,7 +172,7 @@ function createSeverityBadge(event) {
   if (isFaultEvent(event)) {
     return createBadge(event.severity, event.severity === "critical" ? "bad" : "warn");
   }
-  return event.over ? createBadge("over", "good") : createElement("span");
+  return isRecoveryEvent(event) ? createBadge("over", "good") : createElement("span");
 }
 
 function createEventItem(group) {

@@ -155,11 +155,20 @@ function describeRedundancy({ survives, losses, pair }) {
     : `${condition}, no node could hold ${formatNameList([...new Set(losses.flatMap((loss) => loss.vips))], SIMILAR_SHOWN_MAX)}.`;
 }
 
-/* Returns the durations, in milliseconds, of the outages in the selected period. */
-const getOutageDurations = () =>
-  [...known.events.values()]
-    .filter((event) => event.kind === "outage")
-    .map((event) => event.until - event.from);
+/* Returns the outages in the selected period, sorted by their start. */
+const getOutages = () =>
+  [...known.events.values()].filter((event) => event.kind === "outage").sort((a, b) => a.from - b.from);
+
+/* Returns for how many milliseconds some VIP was down. The outages of different VIPs may overlap. */
+function sumDowntime(outages) {
+  let total = 0;
+  let counted = 0;
+  for (const { from, until } of outages) {
+    total += Math.max(until - Math.max(from, counted), 0);
+    counted = Math.max(counted, until);
+  }
+  return total;
+}
 
 const ICON_COLOURS = { good: "#2a9d5c", warn: "#d9822b", bad: "#d03b36" };
 
@@ -174,10 +183,11 @@ function formatOutageDurations(outages) {
   if (outages.length === 0) {
     return "";
   }
-  const total = formatPreciseDuration(outages.reduce((a, b) => a + b, 0));
+  const total = formatPreciseDuration(sumDowntime(outages));
+  const durations = outages.map(({ from, until }) => until - from);
   return outages.length === 1
     ? ` · ${total}`
-    : ` · ${total}, longest ${formatPreciseDuration(Math.max(...outages))}`;
+    : ` · ${total}, longest ${formatPreciseDuration(Math.max(...durations))}`;
 }
 
 function renderHealthSummary(status) {
@@ -186,7 +196,7 @@ function renderHealthSummary(status) {
   const is = getHealthTone(status, problems);
   /* A drained node counts as up. */
   const up = nodes.filter((node) => STATE_TONES[node.status] !== "bad" && node.status !== "unknown").length;
-  const outages = getOutageDurations();
+  const outages = getOutages();
   renderIfChanged(
     getElement("health"),
     [

@@ -337,6 +337,19 @@ def test_page_shows_a_vip_that_is_not_serving_in_red_above_the_nodes(chrome):
 
 
 @needs_browser
+def test_page_counts_overlapping_outages_once_and_shows_recoveries_as_over(chrome):
+    scene = scenes.Scene()
+    for name, start in (("shop", scene.now - 90_000), ("api", scene.now - 80_000)):
+        scene.add_event(0, "outage", name, f"{name} was down", **{"from": start, "until": start + 20_000})
+    scene.add_event(0, "unit-runs", "shop", "the units no longer fail", severity="warning")
+    with scenes.Server(VIPCTL, scene) as url:
+        open_page(chrome, url)
+        wait_element_shows(chrome, "#health", "· 30", "longest 20")
+        wait_element_shows(chrome, "#event-list [data-is=good]", "over")
+        assert_no_browser_errors(chrome)
+
+
+@needs_browser
 def test_page_escapes_names_and_paginates_many_vips(chrome):
     """The scene has 10,000 VIPs on 64 nodes, and one VIP's name is an HTML injection."""
     scene = scenes.make_large_scene()

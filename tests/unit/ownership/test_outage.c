@@ -199,6 +199,63 @@ static void test_outage_of_deleted_vip_is_not_proposed_forever(void **state)
     assert_int_equal(cluster->table->applied, applied);
 }
 
+/* Lets the VIP fail for 5 s on node a, have no holder for 5 s, and fail on a for `after_ms` again. */
+static void interrupt_outage_of_held_vip(unsigned after_ms)
+{
+    struct table *table = cluster->table;
+    struct service *service = &table->services[0];
+
+    add_movable_vip("web", "10.0.0.50/24", 0);
+    table->format = FORMAT_LAST;
+    *service = (struct service){.name = "site", .n_vips = 1, .n_backends = 1};
+    service->backends[0] = (struct backend){.at = table->nodes[1].at, .weight = 1, .has_failed = true};
+    table->services_end = 1;
+    cluster_pass(cluster, 5000);
+
+    table->vips[0].settings.nodes = ONLY_A_MISSING_NODE;
+    cluster_move_vip(cluster, "web", SLOT_NONE, REASON_HEALTH);
+    cluster_pass(cluster, 5000);
+
+    table->vips[0].settings.nodes = 0;
+    cluster_move_vip(cluster, "web", 0, REASON_NEW);
+    cluster_pass(cluster, after_ms);
+    table->services_end = 0;
+    cluster_pass(cluster, 3000);
+    assert_int_equal(table->vips[0].unserved_since_ms, 0);
+}
+
+static void assert_consecutive_outages_of_5_s(unsigned n_expected)
+{
+    int64_t until_ms = 0;
+    unsigned n = 0;
+
+    for (uint64_t i = 0; i < cluster->table->n_history; i++) {
+        const struct history *entry = history_get_entry(cluster->table, i);
+
+        if (entry->kind != HISTORY_OUTAGE) {
+            continue;
+        }
+        assert_true(n == 0 || entry->at_ms - entry->took_ms == until_ms);
+        assert_in_range(entry->took_ms, 4500, 5500);
+        assert_int_equal(history_is_outage_of_held_vips(entry), n != 1);
+        until_ms = entry->at_ms;
+        n++;
+    }
+    assert_int_equal(n, n_expected);
+}
+
+static void test_loss_of_holder_splits_an_outage(void **state)
+{
+    interrupt_outage_of_held_vip(5000);
+    assert_consecutive_outages_of_5_s(3);
+}
+
+static void test_outage_that_ends_with_a_new_holder_is_counted_once(void **state)
+{
+    interrupt_outage_of_held_vip(0);
+    assert_consecutive_outages_of_5_s(2);
+}
+
 static void test_histogram_sorts_values_into_buckets(void **state)
 {
     struct histogram histogram = {.sum_us = 0};
@@ -275,6 +332,10 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_of_deleted_vip_is_not_proposed_forever, open_test_cluster,
                                         close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_loss_of_holder_splits_an_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_outage_that_ends_with_a_new_holder_is_counted_once,
+                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
