@@ -17,6 +17,8 @@
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
+/* A hook is slow if its timeout is at least this long. */
+#define SLOW_HOOK_MIN_MS 2500
 #define OUTAGE_FORMAT 3 /* the first format that has COMMAND_OUTAGE */
 
 int64_t core_get_unheld_since_ms(const struct core *core, int vip)
@@ -82,6 +84,42 @@ static void add_recovered_vip_to_outage_record(struct core *core, int vip)
     core->outage_record.n_back++;
 }
 
+/* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */
+static bool answers_on_previous_owner(const struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (!reason_is_planned(vip->reason) || core_previous_owner_has_released(core, slot, now)) {
+        return false;
+    }
+    const struct heartbeat *last = &core->hearing[vip->prev].last;
+    bool is_silent = vip->prev != core->slot && core_silent(core, vip->prev, now);
+    if (is_silent || !last->hands_over || last->lease_ms == 0) {
+        return false;
+    }
+    const struct link *link = table_link_for(core->table, vip->prev, vip);
+    return link != NULL && link->up;
+}
+
+/* Returns the nodes that run a slow before-release hook. Other VIPs of its group wait for it too. */
+static uint64_t find_nodes_with_slow_hooks(const struct core *core, time_ns now)
+{
+    uint64_t nodes = 0;
+
+    if (core->lead.any_unsettled == 0) {
+        return 0;
+    }
+    FOR_VIPS(slot, vip, core->table) {
+        const struct hook *hook = table_hook(core->table, vip, HOOK_BEFORE_RELEASE);
+
+        if (hook != NULL && hook->timeout_ms >= SLOW_HOOK_MIN_MS &&
+            answers_on_previous_owner(core, slot, now)) {
+            nodes |= 1ull << vip->prev;
+        }
+    }
+    return nodes;
+}
+
 /* Notes since when each VIP has had no holder, and collects the VIPs that are held again after a long
  * outage. */
 static void scan_vips_for_outages(struct core *core, time_ns now)
@@ -94,14 +132,16 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
     int64_t recorded_min_ms = core->outage_record.no_majority
                                   ? RECORDED_OUTAGE_MIN_MS
                                   : (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS;
+    uint64_t slow_nodes = find_nodes_with_slow_hooks(core, now);
 
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         int64_t *missing = &core->outage_record.missing[i];
+        bool waits_for_hook = in_set(slow_nodes, v->prev) && answers_on_previous_owner(core, i, now);
         if (!is_enabled_vip(v)) {
             *missing = 0;
             bit_put(core->outage_record.had, (unsigned)i, false);
-        } else if (!state_held(core, i, now)) {
+        } else if (!state_held(core, i, now) && !waits_for_hook) {
             if (*missing == 0 && bit_get(core->outage_record.had, (unsigned)i)) {
                 *missing = core->wall_ms;
             }

@@ -256,6 +256,42 @@ static void test_outage_that_ends_with_a_new_holder_is_counted_once(void **state
     assert_consecutive_outages_of_5_s(2);
 }
 
+/* The hook never exits, so node a keeps the VIP until its timeout. The target dies meanwhile. Returns the
+ * number of outage events. */
+static unsigned move_with_slow_hook(enum reason reason)
+{
+    struct vip_spec spec = {.name = "web",
+                            .settings = {.enabled = true, .pinned = SLOT_NONE, .no_probe = true, .nodes = 1},
+                            .hooks[HOOK_BEFORE_RELEASE] = {.program = "slow", .timeout_ms = 10000}};
+    unsigned n = 0;
+
+    cluster->table->format = FORMAT_LAST;
+    assert_int_equal(prefix_parse("10.0.0.50/24", &spec.address, NULL), 0);
+    cluster_entry(cluster, &(struct command){.type = COMMAND_VIP_ADD,
+                                             .format = FORMAT_LAST,
+                                             .vip_add = {.n_vips = 1, .vips = &spec}});
+    cluster_pass(cluster, 1000);
+    cluster->table->vips[0].settings.nodes = 0;
+    cluster_move_vip(cluster, "web", 1, reason);
+    simulate_crash_of_node_b();
+    cluster_pass(cluster, 15000);
+    for (uint64_t i = 0; i < cluster->table->n_history; i++) {
+        n += history_get_entry(cluster->table, i)->kind == HISTORY_OUTAGE;
+    }
+    return n;
+}
+
+static void test_slow_hook_of_planned_move_is_no_outage(void **state)
+{
+    assert_int_equal(move_with_slow_hook(REASON_MANUAL), 0);
+    assert_in_range(get_total_outage_ms(), 0, 500);
+}
+
+static void test_slow_hook_after_a_fault_is_an_outage(void **state)
+{
+    assert_int_equal(move_with_slow_hook(REASON_HEALTH), 1);
+}
+
 static void test_histogram_sorts_values_into_buckets(void **state)
 {
     struct histogram histogram = {.sum_us = 0};
@@ -336,6 +372,10 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_that_ends_with_a_new_holder_is_counted_once,
                                         open_test_cluster, close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_slow_hook_of_planned_move_is_no_outage, open_test_cluster,
+                                        close_test_cluster),
+        cmocka_unit_test_setup_teardown(test_slow_hook_after_a_fault_is_an_outage, open_test_cluster,
+                                        close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
