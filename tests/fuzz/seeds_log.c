@@ -439,6 +439,22 @@ static void timing_and_later_commands(void)
     entry(&command, NULL);
 }
 
+/* Begins and ends an outage of two held VIPs, and ends their trials. */
+static void serving(void)
+{
+    const struct move vips[] = {move_of(0, 0, REASON_NEW), move_of(1, 2, REASON_NEW)};
+
+    for (enum serving_change change = 0; change < SERVING_CHANGES_N; change++) {
+        const struct command command = {.type = COMMAND_SERVING, .at_ms = 9000, .serving = {change, 1000, LENGTH(vips), vips}};
+        size_t start = log_len + 2;
+
+        entry(&command, NULL);
+        if (change == SERVING_OUTAGE_BEGINS) {
+            seed("command", "serving", log_bytes + start, log_len - start);
+        }
+    }
+}
+
 /* Adds a routed VIP with a unit and a link-local VIP, which need format 6. */
 static void add_later_vips(void)
 {
@@ -474,6 +490,7 @@ static void newest_log(void)
     checks();
     maintenance();
     timing_and_later_commands();
+    serving();
     fence(NULL);
     of_node(COMMAND_CLEAR, 0, NULL);
     of_node(COMMAND_ADMIT, 0, NULL);
