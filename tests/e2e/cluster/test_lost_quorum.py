@@ -2,8 +2,9 @@
 
 import json
 
-from cluster import CALM, NOT_FOUND, UNSAFE, Cluster, ip_batch, wait_until
+from cluster import CALM, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, ip_batch, wait_until
 from pairs import WAIT_S, Pair
+from witness import compiled
 
 YIELDED = 1  # the exit status after which systemd restarts the daemon
 
@@ -11,6 +12,12 @@ YIELDED = 1  # the exit status after which systemd restarts the daemon
 def power_off(node, vip):
     Pair.power_off(node)
     ip_batch([f"addr flush to {vip.split('/')[0]}/32"], node.netns)
+
+
+def power_on_with_logged_syncs(node):
+    library = compiled(TOP / "build" / "e2e", HARNESS / "logged_syncs.c", ["-shared", "-fPIC"])
+    node.carry(True)
+    node.start(before=("env", f"LD_PRELOAD={library}"))
 
 
 def wait_for_advice(node, command):
@@ -47,10 +54,11 @@ def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
             assert b.vipctl("takeover", "a", "c")["peers"] == ["a", "c"]
             assert cluster.wait_served(witness, vip) is b
             for node in (a, c):
-                Pair.power_on(node)
+                power_on_with_logged_syncs(node)
                 cluster.wait_formed()
                 (saved,) = node.data.glob("superseded-*.yaml")
                 assert lost in saved.read_text() and get_addresses(node) == {vip}
+                assert f"fsync by worker: {saved.resolve()}" in node.log_text()
             witness.assert_never_on_two()
 
 
