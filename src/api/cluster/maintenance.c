@@ -221,10 +221,16 @@ enum stop_cause
 };
 
 static const char *const STOP_CAUSE_WORDS[] = {
+    /** No step has failed, but the next step would be unsafe. */
     [STOP_UNSAFE_TO_CONTINUE] = "unsafe-to-continue",
+    /** The current node could not be drained. */
     [STOP_DRAIN_FAILED] = "drain-failed",
+    /** The command failed on the current node. */
     [STOP_COMMAND_FAILED] = "command-failed",
+    /** The command finished, but the node did not become healthy in time. */
     [STOP_RETURN_FAILED] = "return-failed",
+    /** The maintenance had stopped and is now over, usually because it was aborted. `why` still says why it
+     * stopped. */
     [STOP_ENDED_AFTER_STOP] = "ended-after-stop",
 };
 _Static_assert(LENGTH(STOP_CAUSE_WORDS) == STOP_ENDED_AFTER_STOP + 1, "each cause has a word");

@@ -9,6 +9,7 @@
 #include "api/request/call.h"
 #include "api/service/service.h"
 #include "api/vip/bgp.h"
+#include "base/metric.h"
 #include "ownership/core.h"
 #include "table/history.h"
 #include "table/service_text.h"
@@ -73,13 +74,14 @@ struct metrics_writer
     struct value *samples;  /* the array of samples of the family that was begun last */
 };
 
-static void begin_metric_family(struct metrics_writer *writer, const char *name, const char *type,
-                                const char *help)
+static void begin_metric_family(struct metrics_writer *writer, enum metric_id id)
 {
+    const struct metric *metric = metric_get(id);
+
     writer->samples = value_array(writer->call->arena);
     value_push(writer->call->arena, writer->families,
-               value_row(writer->call->arena, "name %s, type %s, help %s, samples %p", name, type, help,
-                         writer->samples));
+               value_row(writer->call->arena, "name %s, type %s, help %s, samples %p", metric->name,
+                         metric->type, metric->help, writer->samples));
 }
 
 static void add_sample(struct metrics_writer *writer, uint64_t value, struct value *labels)
@@ -98,22 +100,20 @@ static void add_labelled_sample(struct metrics_writer *writer, uint64_t value, c
 }
 
 /* Adds a metric family that has a single sample without labels. */
-static void add_single_metric(struct metrics_writer *writer, const char *name, const char *type,
-                              const char *help, uint64_t value)
+static void add_single_metric(struct metrics_writer *writer, enum metric_id id, uint64_t value)
 {
-    begin_metric_family(writer, name, type, help);
+    begin_metric_family(writer, id);
     add_sample(writer, value, value_map(writer->call->arena));
 }
 
 /* Adds a histogram with cumulative buckets, whose bounds are in microseconds. The last sample has the total
  * count and the sum. */
-static void add_histogram(struct metrics_writer *writer, const char *name, const char *help,
-                          const struct histogram *histogram)
+static void add_histogram(struct metrics_writer *writer, enum metric_id id, const struct histogram *histogram)
 {
     struct value_arena *arena = writer->call->arena;
     uint64_t count = 0;
 
-    begin_metric_family(writer, name, "histogram", help);
+    begin_metric_family(writer, id);
     for (unsigned i = 0; i < HISTOGRAM_BOUNDS; i++) {
         count += histogram->counts[i];
         value_push(arena, writer->samples,
@@ -127,44 +127,30 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
 {
     const struct table *table = writer->call->table;
 
-    begin_metric_family(writer, "moves_total", "counter",
-                        "VIP moves to this node, or from this node to no owner, by reason.");
+    begin_metric_family(writer, METRIC_MOVES_TOTAL);
     for (int i = 0; i < REASONS_N; i++) {
         if (i != REASON_DELETED) { /* The deletion of a VIP does not count as a move. */
             add_labelled_sample(writer, metrics->moves[i], "reason", reason_text((enum reason)i));
         }
     }
-    begin_metric_family(writer, "fences_total", "counter",
-                        "Times that this node, as the leader, fenced the node.");
+    begin_metric_family(writer, METRIC_FENCES_TOTAL);
     FOR_NODES(i, table) {
         add_labelled_sample(writer, metrics->fences[i].id == table->nodes[i].id ? metrics->fences[i].n : 0,
                             "node", table->nodes[i].name);
     }
-    add_single_metric(writer, "elections_total", "counter", "Leader elections that this node won.",
-                      metrics->elections);
-    add_single_metric(writer, "leases_lost_total", "counter", "Times that this node lost its lease.",
-                      metrics->leases_lost);
-    add_histogram(writer, "outage_seconds", "How long VIPs were down before this node took them.",
-                  core_get_outage_histogram(writer->call->core));
-    add_histogram(writer, "not_serving_seconds", "How long VIPs were held, but not serving.",
-                  &metrics->not_serving);
-    add_histogram(writer, "loop_delay_seconds", "How late the event loop handled its timers.",
-                  &metrics->delays);
-    add_histogram(writer, "loop_work_seconds", "Processor time of the event loop per iteration.",
-                  &metrics->work);
-    begin_metric_family(writer, "loop_work_longest_seconds", "gauge",
-                        "The longest processor time of one event loop iteration since vipd started.");
+    add_single_metric(writer, METRIC_ELECTIONS_TOTAL, metrics->elections);
+    add_single_metric(writer, METRIC_LEASES_LOST_TOTAL, metrics->leases_lost);
+    add_histogram(writer, METRIC_OUTAGE_SECONDS, core_get_outage_histogram(writer->call->core));
+    add_histogram(writer, METRIC_NOT_SERVING_SECONDS, &metrics->not_serving);
+    add_histogram(writer, METRIC_LOOP_DELAY_SECONDS, &metrics->delays);
+    add_histogram(writer, METRIC_LOOP_WORK_SECONDS, &metrics->work);
+    begin_metric_family(writer, METRIC_LOOP_WORK_LONGEST_SECONDS);
     value_push(writer->call->arena, writer->samples,
                value_row(writer->call->arena, "us %ju", metrics->work_longest_us));
-    add_histogram(writer, "disk_sync_seconds",
-                  "How long writes to the data directory took, with their syncs.", &metrics->syncs);
-    add_single_metric(writer, "disk_writable", "gauge",
-                      "Whether the last write to the data directory succeeded.", metrics->disk_error == 0);
-    add_single_metric(writer, "announcements_total", "counter",
-                      "Gratuitous ARP packets and unsolicited neighbour advertisements sent for VIPs.",
-                      metrics->announcements);
-    add_single_metric(writer, "announcements_failed_total", "counter",
-                      "Announcements that could not be sent.", metrics->announcements_failed);
+    add_histogram(writer, METRIC_DISK_SYNC_SECONDS, &metrics->syncs);
+    add_single_metric(writer, METRIC_DISK_WRITABLE, metrics->disk_error == 0);
+    add_single_metric(writer, METRIC_ANNOUNCEMENTS_TOTAL, metrics->announcements);
+    add_single_metric(writer, METRIC_ANNOUNCEMENTS_FAILED_TOTAL, metrics->announcements_failed);
 }
 
 static bool is_check_up(const struct api_view *view, int slot)
@@ -185,8 +171,7 @@ static void add_role_metrics(struct metrics_writer *writer)
     if (table->roles == 0 || !api_has_quorum(writer->call->view)) {
         return;
     }
-    begin_metric_family(writer, "check_role_holders", "gauge",
-                        "Nodes that pass the role check; 1 is healthy.");
+    begin_metric_family(writer, METRIC_CHECK_ROLE_HOLDERS);
     FOR_BITS(slot, table->roles) {
         const struct check *check = &table->checks[slot];
         if (role_find_alarm(table, check, &alarm)) {
@@ -198,17 +183,11 @@ static void add_role_metrics(struct metrics_writer *writer)
 
 static void add_health_check_metrics(struct metrics_writer *writer, const struct api_metrics *metrics)
 {
-    static const struct
-    {
-        const char *name;
-        const char *type;
-        const char *help;
-    } FAMILIES[] = {
-        {"check_up", "gauge",
-         "Whether the last run of the check on this node passed, or another node has its role."},
-        {"check_runs_total", "counter", "Runs of the check on this node."},
-        {"check_failures_total", "counter", "Runs of the check on this node that failed."},
-        {"check_changes_total", "counter", "Times that the check began to fail, or to pass, on this node."},
+    static const enum metric_id FAMILIES[] = {
+        METRIC_CHECK_UP,
+        METRIC_CHECK_RUNS_TOTAL,
+        METRIC_CHECK_FAILURES_TOTAL,
+        METRIC_CHECK_CHANGES_TOTAL,
     };
     const struct api_view *view = writer->call->view;
 
@@ -225,7 +204,7 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
                 continue;
             }
             if (!has_begun) {
-                begin_metric_family(writer, FAMILIES[k].name, FAMILIES[k].type, FAMILIES[k].help);
+                begin_metric_family(writer, FAMILIES[k]);
                 has_begun = true;
             }
             const uint64_t values[] = {is_check_up(view, i), count->runs, count->failures, count->changes};
@@ -307,25 +286,15 @@ static void add_backend_samples(struct metrics_writer *writer, int slot, enum ba
 static void add_backend_metrics(struct metrics_writer *writer)
 {
     /* This table has the metric family for each value of enum backend_counter. */
-    static const struct
-    {
-        const char *name;
-        const char *help;
-    } FAMILIES[] = {
-        {"backend_flows_total", "Connections to the backend of a service that began through this node."},
-        {"backend_packets_total", "Packets of clients that this node sent to the backend of a service."},
-        {"backend_bytes_total",
-         "Bytes that this node sent to the backend of a service, Ethernet headers included."},
-        {"backend_check_runs_total", "Runs of the check of the backend of a service on this node."},
-        {"backend_check_failures_total",
-         "Runs of the check of the backend of a service on this node that failed."},
-        {"backend_check_changes_total",
-         "Times that the backend of a service began to fail its check, or to pass it, on this node."},
+    static const enum metric_id FAMILIES[] = {
+        METRIC_BACKEND_FLOWS_TOTAL,          METRIC_BACKEND_PACKETS_TOTAL,
+        METRIC_BACKEND_BYTES_TOTAL,          METRIC_BACKEND_CHECK_RUNS_TOTAL,
+        METRIC_BACKEND_CHECK_FAILURES_TOTAL, METRIC_BACKEND_CHECK_CHANGES_TOTAL,
     };
     _Static_assert(LENGTH(FAMILIES) == BACKEND_COUNTERS_N, "each counter has a family");
 
     for (enum backend_counter counter = 0; counter < BACKEND_COUNTERS_N; counter++) {
-        begin_metric_family(writer, FAMILIES[counter].name, "counter", FAMILIES[counter].help);
+        begin_metric_family(writer, FAMILIES[counter]);
         for (int slot = 0; slot < writer->call->table->services_end; slot++) {
             add_backend_samples(writer, slot, counter);
         }
@@ -341,23 +310,15 @@ static void add_service_metrics(struct metrics_writer *writer, const struct api_
     };
     _Static_assert(LENGTH(DROP_REASONS) == API_DROPS_N, "each reason for a drop has a name");
 
-    add_single_metric(writer, "service_packets_total", "counter",
-                      "Packets of services that this node forwarded, in either direction.", metrics->packets);
-    begin_metric_family(writer, "service_dropped_packets_total", "counter",
-                        "Packets of services that this node dropped, by the reason.");
+    add_single_metric(writer, METRIC_SERVICE_PACKETS_TOTAL, metrics->packets);
+    begin_metric_family(writer, METRIC_SERVICE_DROPPED_PACKETS_TOTAL);
     for (int i = 0; i < API_DROPS_N; i++) {
         add_labelled_sample(writer, metrics->dropped[i], "reason", DROP_REASONS[i]);
     }
-    add_single_metric(writer, "service_flows_total", "counter", "Flows of services that began on this node.",
-                      metrics->flows);
-    add_single_metric(writer, "service_flows_moved_total", "counter",
-                      "Flows of services that were moved to another backend or reset.", metrics->flows_moved);
-    add_single_metric(writer, "service_flows_known", "gauge",
-                      "Entries in this node's table of flows, which holds at most 131072.",
-                      metrics->flows_known);
-    add_single_metric(writer, "service_flows_forgotten_total", "counter",
-                      "Flows that were evicted because the table was full, longest idle first.",
-                      metrics->flows_forgotten);
+    add_single_metric(writer, METRIC_SERVICE_FLOWS_TOTAL, metrics->flows);
+    add_single_metric(writer, METRIC_SERVICE_FLOWS_MOVED_TOTAL, metrics->flows_moved);
+    add_single_metric(writer, METRIC_SERVICE_FLOWS_KNOWN, metrics->flows_known);
+    add_single_metric(writer, METRIC_SERVICE_FLOWS_FORGOTTEN_TOTAL, metrics->flows_forgotten);
 }
 
 static void add_bgp_sample(struct metrics_writer *writer, const struct neighbor *neighbor, uint64_t value)
@@ -379,26 +340,23 @@ static void add_bgp_metrics(struct metrics_writer *writer)
     if (self->n_neighbors == 0 || self->neighbors[0].details.uses_host_daemon) {
         return;
     }
-    begin_metric_family(writer, "bgp_session_up", "gauge",
-                        "Whether this node's BGP session with the router is established.");
+    begin_metric_family(writer, METRIC_BGP_SESSION_UP);
     FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
         if (!api_is_bgp_session_dispensable(table, self, neighbor)) {
             add_bgp_sample(writer, neighbor, neighbor->up);
         }
     }
-    begin_metric_family(
-        writer, "bgp_session_faulty", "gauge",
-        "Whether the established session lacks routes or BFD, or BIRD rejected its configuration.");
+    begin_metric_family(writer, METRIC_BGP_SESSION_FAULTY);
     FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
         add_bgp_sample(writer, neighbor, neighbor->up && neighbor->why[0] != '\0');
     }
-    begin_metric_family(writer, "bgp_routes", "gauge", "Routes that BIRD announces to the router.");
+    begin_metric_family(writer, METRIC_BGP_ROUTES);
     FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
         if (neighbor->details.families != 0) {
             add_bgp_sample(writer, neighbor, neighbor->details.n_routes);
         }
     }
-    begin_metric_family(writer, "bgp_bfd_up", "gauge", "Whether the BFD session with the router is up.");
+    begin_metric_family(writer, METRIC_BGP_BFD_UP);
     FOR_FIRST(neighbor, self->neighbors, self->n_neighbors) {
         if (neighbor->details.bfd != NEIGHBOR_BFD_OFF) {
             add_bgp_sample(writer, neighbor, neighbor->details.bfd == NEIGHBOR_BFD_UP);

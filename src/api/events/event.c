@@ -371,6 +371,8 @@ const char *api_get_event_cause(const struct table *table, const struct history 
         return api_explain_move(table, entry).code;
     }
     if (entry->kind == HISTORY_FENCE) {
+        /** The node was fenced because it shut down cleanly. */
+        /** The node was fenced because it stopped responding. */
         return planned ? "shut-down" : "heartbeat-timeout";
     }
     if (entry->kind == HISTORY_LINKS && entry->reason == REASON_HEALTH) {
@@ -383,9 +385,12 @@ const char *api_get_event_cause(const struct table *table, const struct history 
         return "check-failed";
     }
     if (entry->kind == HISTORY_NOT_SERVING || history_is_outage_of_held_vips(entry)) {
+        /** VIPs were [held, but not serving](../configure/health.md#held-but-not-serving). */
         return "not-serving";
     }
     if (entry->kind == HISTORY_OUTAGE) {
+        /** The outage happened because the cluster had no quorum. */
+        /** The cluster had a quorum during the outage, but no node held the VIPs. */
         return entry->no_majority ? "no-quorum" : "no-holder";
     }
     if (entry->kind == HISTORY_REFUSED) {

@@ -12,14 +12,23 @@ static const struct
     const char *code;
     const char *message;
 } REASONS[] = {
+    /** The VIP had no owner, usually because it was just added or enabled. */
     [REASON_NEW] = {"placed", "no previous owner"},
+    /** The VIP failed over because its node failed. */
     [REASON_CRASH] = {"node-failed", "{node} failed"},
+    /** The VIP moved because its node was drained or shut down. */
     [REASON_DRAIN] = {"drained", "{node} was drained or shut down"},
+    /** An administrator moved the VIP. */
     [REASON_MANUAL] = {"manual", "moved manually"},
+    /** The VIP moved to spread the VIPs evenly. */
     [REASON_REBALANCE] = {"rebalance", "to spread the VIPs evenly"},
+    /** The VIP was disabled. */
     [REASON_DISABLED] = {"disabled", "disabled"},
+    /** The VIP was deleted. */
     [REASON_DELETED] = {"deleted", "deleted"},
+    /** The VIP moved to a node that it prefers. */
     [REASON_PREFER] = {"preferred", "a placement rule applies (prefer, nodes, group or apart-from)"},
+    /** The VIP returned to its previous node. */
     [REASON_RETURN] = {"returned", "it returned to its previous node"},
 };
 _Static_assert(LENGTH(REASONS) == REASONS_N, "each reason has a row");

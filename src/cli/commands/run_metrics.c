@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "base/metric.h"
 #include "cli/cli.h"
 
 #define LABELS_MAX 4
@@ -23,6 +24,13 @@ static void family(struct metrics *metrics, const char *name, const char *type, 
     metrics->type = type;
     metrics->help = help;
     metrics->begun = false;
+}
+
+static void begin_family(struct metrics *metrics, enum metric_id id)
+{
+    const struct metric *metric = metric_get(id);
+
+    family(metrics, metric->name, metric->type, metric->help);
 }
 
 struct label
@@ -87,13 +95,13 @@ static void show_node(struct metrics *metrics, const struct vipd_value *own, con
 {
     struct label labels[] = { { "node", node }, { "version", get_text(own, "version") } };
 
-    family(metrics, "info", "gauge", "Always 1. The labels give the node's name and vipd's version.");
+    begin_family(metrics, METRIC_INFO);
     sample_of(metrics, labels, 2, 1);
-    family(metrics, "start_time_seconds", "gauge", "When the daemon was started, in seconds since 1970.");
+    begin_family(metrics, METRIC_START_TIME_SECONDS);
     sample(metrics, NULL, NULL, get_uint(own, "started_ms") / 1000);
-    family(metrics, "quorum", "gauge", "Whether this node has a quorum.");
+    begin_family(metrics, METRIC_QUORUM);
     sample(metrics, NULL, NULL, get_bool(own, "quorum"));
-    family(metrics, "leader", "gauge", "Whether this node is the leader.");
+    begin_family(metrics, METRIC_LEADER);
     sample(metrics, NULL, NULL, has_text(own, "leader", node));
 }
 
@@ -101,16 +109,16 @@ static void show_cluster(struct metrics *metrics, const struct vipd_value *statu
 {
     const struct vipd_value *vips = vipd_get(status, "vips");
 
-    family(metrics, "survives", "gauge", "Whether every VIP would be held after the loss of any one node.");
+    begin_family(metrics, METRIC_SURVIVES);
     sample(metrics, NULL, NULL, get_bool(status, "survives"));
-    family(metrics, "warnings", "gauge", "Number of problems that vipctl status reports.");
+    begin_family(metrics, METRIC_WARNINGS);
     sample(metrics, NULL, NULL, vipd_count(vipd_get(status, "warnings")));
-    family(metrics, "node_up", "gauge", "Whether the node is reachable and not fenced. A drained node is up.");
+    begin_family(metrics, METRIC_NODE_UP);
     FOR_EACH (row, vipd_get(status, "nodes")) {
         const char *is = get_text_or(row, "status", "down");
         sample(metrics, "node", get_text(row, "name"), !streq(is, "down") && !streq(is, "fenced"));
     }
-    family(metrics, "vips", "gauge", "VIPs of the cluster by their state.");
+    begin_family(metrics, METRIC_VIPS);
     FOR_EACH (each, vips) {
         if (!streq(vipd_key(each), "total")) {
             sample(metrics, "state", vipd_key(each), vipd_uint(each, 0));
@@ -122,7 +130,7 @@ static void show_vips(struct metrics *metrics, const struct vipd_value *rows, co
 {
     const char *node = get_text(own, "node");
 
-    family(metrics, "vip_held", "gauge", "Whether this node holds the VIP: the sum over all nodes is 1, or 0 while no node holds it.");
+    begin_family(metrics, METRIC_VIP_HELD);
     FOR_EACH (row, rows) {
         bool held = has_text(row, "state", "held");
         sample(metrics, "vip", get_text(row, "name"), held && has_text(row, "owner", node));
@@ -131,7 +139,7 @@ static void show_vips(struct metrics *metrics, const struct vipd_value *rows, co
 
 static void show_unit_states(struct metrics *metrics, const struct vipd_value *rows)
 {
-    family(metrics, "vip_unit_failed", "gauge", "Whether a unit that follows the VIP fails on the node that holds it.");
+    begin_family(metrics, METRIC_VIP_UNIT_FAILED);
     FOR_EACH (row, rows) {
         if (vipd_get(row, "unit_state") != NULL) {
             sample(metrics, "vip", get_text(row, "name"), has_text(row, "unit_state", "failed"));
@@ -145,13 +153,13 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
     const char *node = get_text(own, "node");
     bool many = vipd_count(rows) > METRICS_VIPS_EACH;
 
-    family(metrics, "vip_serving", "gauge", "Whether the VIP is held, and neither a required check, its unit nor all backends of a service fail.");
+    begin_family(metrics, METRIC_VIP_SERVING);
     FOR_EACH (row, rows) {
         if (vipd_get(row, "serving") != NULL && (!many || has_text(row, "owner", node))) {
             sample(metrics, "vip", get_text(row, "name"), get_bool(row, "serving"));
         }
     }
-    family(metrics, "vip_reached", "gauge", "Whether other nodes get an answer from the VIP; absent if no node can probe it.");
+    begin_family(metrics, METRIC_VIP_REACHED);
     FOR_EACH (row, rows) {
         if (vipd_type(vipd_get(row, "reached")) == VIPD_BOOL && (!many || has_text(row, "owner", node))) {
             sample(metrics, "vip", get_text(row, "name"), get_bool(row, "reached"));
@@ -179,17 +187,17 @@ static void show_services(struct metrics *metrics, const struct vipd_value *rows
     if (vipd_count(rows) == 0) {
         return;
     }
-    family(metrics, "backend_up", "gauge", "Whether the backend of a service passes its check on this node, which forwards to it.");
+    begin_family(metrics, METRIC_BACKEND_UP);
     show_backends(metrics, rows, node, "state");
-    family(metrics, "backend_connections", "gauge", "Connections through this node to the backend of a service.");
+    begin_family(metrics, METRIC_BACKEND_CONNECTIONS);
     show_backends(metrics, rows, node, "connections");
-    family(metrics, "service_up", "gauge", "0 if every backend of the service, or of one of its address families, fails its check.");
+    begin_family(metrics, METRIC_SERVICE_UP);
     FOR_EACH (row, rows) {
         if (has_text(row, "node", node)) {
             sample(metrics, "service", get_text(row, "name"), !get_bool(row, "all_failed"));
         }
     }
-    family(metrics, "service_role_holders", "gauge", "Backends that pass the role check of the service; 1 is healthy.");
+    begin_family(metrics, METRIC_SERVICE_ROLE_HOLDERS);
     FOR_EACH (row, rows) {
         if (has_text(row, "node", node) && vipd_get(row, "role_holders") != NULL) {
             sample(metrics, "service", get_text(row, "name"), get_uint(row, "role_holders"));
@@ -200,37 +208,10 @@ static void show_services(struct metrics *metrics, const struct vipd_value *rows
 /* Of the counters that the daemon gives by name only. */
 static const char *help_of(const char *counter, char ret[TEXT_SIZE])
 {
-    static const struct
-    {
-        const char *name, *help;
-    } known[] = {
-        { "datagrams_received", "Datagrams received on this node's port." },
-        { "datagrams_malformed", "Datagrams from members that could not be parsed." },
-        { "datagrams_strangers", "Datagrams from a member that name another member as their sender." },
-        { "datagrams_other_cluster", "Datagrams from members that name another cluster." },
-        { "datagrams_other_version", "Datagrams from members in an unsupported protocol version." },
-        { "datagrams_dropped", "Datagrams that the kernel dropped: from hosts that are not members, or not read in time." },
-        { "datagrams_unsealed", "Datagrams that were discarded because they belong to no current encrypted session with another node. A few are normal after a restart of a node." },
-        { "datagrams_forged", "Datagrams that failed authentication." },
-        { "datagrams_replayed", "Replayed datagrams." },
-        { "connections_refused", "Connections that this node rejected, for example from another cluster." },
-        { "connections_unproven", "Connections without proof of the cluster's key." },
-        { "connections_late", "Connections that were closed because the handshake timed out." },
-        { "connections_crowd", "Connections that were closed because there were too many." },
-        { "connections_malformed", "Connections that were closed because of malformed data." },
-        { "connections_lost", "Connections to other nodes that were lost." },
-        { "connections_reset", "Clients' connections that were reset because their VIP moved away." },
-        { "connections_learned", "TCP connections of clients that a VIP's owner has reported to this node, so that this node can reset them after a failover." },
-        { "connections_tickled", "Clients' connections to a VIP's previous owner that were sent a tickle ACK." },
-        { "hooks_run", "Hooks that this node ran." },
-        { "hooks_failed", "Hooks that failed on this node." },
-        { "hooks_dropped", "Hooks that this node skipped because too many were queued." },
-    };
+    const struct metric *known = metric_find(FORMAT_TEMP("%s_total", counter));
 
-    for (size_t i = 0; i < LENGTH(known); i++) {
-        if (streq(known[i].name, counter)) {
-            return known[i].help;
-        }
+    if (known != NULL) {
+        return known->help;
     }
     snprintf(ret, TEXT_SIZE, "%s, since the daemon was started.", counter);
     for (char *at = ret; *at != '\0'; at++) {
@@ -319,7 +300,7 @@ static void show(struct metrics *metrics, const struct vipd_value *own, const st
     if (array) {
         print_open(metrics->cli, NULL, '[');
     }
-    family(metrics, "up", "gauge", "Whether the daemon of this node answers, and belongs to a cluster.");
+    begin_family(metrics, METRIC_UP);
     sample(metrics, NULL, NULL, own != NULL);
     if (own != NULL) {
         show_node(metrics, own, node);

@@ -484,7 +484,8 @@ def test_history_is_an_audit_trail(ready):
 def test_metrics(ready):
     """What Prometheus reads: each VIP that is held is held once; no daemon is a figure, too."""
     sample = re.compile(r'(vipd_[a-z0-9_]+)(?:\{(?:[a-z]+="([^"\\]*)",?)+\})? ([0-9.]+)')
-    documented = set(re.findall(r"`(vipd_[a-z_]+)", (TOP / "docs/reference/metrics.md").read_text()))
+    page = (TOP / "docs/reference/metrics.md").read_text()
+    documented = set(re.findall(r"`(vipd_[a-z_]+)", page))
     held = collections.Counter()
     for node in ready:
         lines = node.vipctl_raw("metrics").stdout.splitlines()
@@ -496,6 +497,9 @@ def test_metrics(ready):
         assert len(samples) == len(figures), "a series is there twice"
         rows = node.vipctl("metrics")
         assert len(rows) == len({tuple(text for key, text in row.items() if key != "value") for row in rows}), "a row is there twice"
+        for row in rows:
+            labels = ",".join(key for key in row if key not in ("name", "value", "le"))
+            assert not labels or f"`{row['name']}{{{labels}}}`" in page, "the labels differ from the manual"
         held.update({of: value for (name, of), value in figures.items() if name == "vipd_vip_held"})
     assert held == {row["name"]: int(row["state"] == "held") for row in ready["a"].vipctl("vip", "list")}
     assert "\nvipd_up 0\n" in run(VIPCTL, "-s", "/nonexistent", "metrics").stdout

@@ -1,0 +1,127 @@
+#!/usr/bin/python3
+"""Writes the tables of docs/reference/causes.md and metrics.md from the source. A test fails while they are stale.
+
+A table stands between the lines `<!-- table: NAME -->` and `<!-- end -->`. The text around it is edited in the page.
+In the source, a comment that begins with `/**` is text for the manual, in Markdown.
+"""
+
+import collections
+import pathlib
+import re
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+CODE = r'"([a-z][a-z-]*)"'
+MANUAL_COMMENT = r"/\*\* ((?s:.*?))\*/"
+MARKED_TABLE = re.compile(r"^<!-- table: ([^\n]+) -->\n.*?^<!-- end -->$", re.MULTILINE | re.DOTALL)
+
+# Each entry has a table of the page, a source file, and the array or function in it that defines codes.
+DEFINITIONS = [
+    ("errors", "base/error_cause.c", "CAUSES"),
+    ("problems", "base/problem_cause.c", "CAUSES"),
+    ("stopped maintenance", "api/cluster/maintenance.c", "STOP_CAUSE_WORDS"),
+    ("vips", "api/request/vip_cause.c", "classify_held_vip"),
+    ("vips", "api/request/vip_cause.c", "UNREACHABLE_CODES"),
+    ("backends", "api/request/row_cause.c", "api_backend_cause_to_string"),
+    ("clients", "api/request/row_cause.c", "api_service_cause_to_string"),
+    ("timing", "api/request/row_cause.c", "api_timing_cause_to_string"),
+    ("pending changes", "api/request/row_cause.c", "api_wait_cause_to_string"),
+    ("events", "api/events/move_cause.c", "REASONS"),
+    ("events", "api/events/event.c", "api_get_event_cause"),
+]
+
+# These views of a condition show its code. The values are their tables.
+VIEWS = {
+    "VIEW_NODE": "nodes",
+    "VIEW_REQUIREMENT": "requirements",
+    "VIEW_MAINTENANCE": "waiting maintenance",
+    "VIEW_PLACEMENT": "placement",
+    "VIEW_VIP": "vips",
+    "VIEW_MOVE": "events",
+    "HISTORY_REFUSED": "events",  # This event is no view, and has the code of the row itself.
+}
+
+
+def read_source(file):
+    return (TOP / "src" / file).read_text()
+
+
+def read_definition(file, name):
+    """Returns the body of an array or a function."""
+    return re.search(rf"^\S[^\n]*\b{name}(?:\[\] = |\([^;{{]*)\{{\n(.*?)^\}}", read_source(file), re.MULTILINE | re.DOTALL)[1]
+
+
+def unwrap_comment(text):
+    return " ".join(re.sub(r"\n *\*", " ", text).split())
+
+
+def list_defined_causes():
+    """Yields (table, code, meaning or None). The comments above a line describe its codes, in the same order."""
+    for table, file, name in DEFINITIONS:
+        meanings = []
+        for comment, code, exit_code in re.findall(rf"{MANUAL_COMMENT}|{CODE}(?:, (\d))?", read_definition(file, name)):
+            if comment:
+                meanings.append(unwrap_comment(comment))
+            else:
+                yield f"{table} {exit_code}".strip(), code, meanings.pop(0) if meanings else None
+        assert not meanings, f"{file}: no cause follows the comment {meanings[0]!r}"
+
+
+def list_condition_rows():
+    return re.split(r"^    \[CONDITION_\w+\] = ", read_definition("table/condition_types.c", "CONDITION_TYPES"), flags=re.MULTILINE)[1:]
+
+
+def find_condition_code(row, view):
+    own = re.search(rf'\.in\[{view}\] = \{{(?:"[^"]*"\s*)+,\s*\.code = {CODE}', row)
+    return (own or re.search(rf"\.code = {CODE}", row))[1]
+
+
+def list_condition_causes():
+    """Yields the same for conditions, whose comments begin with the name of a view."""
+    for row in list_condition_rows():
+        meanings = dict(unwrap_comment(comment).split(": ", 1) for comment in re.findall(MANUAL_COMMENT, row))
+        assert meanings.keys() <= VIEWS.keys(), f"a comment names a view without a table: {meanings}"
+        for view, table in VIEWS.items():
+            if view in meanings or f".in[{view}]" in row:
+                yield table, find_condition_code(row, view), meanings.get(view)
+
+
+def make_cause_tables():
+    causes = collections.defaultdict(list)
+    for table, code, meaning in [*list_condition_causes(), *list_defined_causes()]:
+        causes[table, code] += [meaning] if meaning else []
+
+    tables = collections.defaultdict(lambda: ["| Cause | Meaning |", "|---|---|"])
+    for (table, code), meanings in causes.items():
+        assert len(meanings) == 1, f"the cause {code} ({table}) needs one comment /** ... */ in the source, but has {len(meanings)}"
+        tables[table].append(f"| `{code}` | {meanings[0]} |")
+    return tables
+
+
+def make_metric_tables():
+    body = read_definition("base/metric.c", "METRICS")
+    row = rf'(?:{MANUAL_COMMENT}\s*)?\[METRIC_\w+\] = \{{"(\w+)", "(\w+)", "([\w,]*)",((?:\s*"[^"]*")+)\}}'
+    assert len(re.findall(row, body)) == body.count("[METRIC_"), "a row of METRICS has an unknown form"
+
+    tables = {}
+    for section in body.split("/* Table: ")[1:]:
+        lines = ["| Metric | Type | Meaning |", "|---|---|---|"]
+        for comment, name, kind, labels, strings in re.findall(row, section):
+            series = f"vipd_{name}{{{labels}}}" if labels else f"vipd_{name}"
+            meaning = "".join(re.findall(r'"([^"]*)"', strings)) + " " + unwrap_comment(comment)
+            lines.append(f"| `{series}` | {kind} | {meaning.strip()} |")
+        tables[section.partition(" */")[0]] = lines
+    return tables
+
+
+PAGES = {TOP / "docs/reference/causes.md": make_cause_tables, TOP / "docs/reference/metrics.md": make_metric_tables}
+
+
+def make_page(page):
+    text, tables = page.read_text(), PAGES[page]()
+    assert sorted(MARKED_TABLE.findall(text)) == sorted(tables), f"{page.name} must have these tables: {sorted(tables)}"
+    return MARKED_TABLE.sub(lambda match: "\n".join([f"<!-- table: {match[1]} -->", *tables[match[1]], "<!-- end -->"]), text)
+
+
+if __name__ == "__main__":
+    for path in PAGES:
+        path.write_text(make_page(path))
