@@ -11,6 +11,7 @@
 #include <sys/un.h>
 
 #include "base/backoff.h"
+#include "daemon/programs/refusal_filter.h"
 #include "daemon/programs/unit_health.h"
 #include "table/units.h"
 #include "table/vip_texts.h"
@@ -20,6 +21,12 @@
 #define RECONNECT_SOON_MS 50    /* the interval between attempts to connect during that time */
 #define RECOVERED_AFTER_MS 3000 /* Units that have failed must be active this long to count as running. */
 #define ADOPTION_MS 5000        /* A new process leaves the units of its own VIPs alone this long. */
+
+/* New connections are not refused during a transition: while units start, or stop for a move. */
+#define TRANSITION_MAX_MS 30000
+#define LISTEN_DELAY_MS 2000 /* A simple service is active before it listens. */
+#define MOVE_DELAY_MS 2000   /* A VIP whose units fail moves within this time, if it can. */
+#define FILTER_WAIT_MS 200   /* A stop waits this long at most for the refusal filter. */
 
 static const struct backoff RETRY = {.first_ms = 1000, .max_delay_ms = 30000, .window_ms = 60000};
 
@@ -39,6 +46,8 @@ struct unit_list
     uint64_t failed_ms;
     uint64_t active_since_ms;
     uint64_t stopping_since_ms;
+    uint64_t transition_since_ms;
+    uint64_t unfailed_ms; /* when has_failed was last seen to be false */
     bool has_timed_out;
     struct unit_health health; /* has no checks unless all units are active */
 
@@ -68,6 +77,7 @@ struct units_connection
 struct units
 {
     const struct context *context;
+    struct refusal_filter *filter;
     uint64_t started_ms;
     uint64_t table_changed; /* table->changed when `set` was built */
     struct unit_set set;
@@ -84,17 +94,24 @@ struct units
     struct unit_message message;
 };
 
+static void on_filter_applied(void *ud)
+{
+    units_poll(ud);
+}
+
 struct units *units_new(const struct context *context)
 {
     struct units *units = daemon_alloc(sizeof *units);
 
     units->context = context;
+    units->filter = refusal_filter_new(context, on_filter_applied, units);
     units->started_ms = daemon_now_ms();
     return units;
 }
 
 void units_free(struct units *units)
 {
+    refusal_filter_free(units->filter);
     free(units);
 }
 
@@ -156,6 +173,7 @@ static void add_units_of_vip(struct units *units, int slot, const struct vip *vi
     }
     if (list.moved != vip->moved) {
         list.moved = vip->moved;
+        list.transition_since_ms = 0;
         list.has_failed = false;
         list.is_recovering = false;
         list.is_reported = false;
@@ -324,6 +342,50 @@ static void send_desired_unit_states_if_changed(struct units *units, time_ns lea
         units->sent_generation = units->generation;
         units->sent_lease_end = lease_end;
     }
+}
+
+/* ------------------------------------------------------------ Letting clients wait during a transition */
+
+static bool is_in_transition(const struct units *units, const struct unit_list *list, uint64_t now_ms)
+{
+    const struct vip *vip = &units->context->table->vips[list->slot];
+
+    if (!context_owns_vip(units->context, vip)) {
+        return vip->owner != SLOT_NONE && context_host_has_vip(units->context, vip);
+    }
+    if (list->has_failed) {
+        /* After its first failure here, the VIP is probably about to move. */
+        return now_ms < list->unfailed_ms + MOVE_DELAY_MS;
+    }
+    return list->active_since_ms == 0 || now_ms < list->active_since_ms + LISTEN_DELAY_MS;
+}
+
+static void update_refusal_filter(struct units *units)
+{
+    uint64_t vips[VIPS_MAX / 64] = {0};
+
+    FOR_FIRST(list, units->set.lists, units->set.n_lists) {
+        uint64_t now_ms = daemon_now_ms();
+        if (!list->has_failed) {
+            list->unfailed_ms = now_ms;
+        }
+        if (!is_in_transition(units, list, now_ms)) {
+            list->transition_since_ms = 0;
+            continue;
+        }
+        if (list->transition_since_ms == 0) {
+            list->transition_since_ms = now_ms;
+        }
+        bitset_assign(vips, list->slot, now_ms < list->transition_since_ms + TRANSITION_MAX_MS);
+    }
+    refusal_filter_set_vips(units->filter, vips);
+}
+
+/* Returns whether the VIP's running units should not be stopped yet, because clients would be refused. */
+static bool awaits_refusal_filter(const struct units *units, const struct unit_list *list)
+{
+    return list->active_since_ms != 0 && !list->is_recovering && refusal_filter_is_busy(units->filter) &&
+           daemon_now_ms() < list->transition_since_ms + FILTER_WAIT_MS;
 }
 
 /* ---------------------------------------------------------------- Deciding which units must run or stop */
@@ -534,7 +596,11 @@ static bool update_desired_unit_states_of_vip(struct units *units, struct unit_l
     if (may_have_units_to_adopt(units, list)) {
         return false;
     }
-    return update_units_that_should_stop(units, list, core_is_leased(core, now));
+    bool has_lease = core_is_leased(core, now);
+    if (has_lease && awaits_refusal_filter(units, list)) {
+        return false;
+    }
+    return update_units_that_should_stop(units, list, has_lease);
 }
 
 /* ---------------------------------------------------- Polling, and reporting the units' state to the core */
@@ -557,6 +623,9 @@ static void report_unit_state_to_core(struct units *units, struct unit_list *lis
 void units_poll(struct units *units)
 {
     rebuild_units_if_table_changed(units);
+    if (!context_is_stopping(units->context)) {
+        update_refusal_filter(units);
+    }
     if (units->set.n_lists == 0) {
         if (units->connection != NULL) {
             disconnect_and_reset_unit_states(units);

@@ -1,10 +1,13 @@
 """A systemd unit follows its VIP: three hosts with real systemd, and vipd under its own units."""
 
+import errno
 import json
+import socket
 import time
 
 import pytest
 
+import kernel
 from cluster import CALM, FAILED, PATIENCE_S, TIMED_OUT, UNSAFE, Cluster, wait_until
 from systemd_hosts import systemd_hosts
 
@@ -168,6 +171,29 @@ def test_a_drain_waits_for_the_stop_and_units_keep_their_order(scene):
     scene.c.vipctl("undrain", "a", "--wait")
 
 
+def test_clients_are_refused_only_once_the_unit_has_started(scene):
+    """Nothing listens on the port, so the test sees when the kernel's refusals are dropped."""
+
+    def is_refused():
+        with socket.socket() as client:
+            client.settimeout(0.5)
+            return client.connect_ex((VIP, 80)) == errno.ECONNREFUSED
+
+    def has_filter(name):
+        return VIP in scene.cluster[name].exec("nft", "list", "table", "inet", "vipd_units", check=False).stdout
+
+    scene.add_vip_on_a()
+    scene.a.write("/root/app.slow-stop", "")
+    scene.b.write("/root/app.slow-start", "")
+    scene.c.vipctl("vip", "move", "web", "--to", "b")
+    for host, marker in ((scene.a, "/root/app.slow-stop"), (scene.b, "/root/app.slow-start")):
+        wait_until(lambda: host.node.has(VIP) and has_filter(host.name), PATIENCE_S, f"{host.name} has the VIP and the filter")
+        assert not kernel.inside(scene.cluster.client, is_refused)
+        host.path(marker).unlink()
+    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), PATIENCE_S, "the closed port refuses clients")
+    wait_until(lambda: not has_filter("a"), PATIENCE_S, "a has removed its filter")
+
+
 def test_wait_returns_only_when_the_unit_is_active(scene):
     scene.add_vip_on_a()
     scene.b.write("/root/app.slow-start", "")
@@ -194,9 +220,11 @@ def test_restarts_of_the_daemon_and_of_systemd_leave_the_unit_running(scene):
     assert scene.find_hosts_running() == ["b"]
 
 
-def test_restarts_of_the_supervisor_leave_the_unit_running_and_supervised(scene):
+# A busy machine may need longer than a lease to restart both programs.
+@pytest.mark.parametrize("others", ["vipd-units.socket", pytest.param("vipd", marks=pytest.mark.release)])
+def test_restarts_of_the_supervisor_leave_the_unit_running_and_supervised(scene, others):
     scene.add_vip_on_a()
-    for units in ("vipd-units", "vipd-units.socket", "vipd-units vipd"):
+    for units in ("vipd-units", f"vipd-units {others}"):
         scene.a.systemctl("restart", *units.split())
         scene.c.vipctl("vip", "move", "web", "--to", "a", "--wait")
         assert scene.read_events() == [("a", "app", "start", True)], units
@@ -303,7 +331,7 @@ def test_a_crash_loop_moves_the_vip(scene):
 
 def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene):
     def wait_results(**results):
-        wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, PATIENCE_S, f"the results are {results}", every=0.3)
+        wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, PATIENCE_S, f"results {results}", every=0.3)
 
     scene.c.vipctl("check", "add", "works", "--file", "/run/checked/ok", "--scope", "owner", "--every", "1s", "--rise", "1")
     options = ("--nodes", "a,b", "--prefer", "a=100", "--unit", "checked", "--require", "works", "--wait")

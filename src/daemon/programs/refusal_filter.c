@@ -1,0 +1,100 @@
+/* Has a worker maintain the table of io/fence/nft_refusals.h; see refusal_filter.h. */
+
+#include "daemon/programs/refusal_filter.h"
+
+#include "io/fence/nft_refusals.h"
+
+struct filter_job
+{
+    struct job job;
+    struct nft_refusals table;
+    unsigned n_addrs;
+    struct addr addrs[NFT_REFUSALS_ADDRESSES_MAX];
+    int err;
+};
+
+struct refusal_filter
+{
+    const struct context *context;
+    void (*on_applied)(void *ud);
+    void *ud;
+    uint64_t vips[VIPS_MAX / 64]; /* those of the last job */
+    int logged_err;
+    struct filter_job update;
+};
+
+static void update_table(void *data)
+{
+    struct filter_job *update = data;
+
+    update->err = nft_refusals_set_addresses(&update->table, update->addrs, update->n_addrs);
+}
+
+static void on_table_updated(void *ud)
+{
+    struct refusal_filter *filter = ud;
+    int err = filter->update.err;
+
+    if (err < 0 && err != filter->logged_err) {
+        filter->logged_err = err;
+        log_write(LOG_UNIT_REFUSES_CLIENTS, "error=\"%s\"", strerror(-err));
+    }
+    if (!context_is_stopping(filter->context)) {
+        filter->on_applied(filter->ud);
+    }
+}
+
+static void collect_addresses(struct filter_job *update, const struct table *table,
+                              const uint64_t vips[VIPS_MAX / 64])
+{
+    bool is_group_wanted[GROUPS_MAX] = {false};
+
+    FOR_VIPS(slot, vip, table) {
+        if (vip->group != SLOT_NONE && bitset_test(vips, slot)) {
+            is_group_wanted[vip->group] = true;
+        }
+    }
+    update->n_addrs = 0;
+    FOR_VIPS(slot, vip, table) {
+        bool is_wanted = bitset_test(vips, slot) || (vip->group != SLOT_NONE && is_group_wanted[vip->group]);
+        if (is_wanted && update->n_addrs < NFT_REFUSALS_ADDRESSES_MAX) {
+            update->addrs[update->n_addrs] = addr_without_zone(&vip->address.addr);
+            update->n_addrs++;
+        }
+    }
+}
+
+void refusal_filter_set_vips(struct refusal_filter *filter, const uint64_t vips[VIPS_MAX / 64])
+{
+    if (refusal_filter_is_busy(filter) || memcmp(filter->vips, vips, sizeof filter->vips) == 0) {
+        return;
+    }
+    memcpy(filter->vips, vips, sizeof filter->vips);
+    collect_addresses(&filter->update, filter->context->table, vips);
+    filter->update.table.probed_port = filter->context->config->listen.port;
+    worker_queue(filter->context->workers[WORKER_KERNEL], &filter->update.job);
+}
+
+bool refusal_filter_is_busy(const struct refusal_filter *filter)
+{
+    return job_is_pending(&filter->update.job);
+}
+
+struct refusal_filter *refusal_filter_new(const struct context *context, void (*on_applied)(void *ud),
+                                          void *ud)
+{
+    struct refusal_filter *filter = daemon_alloc(sizeof *filter);
+
+    filter->context = context;
+    filter->on_applied = on_applied;
+    filter->ud = ud;
+    filter->update.job =
+        (struct job){.work = update_table, .data = &filter->update, .done = on_table_updated, .ud = filter};
+    return filter;
+}
+
+void refusal_filter_free(struct refusal_filter *filter)
+{
+    nft_refusals_close(&filter->update.table);
+    free(filter);
+}

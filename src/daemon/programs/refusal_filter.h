@@ -1,0 +1,25 @@
+#ifndef VIPD_DAEMON_PROGRAMS_REFUSAL_FILTER_H
+#define VIPD_DAEMON_PROGRAMS_REFUSAL_FILTER_H
+
+/* Keeps this host from refusing new TCP connections to VIPs whose systemd units are starting or stopping
+ * (docs/design/units.md). Only the event loop may call these functions. */
+
+#include "daemon/context.h"
+
+struct refusal_filter;
+
+/* on_applied() is called whenever the kernel has accepted or rejected a change. */
+struct refusal_filter *refusal_filter_new(const struct context *context, void (*on_applied)(void *ud),
+                                          void *ud);
+
+/* Removes and frees the filter. The workers must have stopped. */
+void refusal_filter_free(struct refusal_filter *filter);
+
+/* Applies the filter to a set of VIP slots, and to the other VIPs of their groups. While the filter is busy,
+ * the call has no effect, and must be repeated from on_applied(). */
+void refusal_filter_set_vips(struct refusal_filter *filter, const uint64_t vips[VIPS_MAX / 64]);
+
+/* Returns whether a change is on its way to the kernel. */
+bool refusal_filter_is_busy(const struct refusal_filter *filter);
+
+#endif
