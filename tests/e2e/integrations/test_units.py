@@ -183,6 +183,7 @@ def test_clients_are_refused_only_once_the_unit_has_started(scene):
         return VIP in scene.cluster[name].exec("nft", "list", "table", "inet", "vipd_units", check=False).stdout
 
     scene.add_vip_on_a()
+    wait_until(lambda: kernel.inside(scene.cluster.client, is_refused), PATIENCE_S, "the filter for the first start has gone")
     scene.a.write("/root/app.slow-stop", "")
     scene.b.write("/root/app.slow-start", "")
     scene.c.vipctl("vip", "move", "web", "--to", "b")
