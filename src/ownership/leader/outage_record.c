@@ -17,8 +17,6 @@
 #define RECORDED_OUTAGE_MIN_MS 1000
 /* VIPs that are held again within this time of each other are recorded as one outage. */
 #define OUTAGE_GROUPING_MS 1000
-/* A hook is slow if its timeout is at least this long. */
-#define SLOW_HOOK_MIN_MS 2500
 #define OUTAGE_FORMAT 3 /* the first format that has COMMAND_OUTAGE */
 
 int64_t core_get_unheld_since_ms(const struct core *core, int vip)
@@ -101,8 +99,8 @@ static bool answers_on_previous_owner(const struct core *core, int slot, time_ns
     return link != NULL && link->up;
 }
 
-/* Returns the nodes that run a slow before-release hook. Other VIPs of its group wait for it too. */
-static uint64_t find_nodes_with_slow_hooks(const struct core *core, time_ns now)
+/* Returns the nodes that run a before-release hook. Other VIPs of its group wait for it too. */
+static uint64_t find_nodes_that_run_hooks(const struct core *core, time_ns now)
 {
     uint64_t nodes = 0;
 
@@ -112,8 +110,7 @@ static uint64_t find_nodes_with_slow_hooks(const struct core *core, time_ns now)
     FOR_VIPS(slot, vip, core->table) {
         const struct hook *hook = table_hook(core->table, vip, HOOK_BEFORE_RELEASE);
 
-        if (hook != NULL && hook->timeout_ms >= SLOW_HOOK_MIN_MS &&
-            answers_on_previous_owner(core, slot, now)) {
+        if (hook != NULL && answers_on_previous_owner(core, slot, now)) {
             nodes |= 1ull << vip->prev;
         }
     }
@@ -132,12 +129,12 @@ static void scan_vips_for_outages(struct core *core, time_ns now)
     int64_t recorded_min_ms = core->outage_record.no_majority
                                   ? RECORDED_OUTAGE_MIN_MS
                                   : (int64_t)(core_promise(core) / MS) + RECORDED_OUTAGE_MIN_MS;
-    uint64_t slow_nodes = find_nodes_with_slow_hooks(core, now);
+    uint64_t hook_nodes = find_nodes_that_run_hooks(core, now);
 
     for (int i = 0; i < core->table->vips_end; i++) {
         const struct vip *v = &core->table->vips[i];
         int64_t *missing = &core->outage_record.missing[i];
-        bool waits_for_hook = in_set(slow_nodes, v->prev) && answers_on_previous_owner(core, i, now);
+        bool waits_for_hook = in_set(hook_nodes, v->prev) && answers_on_previous_owner(core, i, now);
         if (!is_enabled_vip(v)) {
             *missing = 0;
             bit_put(core->outage_record.had, (unsigned)i, false);
