@@ -93,10 +93,21 @@ static const char *format_node_file(struct import *import, const struct draft_no
         format_peer_list(import), format_mail_settings(import));
 }
 
+static bool is_in_subnet_of_vip(const struct draft *draft, const struct addr *address)
+{
+    FOR_FIRST(vip, draft->vips, draft->n_vips) {
+        if (prefix_contains(&vip->address, address)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void draft_write_node_files(struct import *import)
 {
     const struct draft *draft = &import->draft;
     bool is_address_missing = false;
+    bool may_have_own_network = false;
 
     FOR_FIRST(node, draft->nodes, draft->n_nodes) {
         const char *path = IMPORT_PRINT(import, "%s.yaml", node->name);
@@ -104,7 +115,15 @@ void draft_write_node_files(struct import *import)
         draft_add_output_file(import, path, false, format_node_file(import, node));
         if (node->addr.family == 0) {
             is_address_missing = true;
+        } else if (!is_in_subnet_of_vip(draft, &node->addr)) {
+            may_have_own_network = true;
         }
+    }
+    if (may_have_own_network) {
+        import_add_note(
+            import, IMPORT_NOTE, (struct place){import->sources[0].path, 0}, "listen",
+            "if the nodes' addresses are on a network for heartbeats alone, its failure costs the "
+            "quorum. Use addresses on the VIPs' network, or a bond");
     }
     if (is_address_missing) {
         import_add_note(

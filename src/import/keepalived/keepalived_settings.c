@@ -246,8 +246,8 @@ static void report_cluster_size(struct import *import, const struct ka_config *c
         import->has_pair_note = true;
         import_add_note(
             import, IMPORT_NOTE, at, "",
-            "a cluster of two machines needs an arbiter to fail over when either machine crashes. Run "
-            "`vipctl settings set arbiter=gateway`, or add a witness (see docs/start/two-machines.md)");
+            "a cluster of two machines needs an arbiter to fail over when either machine crashes. A new pair "
+            "uses its gateway if it can, but a witness is safer (see docs/start/two-machines.md)");
     }
 }
 

@@ -350,3 +350,13 @@ def test_imported_process_checks_pass_when_the_scripts_would(tmp_path):
             process.kill()
             process.wait()
         wait_until(lambda: list_passing_checks() == set(), 30, "none passes")
+
+
+@pytest.mark.parametrize(("address", "has_note"), [("10.77.0.1", False), ("10.78.0.1", True)])
+def test_a_network_for_heartbeats_alone_gets_a_note(tmp_path, address, has_note):
+    config = tmp_path / "a.conf"
+    config.write_text(
+        INSTANCE.format(number=1, state="BACKUP", priority=100, preempt="", vip="10.77.1.1/16", track=f"unicast_src_ip {address}")
+    )
+    done = run(VIPCTL, "import", f"a={config}", "--nodes", tmp_path / "made")
+    assert ("listen:" in done.stderr) == has_note, done.stderr
