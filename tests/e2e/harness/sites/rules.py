@@ -224,6 +224,11 @@ class Referee:
         if self.site.console.try_vipctl("vip", "add", f"10.77.2.{number}/16", "--name", name, "--disabled", "--timeout", "1s"):
             self.acknowledged.add(name)
 
+    def _list_saved_changes(self):
+        """A person may take over on a node that lacks changes. The nodes that have them must then save them when they yield."""
+        files = [file for host in self.site.hosts.values() for file in host.path("/var/lib/vipd").glob("split-brain-*.yaml")]
+        return {name for file in files for name in re.findall(r"change-\d+", file.read_text())}
+
     def _check_end(self):
         def are_all_up():
             statuses = (host.read_status() for host in self.site.hosts.values())
@@ -231,6 +236,8 @@ class Referee:
 
         if self.clock.wait(are_all_up, RECOVERY_S):
             lost = self.acknowledged - {row["name"] for row in self.site.console.vipctl("vip", "list")}
+            if self.has_person_taken_over:
+                lost -= self._list_saved_changes()
             if lost:
                 self._report("nothing-lost", None, f"acknowledged changes are lost: {', '.join(sorted(lost))}")
         else:
