@@ -28,7 +28,7 @@ NEW_SEEDS_N = 12
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
 
-pytestmark = pytest.mark.limit(TIMEOUT_S + 60)
+pytestmark = [pytest.mark.weight(2), pytest.mark.limit(TIMEOUT_S + 60)]
 needs_hosts = pytest.mark.skipif(not all(map(shutil.which, ["systemd-nspawn", "nginx"])), reason="packages are missing: tests/install all")
 
 

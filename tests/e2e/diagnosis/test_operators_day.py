@@ -20,6 +20,8 @@ from web_page import get_page_text
 WAIT_S = 30
 VIPS = [f"web{number}" for number in range(6)]
 
+pytestmark = pytest.mark.weight(2)
+
 
 def run_vipctl_unwrapped(node, command="status"):
     """Returns the output of a vipctl command as a single line."""

@@ -10,7 +10,11 @@ import pytest
 from cluster import TOP, run, wait_until
 from machines import Machines
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("ansible-playbook"), reason="Ansible is not installed")]
+pytestmark = [
+    pytest.mark.weight(2),
+    pytest.mark.slow,
+    pytest.mark.skipif(not shutil.which("ansible-playbook"), reason="Ansible is not installed"),
+]
 
 VIP = "10.1.0.50"
 # The slow timing keeps a busy machine from moving VIPs.

@@ -12,6 +12,8 @@ PAGE = TOP / "docs/start/tutorial.md"
 STEP = re.compile(r"^On (?P<hosts>`.+`):\n\n```sh\n(?P<block>(?s:.*?))```|[Ss]witch `(?P<host>\w+)` (?P<power>on|off)", re.MULTILINE)
 EXPECTATION = re.compile(r"(?P<command>.+?) +# prints (?P<output>\w+)")
 
+pytestmark = pytest.mark.weight(2)
+
 
 def prepare_host(host):
     """Gives the host what the packages of vipd and HAProxy leave there, and no cluster."""

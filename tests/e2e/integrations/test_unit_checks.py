@@ -7,7 +7,7 @@ import pytest
 from cluster import CALM, PATIENCE_S, USAGE, wait_until
 from systemd_hosts import systemd_hosts
 
-pytestmark = pytest.mark.limit(300)
+pytestmark = [pytest.mark.weight(2), pytest.mark.limit(300)]
 
 
 def enable_system_bus(host):

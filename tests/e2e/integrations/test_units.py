@@ -11,7 +11,7 @@ import kernel
 from cluster import CALM, FAILED, PATIENCE_S, TIMED_OUT, UNSAFE, Cluster, wait_until
 from systemd_hosts import systemd_hosts
 
-pytestmark = [pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
+pytestmark = [pytest.mark.weight(2), pytest.mark.xdist_group("units"), pytest.mark.limit(300)]
 
 # Each unit appends "TIME UNIT EVENT HOLDS" to /root/events. HOLDS is 1 if the host has the VIP at that moment. All hosts share a clock.
 NOTE = """#!/bin/sh

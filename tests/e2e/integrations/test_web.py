@@ -43,6 +43,8 @@ REJECTED_REQUESTS = [
     ("GET", "/api/vips?force=1", 400),
 ]
 
+pytestmark = pytest.mark.weight(2)
+
 
 @pytest.fixture(scope="module")
 def cluster():

@@ -7,6 +7,8 @@ from systemd_hosts import systemd_hosts
 
 VIP = "10.77.1.1"
 
+pytestmark = pytest.mark.weight(2)
+
 
 def list_tables(host):
     return set(host.node.exec("nft", "list", "tables").stdout.splitlines())

@@ -12,7 +12,7 @@ from cluster import BIN, TOP, run
 CHECK_NEEDS = TOP / "src/packages/check-needs"
 CMAKE_CACHE = (BIN / "CMakeCache.txt").read_text()
 
-pytestmark = pytest.mark.limit(900)  # Whichever test runs first makes the packages.
+pytestmark = [pytest.mark.weight(2), pytest.mark.limit(900)]  # Whichever test runs first makes the packages.
 portable = pytest.mark.skipif("VIPD_PORTABLE:BOOL=ON" not in CMAKE_CACHE, reason="only an optimised build on Debian 12 is portable")
 
 
