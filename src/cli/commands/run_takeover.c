@@ -21,9 +21,9 @@ static bool confirm_that_nodes_are_off(struct cli *cli)
     char names[NAMES_SIZE];
     char question[2 * NAMES_SIZE];
 
-    TEXT_PRINT(question,
-               "Changes that no running node has stored will be lost.\n"
-               "If a named node still runs, two nodes may hold the same VIPs. %s %s switched off?",
+    /* The warning is not part of the question, which is skipped with --yes and without a terminal. */
+    fputs("warning: a takeover loses the changes that no running node has stored\n", stderr);
+    TEXT_PRINT(question, "If a named node still runs, two nodes may hold the same VIPs. %s %s switched off?",
                cli->n_args > 1 ? "Are" : "Is", join_named_nodes(cli, names));
     return confirm(cli, question);
 }
