@@ -187,7 +187,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         arbiter_request_takeover(modules->arbiter);
         break;
     case ACT_SOLICIT:
-        presence_solicit_peer_and_gateway(modules->presence, action->to);
+        presence_send_arbiter_round(modules->presence, action->to);
         break;
     case ACT_TAKE_OVER:
         /* The result is ignored: if the pair's takeover terms were withdrawn meanwhile, there is nothing to

@@ -345,6 +345,10 @@ void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
     if (silent < least || silent > GIVEN_UP_MS || now - members->asked_ms < silent / SELDOM || job_is_pending(&members->resolve.job)) {
         return;
     }
+    /* The gateway arbiter probes the other node itself. Further requests could exceed a switch's limit for ARP, and displace its probes. */
+    if (pair_get_arbiter_kind(&members->context->table->pair) == ARBITER_GATEWAY && core_is_leased(members->context->core, daemon_now())) {
+        return;
+    }
     members->asked_ms = now;
     members->resolve.n_silent = 0;
     FOR_OTHERS(slot, node, members->context) {

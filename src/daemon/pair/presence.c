@@ -11,6 +11,14 @@
 #define VIPS_PER_ROUND 4
 #define REPLY_TIMEOUT_MS 1000
 
+/* What a round of the gateway arbiter probes besides the gateway. The rounds take turns. */
+enum probe_target
+{
+    PROBE_FIRST_ADDRESS,
+    PROBE_NEXT_ADDRESS,
+    PROBE_NEXT_VIP,
+};
+
 struct presence
 {
     const struct context *context;
@@ -20,8 +28,10 @@ struct presence
     uint64_t gateway_replied_ms;
     struct presence_reply peer_reply;
     int next_vip; /* the slot of the next VIP to probe */
+    unsigned next_address;
+    enum probe_target next_target;
     unsigned n_peer_addresses;
-    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* the addresses that were probed last */
+    struct addr peer_addresses[PEER_ADDRESSES_MAX]; /* the addresses of `peer_id` that can be probed */
 };
 
 struct presence *presence_new(const struct context *context, const struct presence_deps *deps)
@@ -48,12 +58,24 @@ static bool is_peer_address(const struct presence *presence, const struct addr *
     return false;
 }
 
-/* Solicits an address of the other node on each interface in its subnet. An address that both nodes have,
- * such as that of a container bridge, says nothing about the other node. */
+/* Solicits an address of the other node on each interface in its subnet. */
 static void solicit_peer_address(struct presence *presence, const struct addr *address)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
-    bool is_on_link = false;
+
+    FOR_FIRST(link, report->links, report->n_links) {
+        struct addr source;
+        if (link_address_beside(link, address, &source)) {
+            conflict_solicit(presence->deps.conflict, link->name, address, &source);
+        }
+    }
+}
+
+/* Lists an address of the other node if it is in one of this node's subnets. An address that both nodes have,
+ * such as that of a container bridge, says nothing about the other node. */
+static void add_peer_address(struct presence *presence, const struct addr *address)
+{
+    const struct report *report = own_report_get(presence->deps.own_report);
 
     if (presence->n_peer_addresses == PEER_ADDRESSES_MAX || is_peer_address(presence, address) ||
         netlink_has(presence->context->netlink, address)) {
@@ -62,44 +84,39 @@ static void solicit_peer_address(struct presence *presence, const struct addr *a
     FOR_FIRST(link, report->links, report->n_links) {
         struct addr source;
         if (link_address_beside(link, address, &source)) {
-            conflict_solicit(presence->deps.conflict, link->name, address, &source);
-            is_on_link = true;
+            presence->peer_addresses[presence->n_peer_addresses] = *address;
+            presence->n_peer_addresses++;
+            return;
         }
     }
-    if (is_on_link) {
-        presence->peer_addresses[presence->n_peer_addresses] = *address;
-        presence->n_peer_addresses++;
-    }
 }
 
-static void solicit_addresses_on_link(struct presence *presence, const struct link *link)
+static void add_addresses_on_link(struct presence *presence, const struct link *link)
 {
     FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
-        solicit_peer_address(presence, &prefix->addr);
+        add_peer_address(presence, &prefix->addr);
     }
 }
 
-static void solicit_peer(struct presence *presence, uint64_t peer)
+static void list_peer_addresses(struct presence *presence, uint64_t peer)
 {
     const struct node *node = context_find_node(presence->context, peer);
+    int n_links = node != NULL ? node->n_links : 0;
     struct endpoint listen;
 
     presence->n_peer_addresses = 0;
-    if (members_get_endpoint(presence->deps.members, peer, &listen)) {
-        solicit_peer_address(presence, &listen.addr);
-    }
-    if (node == NULL) {
-        return;
-    }
-    /* The peer's addresses on the interface with the gateway are probed first. The gateway is a safe arbiter
+    /* The peer's addresses on the interface with the gateway come first. The gateway is a safe arbiter
      * only if two nodes that reach it also receive each other's ARP or ND packets on that link. */
-    FOR_FIRST(link, node->links, node->n_links) {
-        if (link_has_gateway(link, &presence->context->table->pair.gateway)) {
-            solicit_addresses_on_link(presence, link);
+    for (int i = 0; i < n_links; i++) {
+        if (link_has_gateway(&node->links[i], &presence->context->table->pair.gateway)) {
+            add_addresses_on_link(presence, &node->links[i]);
         }
     }
-    FOR_FIRST(link, node->links, node->n_links) {
-        solicit_addresses_on_link(presence, link);
+    if (members_get_endpoint(presence->deps.members, peer, &listen)) {
+        add_peer_address(presence, &listen.addr);
+    }
+    for (int i = 0; i < n_links; i++) {
+        add_addresses_on_link(presence, &node->links[i]);
     }
 }
 
@@ -145,13 +162,14 @@ void presence_solicit_address(struct presence *presence, const struct link *link
     conflict_solicit(presence->deps.conflict, link->name, target, &source);
 }
 
-static void solicit_vips_of_peer(struct presence *presence, uint64_t peer)
+/* Solicits the next VIPs of the node, at most `n_max`. Returns whether it has any that can be probed. */
+static bool solicit_vips_of_peer(struct presence *presence, uint64_t peer, unsigned n_max)
 {
     const struct table *table = presence->context->table;
     int owner = table_node_by_id(table, peer);
     unsigned n_solicited = 0;
 
-    for (int i = 0; i < table->vips_end && n_solicited < VIPS_PER_ROUND && owner != SLOT_NONE; i++) {
+    for (int i = 0; i < table->vips_end && n_solicited < n_max && owner != SLOT_NONE; i++) {
         int slot = presence->next_vip % table->vips_end;
         const struct vip *vip = &table->vips[slot];
         presence->next_vip = slot + 1;
@@ -164,6 +182,7 @@ static void solicit_vips_of_peer(struct presence *presence, uint64_t peer)
             n_solicited++;
         }
     }
+    return n_solicited > 0;
 }
 
 static void solicit_gateway(struct presence *presence)
@@ -182,8 +201,11 @@ void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 {
     presence->peer_id = peer;
     presence->solicited_ms = daemon_now_ms();
-    solicit_peer(presence, peer);
-    solicit_vips_of_peer(presence, peer);
+    list_peer_addresses(presence, peer);
+    FOR_FIRST(address, presence->peer_addresses, presence->n_peer_addresses) {
+        solicit_peer_address(presence, address);
+    }
+    solicit_vips_of_peer(presence, peer, VIPS_PER_ROUND);
     /* If the other node cannot be solicited, its silence would prove nothing. */
     if (presence->n_peer_addresses > 0) {
         solicit_gateway(presence);
@@ -193,6 +215,49 @@ void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer)
 static bool is_waiting_for_solicited_replies(const struct presence *presence)
 {
     return presence->solicited_ms != 0 && daemon_now_ms() < presence->solicited_ms + REPLY_TIMEOUT_MS;
+}
+
+static void solicit_next_target(struct presence *presence)
+{
+    unsigned index = 0;
+
+    switch (presence->next_target) {
+    case PROBE_FIRST_ADDRESS:
+        presence->next_target = PROBE_NEXT_ADDRESS;
+        break;
+    case PROBE_NEXT_ADDRESS:
+        presence->next_target = PROBE_NEXT_VIP;
+        if (presence->n_peer_addresses > 1) {
+            index = 1 + presence->next_address % (presence->n_peer_addresses - 1);
+            presence->next_address++;
+        }
+        break;
+    case PROBE_NEXT_VIP:
+        presence->next_target = PROBE_FIRST_ADDRESS;
+        if (solicit_vips_of_peer(presence, presence->peer_id, 1)) {
+            return;
+        }
+        break;
+    }
+    solicit_peer_address(presence, &presence->peer_addresses[index]);
+}
+
+void presence_send_arbiter_round(struct presence *presence, uint64_t peer)
+{
+    bool was_peer_seen =
+        is_waiting_for_solicited_replies(presence) && presence->peer_reply.at_ms >= presence->solicited_ms;
+
+    presence->peer_id = peer;
+    presence->solicited_ms = daemon_now_ms();
+    list_peer_addresses(presence, peer);
+    if (presence->n_peer_addresses == 0) {
+        return; /* The other node's silence would prove nothing. */
+    }
+    /* Two nodes that both probe the gateway see each other's requests, and need no further frames. */
+    if (!was_peer_seen) {
+        solicit_next_target(presence);
+    }
+    solicit_gateway(presence);
 }
 
 static void report_peer_reply(struct presence *presence, const struct addr *address)

@@ -32,6 +32,10 @@ void presence_free(struct presence *presence);
  * and for the gateway that is the pair's arbiter. Each reply is posted as EV_PRESENCE. */
 void presence_solicit_peer_and_gateway(struct presence *presence, uint64_t peer);
 
+/* Does the same for the gateway and at most one address or VIP of `peer`, so that repeated rounds stay below
+ * the rate limit of a switch that inspects ARP. */
+void presence_send_arbiter_round(struct presence *presence, uint64_t peer);
+
 /* Handles an ARP packet or neighbour advertisement in which another host claims `address`, which is no VIP.
  */
 void presence_handle_neighbour(struct presence *presence, const struct addr *address);
